@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from console.cluster.finding import in_order, warning
+from console.cluster.diagnoses.own_state import cluster_file_changed
+from console.cluster.finding import in_order
 from console.cluster.history import Sample
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.sizing import Sizing
@@ -260,8 +261,7 @@ class Session:
             snapshot = replace(snapshot, lease=None)  # the next change takes it over at once
         found = [finding for state in self.copies for finding in state.findings]
         if self._file_changed:
-            says = f"{self.file.path} has changed. This console uses the former version until it is restarted."
-            found.append(warning("cluster-file-changed", self.cluster, says))
+            found += cluster_file_changed(self.cluster, self.file.path)
         return replace(snapshot, findings=in_order((*snapshot.findings, *found))) if found else snapshot
 
     def _died(self, run: str) -> bool:

@@ -1,13 +1,15 @@
-"""The parts of the docs that are made from the project itself: the keys, and the gallery of the approved screens.
+"""The parts of the docs that are made from the project itself: keys, findings, and the gallery of screens.
 
 `make documents` writes them; a test compares them.
 """
 
 import re
 from collections.abc import Callable, Iterator
+from importlib import import_module
 from itertools import groupby
 from pathlib import Path
 
+from console.cluster.finding import DECLARATIONS
 from console.tui.key_table import as_declared
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -22,9 +24,21 @@ def gallery() -> str:
     return "\n".join(_gallery())
 
 
-GENERATED: dict[str, Callable[[], str]] = {"keys": as_declared, "gallery": gallery}
+def list_findings() -> str:
+    """A table for each section, from the declarations in the code."""
+    sections: dict[str, list[str]] = {}
+    import_module("console.cluster.diagnoses")
+    for declared in sorted(DECLARATIONS.values(), key=lambda declared: (min(declared.ranks.values()), declared.code)):
+        meaning = " ".join((declared.detect.__doc__ or "").split())
+        row = f"| `{declared.code}` | {', '.join(declared.ranks)} | {meaning} | {declared.advice} |\n"
+        sections.setdefault(import_module(declared.detect.__module__).SECTION, []).append(row)
+    head = "| code | severity | meaning | what to do |\n|---|---|---|---|\n"
+    return "\n".join(f"## {title}\n\n{head}{''.join(rows)}" for title, rows in sorted(sections.items()))
+
+
+GENERATED: dict[str, Callable[[], str]] = {"keys": as_declared, "gallery": gallery, "findings": list_findings}
 """By the name in the comments around a part."""
-PAGES = {"keys": DOCS / "keys.md", "gallery": DOCS / "screens.md"}
+PAGES = {"keys": DOCS / "keys.md", "gallery": DOCS / "screens.md", "findings": DOCS / "findings.md"}
 
 
 def written(name: str) -> str:

@@ -28,9 +28,7 @@ DOCUMENTS = [*ROOT.glob("*.md"), *DOCS.glob("*.md")]
 PLUGINS = Plugins((bundled("plugins"),))
 IN_MEMORY = "memory"
 """The plugin for tests."""
-FINDING = re.compile(r"from console\.cluster\.finding import .*\b(critical|warning|info)\b")
 PLACEHOLDER = re.compile("COMMAND|ACTION")
-CODE = re.compile(r'\(\s*"([a-z]+(?:-[a-z]+)+)",')
 
 
 def page(name: str) -> str:
@@ -75,12 +73,6 @@ def test_every_action_is_described_with_its_options() -> None:
     for action in ACTIONS:
         assert f"| `{action.name}" in text
         assert all(f"--{parameter.name}" in text for parameter in action.parameters), action.name
-
-
-def test_every_finding_is_described() -> None:
-    sources = [path.read_text("utf-8") for path in (ROOT / "console").rglob("*.py")]
-    codes = {code for text in sources if FINDING.search(text) for code in CODE.findall(text)}
-    assert codes == set(re.findall(r"^\| `([a-z-]+)` \|", page("findings"), re.MULTILINE))
 
 
 def test_every_command_is_listed() -> None:

@@ -15,9 +15,9 @@ from console.cli.echo import echo, echo_json
 from console.cli.settings import JSON_DOCUMENT, JSON_LINES, settings, shared
 from console.cli.tables import print_findings, print_snapshot
 from console.cluster.changes import Change, changes
+from console.cluster.diagnoses.own_state import unread
+from console.cluster.diagnoses.requirements import check as requirements
 from console.cluster.finding import in_order
-from console.cluster.requirements import check as requirements
-from console.cluster.requirements import unread
 from console.cluster.snapshot import Severity, Snapshot
 from console.ports.clusterfile import ClusterFile
 from console.session import Session
@@ -120,7 +120,7 @@ async def look(file: ClusterFile, *nodes: str, faults: bool = False) -> Snapshot
         ends_s = time.monotonic() + READ_WITHIN_S
         while True:
             snapshot = await session.look(*nodes)
-            if not unread(snapshot) or time.monotonic() > ends_s:
+            if not any(unread(snapshot)) or time.monotonic() > ends_s:
                 break
         subjects = {f.subject for f in snapshot.findings if f.severity is not Severity.INFO} if faults else set()
         faulty = [node.name for node in snapshot.nodes if node.has_service and node.name in subjects]

@@ -47,6 +47,11 @@ def types(kind: type[Immutable]) -> dict[str, Any]:
     return {name: its.__origin__ if _is_uncompared(its) else its for name, its in _annotations(kind).items()}
 
 
+def list_compared_fields(kind: type[Immutable]) -> list[str]:
+    """The names of the fields that are not `Uncompared`."""
+    return [name for name, annotation in _annotations(kind).items() if not _is_uncompared(annotation)]
+
+
 def _equal(one: Immutable, other: object) -> bool:
     compared = _compared(type(one))
     return type(one) is type(other) and bool(compared(one) == compared(other))
@@ -58,7 +63,7 @@ def _hash(one: Immutable) -> int:
 
 @cache
 def _compared(kind: type[Immutable]) -> Callable[[Any], Any]:
-    return attrgetter(*(name for name, its in _annotations(kind).items() if not _is_uncompared(its)))
+    return attrgetter(*list_compared_fields(kind))
 
 
 def _annotations(kind: type[Immutable]) -> dict[str, Any]:

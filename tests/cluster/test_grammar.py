@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from console.cluster.advice import advise
-from console.cluster.requirements import check
+from console.cluster.diagnoses.requirements import check
 from console.cluster.snapshot import Health, Load, Snapshot
 from console.cluster.suppose import without_member, without_server
 from console.cluster.whatif import impact

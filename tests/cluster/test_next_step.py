@@ -7,8 +7,9 @@ import pytest
 
 from console.change.registry import ACTIONS
 from console.change.runbook.library import BUNDLED
-from console.cluster.next_step import CHOSEN, INSTRUCTIONS, NextStep, next_step
-from console.cluster.requirements import monitoring
+from console.cluster.diagnoses.requirements import monitoring
+from console.cluster.finding import DECLARATIONS, READ_DETAILS, NextStep
+from console.cluster.next_step import next_step
 from console.cluster.snapshot import Admin, Finding, Health, MemberState, ServiceState, Severity, Snapshot
 from tests.cluster.pictures import (
     calm,
@@ -141,7 +142,7 @@ def test_every_documented_finding_has_a_next_step() -> None:
     has_action = {"server-drained", "server-not-in-pool", "agent-check-off", "pool-split", "pool-membership"}
     has_action |= {"weights-differ", "drain-lost", "hold-not-kept", "hold-expired"}
     assert len(DOCUMENTED) > 50
-    assert set(DOCUMENTED) - has_action == set(INSTRUCTIONS)
+    assert {code for code, declared in DECLARATIONS.items() if declared.step == READ_DETAILS} == has_action
     for code in DOCUMENTED:
         says = next_step(replace(finding, code=code), calm()).says
         assert says
@@ -151,7 +152,7 @@ def test_every_documented_finding_has_a_next_step() -> None:
 def test_the_actions_and_runbooks_exist() -> None:
     names = {action.name for action in ACTIONS}
     for snapshot in (with_spares(one_left()), unwatched(one_left()), alone(), stopped(primary_lost(), "db1")):
-        for code in CHOSEN:
+        for code in DECLARATIONS:
             for subject in ("db1", "app1", "rs0"):
                 found = next_step(Finding(code=code, severity=Severity.CRITICAL, subject=subject, says=""), snapshot)
                 assert not found.action or found.action in names

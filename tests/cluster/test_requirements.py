@@ -4,8 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from console.cluster.diagnoses.own_state import unread
+from console.cluster.diagnoses.requirements import check
 from console.cluster.fresh import NOT_LOOKED_AT
-from console.cluster.requirements import check, unread
 from console.cluster.snapshot import Health, MemberState, Severity, Snapshot
 from tests.cluster.pictures import calm, empty, with_member, with_members, with_node, with_pools, with_server
 
@@ -153,6 +154,7 @@ def test_the_requirement_on_domains_agrees_with_the_quorum(domains: list[str]) -
 def test_what_could_not_be_read_is_critical() -> None:
     never = {"health": Health.UNKNOWN, "reason": NOT_LOOKED_AT, "age_s": None}
     [finding] = unread(with_server(with_member(calm(), "db1", **never), "app2", **never))
+    assert finding.code == "not-read"
     assert finding.severity is Severity.CRITICAL
     assert "The state of app2 and db1 is unknown" in finding.says
     replica_set = replace(calm().replica_set, known=False)
@@ -161,7 +163,7 @@ def test_what_could_not_be_read_is_critical() -> None:
 
 
 def test_a_cluster_that_was_read_or_is_down_is_not_reported_as_unread() -> None:
-    assert unread(calm()) == ()
-    assert unread(empty()) == ()
+    assert list(unread(calm())) == []
+    assert list(unread(empty())) == []
     down = with_member(calm(), "db1", health=Health.DOWN, reason="connection refused", state=MemberState.DOWN)
-    assert unread(down) == ()
+    assert list(unread(down)) == []

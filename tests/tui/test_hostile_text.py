@@ -59,7 +59,7 @@ def hostile() -> Snapshot:
             name=EVIL,
             members=tuple(replace(m, version=EVIL, reason=EVIL, sync_source=EVIL) for m in was.replica_set.members),
         ),
-        findings=in_order([warning("canary", canary, canary) for canary in CANARIES]),
+        findings=in_order([warning(canary, canary) for canary in CANARIES]),
     )
 
 

@@ -21,7 +21,7 @@ from console.change.journal.database import count, rows
 from console.change.journal.files import make_file
 from console.change.journal.record import JournalError, decode
 from console.change.journal.store import Journal
-from console.cluster.finding import critical, warning
+from console.cluster.diagnoses.own_state import journal_copy_behind, journal_forked
 from console.cluster.immutable import Immutable
 from console.cluster.snapshot import Finding
 from console.cluster.text import whole
@@ -51,8 +51,8 @@ class CopyState(Immutable, kw_only=True):
     def findings(self) -> tuple[Finding, ...]:
         """Its problems, as findings."""
         if self.forked:
-            return (critical("journal-forked", self.name, f"{self.says}."),)
-        return (warning("journal-copy-behind", self.name, f"{self.says}."),) if self.problem else ()
+            return tuple(journal_forked(self.name, self.says))
+        return tuple(journal_copy_behind(self.name, self.says)) if self.problem else ()
 
     @property
     def says(self) -> str:

@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 
 from console.cluster.advice.advice import SAFER, Advice, check_first, count_in_words, prepared
+from console.cluster.diagnoses.requirements import APP_SERVERS, BALANCERS
 from console.cluster.finding import listed
 from console.cluster.headroom import FULL, cpu_use, servers_needed, unmeasured
-from console.cluster.requirements import APP_SERVERS, BALANCERS
 from console.cluster.snapshot import Health, Snapshot
 from console.cluster.standing import serving
 from console.cluster.text import form

@@ -2,12 +2,21 @@
 
 from collections.abc import Iterator
 
-from console.cluster.finding import Diagnosis, warning
+from console.cluster.finding import Rank, diagnosis, warning
 from console.cluster.snapshot import Finding, Snapshot
 
+SECTION = "Replica set"
 
+
+@diagnosis(
+    "no-access-control",
+    warning=Rank.RISK + 80,
+    step="create users, then require a login",
+    advice="create users, then restart each member with `security.keyFile` and `security.transitionToAuth`, and "
+    "again without `security.transitionToAuth`",
+)
 def no_access_control(snapshot: Snapshot) -> Iterator[Finding]:
-    """The replica set accepts commands without a login."""
+    """Anyone who can connect can read and change all data."""
     replica_set = snapshot.replica_set
     if replica_set.access_control is False:
         name = replica_set.title
@@ -16,7 +25,4 @@ def no_access_control(snapshot: Snapshot) -> Iterator[Finding]:
             "Create the users that administrators and applications need. Then restart each member with "
             "`security.keyFile` and `security.transitionToAuth`, and again without `security.transitionToAuth`."
         )
-        yield warning("no-access-control", name, says)
-
-
-DIAGNOSES: tuple[Diagnosis, ...] = (no_access_control,)
+        yield warning(name, says)

@@ -2,30 +2,56 @@
 
 from collections.abc import Iterator
 
-from console.cluster.finding import Diagnosis, critical, info, warning
+from console.cluster.diagnoses.steps import (
+    start_subject,
+)
+from console.cluster.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.fresh import awaited, reason_of
 from console.cluster.snapshot import Finding, Health, Snapshot
 
+SECTION = "Load balancers"
 
+
+@diagnosis(
+    "balancer-down",
+    critical=Rank.OUTAGE + 40,
+    warning=Rank.REDUNDANCY + 90,
+    step="start the load balancer on {subject}",
+    preferred_steps=(start_subject,),
+    advice="start it",
+)
 def balancer_down(snapshot: Snapshot) -> Iterator[Finding]:
-    """A load balancer is down; critical when no other one answers."""
+    """It is down; critical if no other load balancer answers."""
     alone = not any(balancer.health is Health.UP for balancer in snapshot.balancers)
     for balancer in snapshot.balancers:
         if balancer.health is Health.DOWN:
             says = f"{balancer.name} is down: {reason_of(balancer)}."
-            yield (critical if alone else warning)("balancer-down", balancer.name, says)
+            yield (critical if alone else warning)(balancer.name, says)
 
 
+@diagnosis(
+    "balancer-unknown",
+    warning=Rank.REDUNDANCY + 100,
+    step="test the connection to {subject}",
+    preferred_steps=(start_subject,),
+    advice="`watchkeeper config test`",
+)
 def balancer_unknown(snapshot: Snapshot) -> Iterator[Finding]:
-    """A load balancer does not answer, so the state of its pools is unknown."""
+    """It does not answer this console; it may still serve clients."""
     for balancer in snapshot.balancers:
         if balancer.health is Health.UNKNOWN and not awaited(balancer):
             says = f"The state of {balancer.name} is unknown: {reason_of(balancer)}."
-            yield warning("balancer-unknown", balancer.name, says)
+            yield warning(balancer.name, says)
 
 
+@diagnosis(
+    "balancer-reloaded",
+    info=Rank.NOTICE + 30,
+    step="check that drained servers are still drained",
+    advice="check drained servers",
+)
 def balancer_reloaded(snapshot: Snapshot) -> Iterator[Finding]:
-    """The process of a load balancer was replaced while this console was running."""
+    """It was reloaded or restarted since the console was opened."""
     for balancer in snapshot.balancers:
         if balancer.reloads:
             times = "once" if balancer.reloads == 1 else f"{balancer.reloads} times"
@@ -33,16 +59,19 @@ def balancer_reloaded(snapshot: Snapshot) -> Iterator[Finding]:
                 f"{balancer.name} was reloaded or restarted {times} since this console started: "
                 "states that were set at run time before that are lost."
             )
-            yield info("balancer-reloaded", balancer.name, says)
+            yield info(balancer.name, says)
 
 
+@diagnosis(
+    "balancer-read-only",
+    info=Rank.NOTICE + 90,
+    step="allow changes on the socket of {subject}",
+    advice="[installation](installation.md#haproxy-socket)",
+)
 def balancer_read_only(snapshot: Snapshot) -> Iterator[Finding]:
-    """This console may read a load balancer, but not change it."""
+    """It can be read but not changed."""
     for balancer in snapshot.balancers:
         if balancer.writable is False:
             because = f": {balancer.writable_reason}" if balancer.writable_reason else ""
             says = f"{balancer.name} is read-only for this console{because}."
-            yield info("balancer-read-only", balancer.name, says)
-
-
-DIAGNOSES: tuple[Diagnosis, ...] = (balancer_down, balancer_unknown, balancer_reloaded, balancer_read_only)
+            yield info(balancer.name, says)

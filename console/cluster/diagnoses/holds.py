@@ -3,12 +3,19 @@
 from collections.abc import Iterator
 
 from console.cluster.diagnoses.pools import places
-from console.cluster.finding import critical, info, warning
+from console.cluster.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.snapshot import Admin, Finding, Snapshot
 
+SECTION = "Operators"
 
+
+@diagnosis(
+    "hold-expired",
+    warning=Rank.REDUNDANCY + 150,
+    advice="`ready SERVER`, or extend it with `drain SERVER --until …`",
+)
 def hold_expired(snapshot: Snapshot) -> Iterator[Finding]:
-    """The time until which a server was to be out of service is over."""
+    """A server should be back in service, according to `--until`."""
     for hold in snapshot.holds:
         if hold.until is not None and hold.until <= snapshot.at:
             until = f"{hold.until:%Y-%m-%d %H:%M} UTC"
@@ -16,11 +23,17 @@ def hold_expired(snapshot: Snapshot) -> Iterator[Finding]:
                 f"{hold.target} should have been ready since {until}: {hold.owner} put it into {hold.admin} "
                 f"({hold.reason}). Run `ready {hold.target}`, or extend it: `{hold.admin} {hold.target} --until 2h`."
             )
-            yield warning("hold-expired", hold.target, says, f"ready {hold.target}")
+            yield warning(hold.target, says, f"ready {hold.target}")
 
 
+@diagnosis(
+    "hold-not-kept",
+    critical=Rank.DATA + 40,
+    warning=Rank.DATA + 40,
+    advice="repeat `maint` or `drain`, or `ready` to end it",
+)
 def hold_not_kept(snapshot: Snapshot) -> Iterator[Finding]:
-    """A server takes traffic although a hold in the replica set keeps it out of service."""
+    """A server takes traffic although an operator took it out; critical for maintenance."""
     if snapshot.lease is not None:
         return  # a change is running: the hold is updated after the state
     for hold in snapshot.holds:
@@ -35,16 +48,19 @@ def hold_not_kept(snapshot: Snapshot) -> Iterator[Finding]:
                 f"service again, or `ready {hold.target}` to end the hold."
             )
             finding = critical if hold.admin is Admin.MAINT else warning
-            yield finding("hold-not-kept", hold.target, says, f"{hold.admin} {hold.target}")
+            yield finding(hold.target, says, f"{hold.admin} {hold.target}")
 
 
+@diagnosis(
+    "approval-wanted",
+    info=Rank.WAITING + 10,
+    step="run `watchkeeper runbook approve {subject}`",
+    advice="`watchkeeper runbook approve RUN`",
+)
 def approval_wanted(snapshot: Snapshot) -> Iterator[Finding]:
-    """A runbook waits for the approval of a second operator."""
+    """A runbook waits for another operator."""
     for one in snapshot.approvals:
         if one.agreed is None:
             asks = f"{one.owner} has been waiting for another operator's approval since {one.since:%Y-%m-%d %H:%M} UTC"
             says = f"{asks}: {one.says} ({one.reason}). To approve, run `watchkeeper runbook approve {one.run}`."
-            yield info("approval-wanted", one.run, says)
-
-
-DIAGNOSES = (hold_expired, hold_not_kept, approval_wanted)
+            yield info(one.run, says)

@@ -2,27 +2,41 @@
 
 from collections.abc import Iterator
 
-from console.cluster.finding import Diagnosis, warning
+from console.cluster.finding import Rank, diagnosis, warning
 from console.cluster.snapshot import Finding, MemberState, Snapshot
 
+SECTION = "Nodes"
 
+
+@diagnosis(
+    "node-unclear",
+    warning=Rank.CONSOLE + 30,
+    step="correct the address or names of {subject} in the cluster file",
+    advice="correct `address` and `port` in the cluster file, or add the names it has there as `also`",
+)
 def node_unclear(snapshot: Snapshot) -> Iterator[Finding]:
-    """A node could be several members or pool servers, so changes to it are refused."""
+    """It could be several members or pool servers, or another server has the same address and port.
+
+    Changes to it are refused.
+    """
     for node in snapshot.nodes:
         if node.unclear and (snapshot.replica_set.known or "member" not in node.roles):
             says = f"{node.name} cannot be identified, so changes to it are refused: {node.unclear}."
-            yield warning("node-unclear", node.name, says)
+            yield warning(node.name, says)
 
 
+@diagnosis(
+    "member-name-wrong",
+    warning=Rank.CONSOLE + 40,
+    step="correct the address of {subject} in DNS",
+    advice="correct DNS or `/etc/hosts` on the members, or its `host` in the configuration",
+)
 def member_name_wrong(snapshot: Snapshot) -> Iterator[Finding]:
-    """A member's name in the configuration does not resolve to that member."""
+    """Its name in the configuration does not resolve to it."""
     for member in snapshot.replica_set.members:
         if member.configured and member.state is MemberState.REMOVED and snapshot.replica_set.known:
             says = (
                 f"{member.name} is {member.address} in the replica set's configuration, but that name does not resolve "
                 "to it. Correct DNS or /etc/hosts on the members, or `host` in the configuration."
             )
-            yield warning("member-name-wrong", member.name, says)
-
-
-DIAGNOSES: tuple[Diagnosis, ...] = (node_unclear, member_name_wrong)
+            yield warning(member.name, says)

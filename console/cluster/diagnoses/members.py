@@ -4,10 +4,15 @@ from collections.abc import Iterator
 
 from console.cluster.candidates import HEARTBEAT_LIMIT_S, LAG_LIMIT_S, heartbeat_age_s
 from console.cluster.diagnoses.replica_set import seen_up_by
-from console.cluster.finding import Diagnosis, grouped, info, warning
+from console.cluster.diagnoses.steps import (
+    correct_login,
+    start_subject,
+)
+from console.cluster.finding import Rank, diagnosis, grouped, info, warning
 from console.cluster.progress import progress_words
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
 
+SECTION = "Members"
 _SERVING = (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
 _MEANS = {
     MemberState.RECOVERING: "it serves no reads and cannot be elected",
@@ -21,74 +26,119 @@ RESYNC = (
 """How to resync a member."""
 
 
+@diagnosis(
+    "member-down",
+    warning=Rank.REDUNDANCY + 20,
+    step="start mongod on {subject}",
+    preferred_steps=(start_subject,),
+    advice="start it",
+)
 def member_down(snapshot: Snapshot) -> Iterator[Finding]:
-    """A member is down, and no other member sees it up."""
+    """It refuses connections, and no other member reaches it."""
     for member in _judged(snapshot):
         outside = snapshot.replica_set.known and not member.configured
         if member.health is Health.DOWN and not outside and not seen_up_by(snapshot, member):
-            yield warning("member-down", member.name, f"{member.name} is down{_because(member)}{_seen(member)}.")
+            yield warning(member.name, f"{member.name} is down{_because(member)}{_seen(member)}.")
 
 
+@diagnosis(
+    "member-unreachable",
+    warning=Rank.REDUNDANCY + 40,
+    step="check the network from here to {subject}",
+    advice="check the network and firewall from here",
+)
 def member_unreachable(snapshot: Snapshot) -> Iterator[Finding]:
-    """A member does not answer this console, but other members still see it up."""
+    """This machine cannot reach it; other members can."""
     for member in _judged(snapshot):
         if member.health is not Health.UP and (seen := seen_up_by(snapshot, member)):
             still = grouped({name: f"still see it as {state}" for name, state in seen.items()})
             says = f"{member.name} is unreachable from here{_because(member)}; {_verb(still, len(seen))}."
-            yield warning("member-unreachable", member.name, says)
+            yield warning(member.name, says)
 
 
+@diagnosis(
+    "member-unknown",
+    warning=Rank.REDUNDANCY + 30,
+    step="check the host of {subject}",
+    preferred_steps=(correct_login, start_subject),
+    advice="check the host",
+)
 def member_unknown(snapshot: Snapshot) -> Iterator[Finding]:
-    """A member does not answer this console, and no other member sees it up."""
+    """Neither this machine nor the members get an answer."""
     for member in _judged(snapshot):
         if member.health is Health.UNKNOWN and not seen_up_by(snapshot, member):
             says = f"The state of {member.name} is unknown{_because(member)}."
-            yield warning("member-unknown", member.name, says)
+            yield warning(member.name, says)
 
 
+@diagnosis(
+    "member-not-serving",
+    warning=Rank.REDUNDANCY + 70,
+    step="wait; if it lasts, read the log of {subject}",
+    advice="wait; look at its log if it lasts",
+)
 def member_not_serving(snapshot: Snapshot) -> Iterator[Finding]:
-    """A member answers, but its state does not let it serve clients."""
+    """It is in a state in which it serves no clients, such as RECOVERING or ROLLBACK."""
     for member in _judged(snapshot):
         # member-name-wrong reports REMOVED members that the configuration contains.
         explained = (*_SERVING, MemberState.STARTUP2, MemberState.REMOVED)
         silent = member.health is Health.UP and member.state not in explained
         if silent and member.configured and not member.too_stale:
             means = _MEANS.get(member.state, "it does not serve clients")
-            yield warning("member-not-serving", member.name, f"{member.name} is {member.state}: {means}.")
+            yield warning(member.name, f"{member.name} is {member.state}: {means}.")
 
 
+@diagnosis(
+    "member-too-stale",
+    warning=Rank.REDUNDANCY + 60,
+    step="resync {subject}",
+    advice="full resync, with the steps that the finding shows",
+)
 def member_too_stale(snapshot: Snapshot) -> Iterator[Finding]:
-    """A member lacks writes that no oplog contains any more, so it cannot catch up."""
+    """The writes that it lacks are no longer in any oplog: it cannot catch up."""
     for member in _judged(snapshot):
         if member.health is Health.UP and member.too_stale:
             says = (
                 f"{member.name} is too stale to catch up: no other member's oplog still has the writes that it lacks. "
                 f"Resync it: on its host, {RESYNC}."
             )
-            yield warning("member-too-stale", member.name, says)
+            yield warning(member.name, says)
 
 
+@diagnosis("member-syncing", info=Rank.WAITING + 40, step="wait for the initial sync", advice="wait")
 def member_syncing(snapshot: Snapshot) -> Iterator[Finding]:
-    """A member is copying all data (initial sync)."""
+    """Its initial sync is running."""
     for member in _judged(snapshot):
         if member.health is Health.UP and member.state is MemberState.STARTUP2:
             how_far = f" ({progress})" if (progress := progress_words(member.progress)) else ""
             says = f"{member.name} is copying all data{how_far}: it does not serve clients until the initial sync ends."
-            yield info("member-syncing", member.name, says)
+            yield info(member.name, says)
 
 
+@diagnosis(
+    "member-lagging",
+    warning=Rank.REDUNDANCY + 80,
+    step="check the disk and the load of {subject}",
+    advice="check its disk, its network and the load",
+)
 def member_lagging(snapshot: Snapshot) -> Iterator[Finding]:
-    """A member is further behind the Primary than its delay plus the limit."""
+    """More than 10 s behind (plus its configured delay)."""
     for member in _judged(snapshot):
         limit_s = LAG_LIMIT_S + member.delay_s
         behind = member.health is Health.UP and member.lag_s is not None and member.lag_s > limit_s
         if behind and not member.too_stale:
             says = f"{member.name} is {member.lag_s:.0f} s behind the Primary (limit {limit_s:.0f} s)."
-            yield warning("member-lagging", member.name, says)
+            yield warning(member.name, says)
 
 
+@diagnosis(
+    "member-silent",
+    warning=Rank.REDUNDANCY + 50,
+    step="check the host of {subject}",
+    advice="check the host; it may hang",
+)
 def member_silent(snapshot: Snapshot) -> Iterator[Finding]:
-    """Other members report a member as healthy, but its last heartbeat is older than the limit."""
+    """Other members report it as healthy, but its last heartbeat is more than 4 s old."""
     for member in _judged(snapshot):
         age_s = heartbeat_age_s(member)
         if age_s is not None and age_s > HEARTBEAT_LIMIT_S and seen_up_by(snapshot, member):
@@ -96,7 +146,7 @@ def member_silent(snapshot: Snapshot) -> Iterator[Finding]:
                 f"{member.name} may have stopped answering: its last heartbeat is {age_s:.1f} s old (limit "
                 f"{HEARTBEAT_LIMIT_S:g} s), although the other members still report it as healthy."
             )
-            yield warning("member-silent", member.name, says)
+            yield warning(member.name, says)
 
 
 def _judged(snapshot: Snapshot) -> list[Member]:
@@ -118,15 +168,3 @@ def _seen(member: Member) -> str:
 
 def _verb(text: str, count: int) -> str:
     return text.replace(" see it", " sees it") if count == 1 else text
-
-
-DIAGNOSES: tuple[Diagnosis, ...] = (
-    member_down,
-    member_unreachable,
-    member_unknown,
-    member_not_serving,
-    member_too_stale,
-    member_syncing,
-    member_lagging,
-    member_silent,
-)

@@ -2,31 +2,38 @@
 
 from collections.abc import Iterator
 
-from console.cluster.finding import Diagnosis, info, warning
+from console.cluster.diagnoses.steps import (
+    resize_subject,
+)
+from console.cluster.finding import Rank, diagnosis, info, warning
 from console.cluster.fresh import awaited, reason_of
 from console.cluster.sizing import GIB, MIB, cache_for, held
 from console.cluster.snapshot import Finding, Health, Member, Snapshot
 
+SECTION = "Nodes"
 DISK_LIMIT_PERCENT = 90
 
 
+@diagnosis("host-unknown", info=Rank.NOTICE + 100, step="test SSH to {subject}", advice="`watchkeeper hosts`")
 def host_unknown(snapshot: Snapshot) -> Iterator[Finding]:
-    """The state of a host is unknown; its services may still be visible."""
+    """This console cannot read the host; its services may work."""
     for node in snapshot.nodes:
         if node.shell and node.health is Health.UNKNOWN and not awaited(node):
             says = f"The state of the host of {node.name} is unknown: {reason_of(node)}."
-            yield info("host-unknown", node.name, says)
+            yield info(node.name, says)
 
 
+@diagnosis("host-down", warning=Rank.REDUNDANCY + 10, step="check the host of {subject}", advice="check the host")
 def host_down(snapshot: Snapshot) -> Iterator[Finding]:
-    """A host refuses connections or is down."""
+    """The host is down."""
     for node in snapshot.nodes:
         if node.health is Health.DOWN:
-            yield warning("host-down", node.name, f"The host of {node.name} is down: {reason_of(node)}.")
+            yield warning(node.name, f"The host of {node.name} is down: {reason_of(node)}.")
 
 
+@diagnosis("disk-nearly-full", warning=Rank.DATA + 10, step="free disk space on {subject}", advice="free space")
 def disk_nearly_full(snapshot: Snapshot) -> Iterator[Finding]:
-    """A disk is fuller than the limit."""
+    """More than 90 % of the root disk is used."""
     for node in snapshot.nodes:
         if not node.disk_bytes or node.disk_used_bytes is None:
             continue
@@ -37,11 +44,18 @@ def disk_nearly_full(snapshot: Snapshot) -> Iterator[Finding]:
                 f"The disk of {node.name} is {percent:.0f} % full: {used:.0f} of {whole:.0f} GiB "
                 f"(limit {DISK_LIMIT_PERCENT} %)."
             )
-            yield warning("disk-nearly-full", node.name, says)
+            yield warning(node.name, says)
 
 
+@diagnosis(
+    "cache-too-large",
+    warning=Rank.RISK + 10,
+    step="limit the cache in mongod.conf",
+    preferred_steps=(resize_subject,),
+    advice="limit it with the command that the finding shows",
+)
 def cache_too_large(snapshot: Snapshot) -> Iterator[Finding]:
-    """A member's WiredTiger cache may outgrow the memory of its node; its mongod is then killed."""
+    """The WiredTiger cache may grow beyond the node's memory."""
     caches = {name: member.cache_bytes or 0 for member in snapshot.replica_set.members for name in _names(member)}
     for node in snapshot.nodes:
         if node.size is None and not caches.get(node.name):
@@ -57,22 +71,18 @@ def cache_too_large(snapshot: Snapshot) -> Iterator[Finding]:
             f"The WiredTiger cache of {node.name} may grow to {cache / GIB:.3g} GiB, but the node has only "
             f"{has.memory_bytes / GIB:.3g} GiB of memory: mongod may be killed. Limit the cache: {fix}."
         )
-        yield warning("cache-too-large", node.name, says)
+        yield warning(node.name, says)
 
 
 def _names(member: Member) -> tuple[str, str]:
     return member.address, member.name
 
 
+@diagnosis("looks-alike", warning=Rank.CONSOLE + 50, step="rename {subject}")
 def looks_alike(snapshot: Snapshot) -> Iterator[Finding]:
-    """A name contains characters that look like others, or that cannot be shown."""
+    """A name has unusual characters and may be mistaken for another."""
     tiers = (snapshot.app_servers, snapshot.balancers, snapshot.replica_set.members, snapshot.nodes)
     for name in sorted({thing.name for tier in tiers for thing in tier}):
         if not name.isascii() or "\\" in name:
             shown = name if name.isascii() else ascii(name)[1:-1]
-            yield warning(
-                "looks-alike", name, f"The name '{shown}' has unusual characters and may be mistaken for another name."
-            )
-
-
-DIAGNOSES: tuple[Diagnosis, ...] = (host_unknown, host_down, disk_nearly_full, cache_too_large, looks_alike)
+            yield warning(name, f"The name '{shown}' has unusual characters and may be mistaken for another name.")

@@ -2,12 +2,29 @@
 
 from collections.abc import Iterator
 
-from console.cluster.finding import Diagnosis, critical, info, warning
-from console.cluster.snapshot import Finding, Health, Snapshot
+from console.cluster.finding import NextStep, Rank, critical, diagnosis, info, warning
+from console.cluster.snapshot import Finding, Health, Severity, Snapshot
+
+SECTION = "Members"
 
 
+def _delete_from_file(finding: Finding, _: Snapshot) -> NextStep | None:
+    step = NextStep(says=f"delete {finding.subject} from the cluster file, or set `spare = true`")
+    return step if finding.severity is Severity.INFO else None
+
+
+@diagnosis(
+    "member-outside",
+    critical=Rank.DATA + 20,
+    warning=Rank.DATA + 20,
+    info=Rank.NOTICE + 10,
+    step="stop mongod on {subject}",
+    preferred_steps=(_delete_from_file,),
+    advice="stop it, and delete it from the cluster file. To use it again: empty its data directory, set `spare = "
+    "true` for its node in the cluster file, then `add-secondary`",
+)
 def member_outside(snapshot: Snapshot) -> Iterator[Finding]:
-    """A member of the cluster file is not in the configuration: it was removed, or a forced change left it out."""
+    """It is not in the replica set's configuration, but runs (critical if it accepts writes), or is down (info)."""
     for member in snapshot.replica_set.members:
         if member.configured or member.health is Health.UNKNOWN or not snapshot.replica_set.known:
             continue
@@ -16,20 +33,17 @@ def member_outside(snapshot: Snapshot) -> Iterator[Finding]:
                 f"{member.name} is down, and no longer in the replica set's configuration. Delete its [[nodes]] table, "
                 "or set `spare = true` in it to add the member again."
             )
-            yield info("member-outside", member.name, says)
+            yield info(member.name, says)
         elif member.writable:
             says = (
                 f"{member.name} accepts writes but is not in the replica set's configuration: clients may write to two "
                 "different sets. Stop it now."
             )
-            yield critical("member-outside", member.name, says)
+            yield critical(member.name, says)
         else:
             says = (
                 f"{member.name} is running but is not in the replica set's configuration ({member.state}): its data is "
                 "out of date. Stop it, or add it again: set `spare = true` in its [[nodes]] table, empty its data "
                 f"directory, and run `add-secondary {member.name}`."
             )
-            yield warning("member-outside", member.name, says)
-
-
-DIAGNOSES: tuple[Diagnosis, ...] = (member_outside,)
+            yield warning(member.name, says)

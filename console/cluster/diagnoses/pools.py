@@ -2,12 +2,30 @@
 
 from collections.abc import Iterable, Iterator
 
-from console.cluster.finding import Diagnosis, critical, grouped, info, listed, warning
+from console.cluster.finding import (
+    Rank,
+    Scope,
+    critical,
+    diagnosis,
+    grouped,
+    info,
+    listed,
+    warning,
+)
 from console.cluster.snapshot import Admin, Finding, Health, PoolMember, Snapshot
 
+SECTION = "Application servers and pools"
 
+
+@diagnosis(
+    "drain-lost",
+    critical=Rank.DATA + 30,
+    warning=Rank.DATA + 30,
+    advice="repeat `maint` or `drain`, or `ready` to accept it",
+    scope=Scope.SERVER,
+)
 def drain_lost(snapshot: Snapshot) -> Iterator[Finding]:
-    """A reload put a server back into service that an operator had taken out."""
+    """It was in maintenance (critical) or drained, and a reload made it ready."""
     for server in snapshot.app_servers:
         lost = [entry for entry in server.known_pools if entry.lost]
         if lost:
@@ -19,11 +37,12 @@ def drain_lost(snapshot: Snapshot) -> Iterator[Finding]:
                 f"of {who}. Run `{admin} {server.name}` to take it out of service again, or `ready {server.name}` "
                 "to leave it in service."
             )
-            yield (critical if was_maint else warning)("drain-lost", server.name, says, f"{admin} {server.name}")
+            yield (critical if was_maint else warning)(server.name, says, f"{admin} {server.name}")
 
 
+@diagnosis("pool-membership", warning=Rank.RISK + 40, advice="`add-server SERVER`", scope=Scope.SERVER)
 def pool_membership(snapshot: Snapshot) -> Iterator[Finding]:
-    """A server is missing from a backend on one load balancer, but not on another."""
+    """It is in a backend on one load balancer and not on another."""
     answering = [balancer for balancer in snapshot.balancers if balancer.health is Health.UP]
     for server in snapshot.app_servers:
         for backend in sorted({entry.backend for entry in server.known_pools}):
@@ -31,21 +50,29 @@ def pool_membership(snapshot: Snapshot) -> Iterator[Finding]:
             standing = {entry.balancer for entry in server.pools if entry.backend == backend}
             if lacking := {b.name for b in answering if backend in b.backends} - standing:
                 says = f"{server.name} is in {backend} on {listed(having)}, but not on {listed(lacking)}."
-                yield warning("pool-membership", server.name, says, f"add-server {server.name}")
+                yield warning(server.name, says, f"add-server {server.name}")
 
 
+@diagnosis("weights-differ", warning=Rank.RISK + 70, advice="`set-weight SERVER`", scope=Scope.SERVER)
 def weights_differ(snapshot: Snapshot) -> Iterator[Finding]:
-    """Load balancers have different weights for one server in the same backend."""
+    """Its weight differs between load balancers."""
     for server in snapshot.app_servers:
         for backend in sorted({entry.backend for entry in server.known_pools}):
             weights = {entry.balancer: entry.weight for entry in server.known_pools if entry.backend == backend}
             if len(set(weights.values())) > 1:
                 says = f"The weight of {server.name} in {backend} differs between load balancers: {grouped(weights)}."
-                yield warning("weights-differ", server.name, says, f"set-weight {server.name}")
+                yield warning(server.name, says, f"set-weight {server.name}")
 
 
+@diagnosis(
+    "server-not-in-config",
+    warning=Rank.RISK + 60,
+    step="add its line to the load balancer's configuration",
+    advice="add the line that the finding shows",
+    scope=Scope.SERVER,
+)
 def server_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
-    """A server was added at run time, so the next reload removes it."""
+    """It was added at run time; the next reload removes it."""
     for server in snapshot.app_servers:
         added = [entry for entry in server.known_pools if entry.dynamic]
         if added:
@@ -54,11 +81,17 @@ def server_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
                 f"{server.name} was added at run time: the next reload of {listed(entry.balancer for entry in added)} "
                 f"removes it. To keep it, add {'; '.join(lines)}"
             )
-            yield warning("server-not-in-config", server.name, says)
+            yield warning(server.name, says)
 
 
+@diagnosis(
+    "server-only-in-config",
+    info=Rank.NOTICE + 80,
+    step="remove its line from the load balancer's configuration",
+    advice="remove its line",
+)
 def server_only_in_config(snapshot: Snapshot) -> Iterator[Finding]:
-    """A server was deleted at run time, so the next reload adds it again."""
+    """It was deleted at run time; a reload adds it again."""
     configured: dict[str, list[str]] = {}
     for balancer in snapshot.balancers:
         for pool in balancer.pools if balancer.health is Health.UP else ():
@@ -66,11 +99,18 @@ def server_only_in_config(snapshot: Snapshot) -> Iterator[Finding]:
                 configured.setdefault(server, []).append(f"{pool.name} on {balancer.name}")
     for server, where in sorted(configured.items()):
         says = f"{server} was deleted at run time, but is still configured in {listed(where)}: a reload adds it again."
-        yield info("server-only-in-config", server, says)
+        yield info(server, says)
 
 
+@diagnosis(
+    "weight-not-in-config",
+    info=Rank.NOTICE + 70,
+    step="correct its weight in the load balancer's configuration",
+    advice="correct the line",
+    scope=Scope.SERVER,
+)
 def weight_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
-    """A weight was set at run time, so the next reload resets it."""
+    """Its weight was set at run time; a reload resets it."""
     for server in snapshot.app_servers:
         differing: dict[str, list[PoolMember]] = {}
         for entry in server.known_pools:
@@ -79,7 +119,7 @@ def weight_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
         if differing:
             weights = ", ".join(f"{weight} in {places(entries)}" for weight, entries in differing.items())
             says = f"The weight of {server.name} differs from the configuration: {weights}. A reload resets it."
-            yield info("weight-not-in-config", server.name, says)
+            yield info(server.name, says)
 
 
 def places(entries: Iterable[PoolMember]) -> str:
@@ -90,13 +130,3 @@ def places(entries: Iterable[PoolMember]) -> str:
 def _line(snapshot: Snapshot, entry: PoolMember) -> str:
     pool = snapshot.backend(entry.balancer, entry.backend)
     return pool.line_of(entry.server, entry.address, entry.weight) if pool else f"{entry.server} {entry.address}"
-
-
-OF_ONE_SERVER: tuple[Diagnosis, ...] = (
-    drain_lost,
-    pool_membership,
-    weights_differ,
-    server_not_in_config,
-    weight_not_in_config,
-)
-DIAGNOSES: tuple[Diagnosis, ...] = (*OF_ONE_SERVER, server_only_in_config)

@@ -4,26 +4,15 @@ from collections.abc import Sequence
 from functools import cached_property, lru_cache
 from operator import attrgetter, is_
 
+from console.cluster.immutable import list_compared_fields
 from console.cluster.snapshot.pools import PoolMember
 
 STATES = 10_000
 """The most states that are remembered."""
 
-_state_of_entry = attrgetter(
-    "balancer",
-    "backend",
-    "known",
-    "admin",
-    "check",
-    "checked",
-    "weight",
-    "written_weight",
-    "backup",
-    "stopping",
-    "agent",
-    "dynamic",
-    "lost",
-)
+_NOT_STATE = {"server", "address", "position", "options", "sessions", "queue"}
+"""Fields that differ between servers in the same state. Every other compared field is part of the state."""
+_state_of_entry = attrgetter(*(name for name in list_compared_fields(PoolMember) if name not in _NOT_STATE))
 
 
 class Entries(tuple[PoolMember, ...]):

@@ -1,0 +1,37 @@
+"""Findings on the oplog."""
+
+from collections.abc import Iterator
+
+from console.cluster.diagnoses.replica_set import answering_members
+from console.cluster.duration import span
+from console.cluster.finding import Rank, diagnosis, info, warning
+from console.cluster.oplog import LEAST_S, reach_s
+from console.cluster.snapshot import Finding, Snapshot
+
+SECTION = "Replica set"
+OPLOG_INFO_S = 86_400.0
+
+
+@diagnosis(
+    "oplog-window-short",
+    warning=Rank.RISK + 20,
+    info=Rank.NOTICE + 40,
+    step="enlarge the oplog",
+    advice="on the member that the finding names, run `db.adminCommand({replSetResizeOplog: 1, minRetentionHours: "
+    "24})`",
+)
+def oplog_window_short(snapshot: Snapshot) -> Iterator[Finding]:
+    """A member that is down for longer than the oplog window needs a full resync.
+
+    A warning below 1 hour, info below 24 hours.
+    """
+    known = [(reach, m.name) for m in answering_members(snapshot.replica_set) if (reach := reach_s(m)) is not None]
+    window_s, name = min(known, default=(OPLOG_INFO_S, ""))
+    if window_s >= OPLOG_INFO_S:
+        return
+    says = (
+        f"The oplog of {name} covers only {span(window_s)}: a member that is down for longer needs a full resync. "
+        f"On {name}, run `db.adminCommand({{replSetResizeOplog: 1, minRetentionHours: 24}})`."
+    )
+    # The subject is the set, because the member with the shortest oplog changes by chance.
+    yield (warning if window_s < LEAST_S else info)(snapshot.replica_set.title, says)
