@@ -20,7 +20,8 @@ from console.cluster.merging.pools import AppServers, Lost, PoolPlace, balancers
 from console.cluster.merging.spares import spare_members
 from console.cluster.observed import Latest, Observed, source
 from console.cluster.once import once
-from console.cluster.snapshot import Health, Snapshot
+from console.cluster.service.writes import judge_writes
+from console.cluster.snapshot import Health, Service, Snapshot
 from console.cluster.stability import Stability
 from console.cluster.standing import tolerates
 from console.cluster.text import cleaned
@@ -180,7 +181,8 @@ def _nodes(layout: Layout, role: str, resolved: Resolved) -> Nodes:
 
 
 def judged(snapshot: Snapshot) -> Snapshot:
-    """The same snapshot with its findings and tolerated losses."""
+    """The same snapshot with both answers on service, its findings and tolerated losses."""
+    snapshot = replace(snapshot, service=Service(writes=judge_writes(snapshot)))
     return replace(snapshot, tolerates=tolerates(snapshot), findings=diagnose(snapshot))
 
 

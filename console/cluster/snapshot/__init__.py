@@ -9,10 +9,12 @@ from console.cluster.snapshot.node import Node, Size
 from console.cluster.snapshot.picture import Approval, Bar, Finding, Hold, Lease, SetChange, Snapshot, Tolerates
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer, PoolMember, WrittenLine, all_sessions
 from console.cluster.snapshot.replica_set import Member, PeerView, ReplicaSet, SpareMember, SyncProgress, WriteConcern
+from console.cluster.snapshot.service import Answer, Result, Service
 from console.cluster.snapshot.words import Admin, Health, MemberState, ServiceState, Severity
 
 __all__ = [
     "Admin",
+    "Answer",
     "AppServer",
     "Approval",
     "Backend",
@@ -30,7 +32,9 @@ __all__ = [
     "PeerView",
     "PoolMember",
     "ReplicaSet",
+    "Result",
     "ServerLoad",
+    "Service",
     "ServiceState",
     "SetChange",
     "Severity",

@@ -9,6 +9,7 @@ from console.cluster.snapshot.load import Load
 from console.cluster.snapshot.node import Node
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer
 from console.cluster.snapshot.replica_set import Member, ReplicaSet, SpareMember
+from console.cluster.snapshot.service import Service
 from console.cluster.snapshot.words import Admin, Severity
 from console.cluster.text import count
 
@@ -119,6 +120,7 @@ class Snapshot(Immutable, kw_only=True):
     replica_set: ReplicaSet = field(default_factory=ReplicaSet)
     nodes: tuple[Node, ...] = ()
     tolerates: Tolerates = Tolerates()
+    service: Service = Service()
     findings: tuple[Finding, ...] = ()
     spare_servers: tuple[AppServer, ...] = ()
     """Application servers that are prepared and in no pool."""

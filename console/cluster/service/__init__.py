@@ -1,0 +1,1 @@
+"""Decides from the strongest evidence whether requests and writes succeed."""

@@ -1,0 +1,45 @@
+"""What clients get: whether requests and writes succeed."""
+
+from enum import StrEnum
+
+from console.cluster.immutable import Immutable, Uncompared
+
+
+class Result(StrEnum):
+    """Whether the operations of clients succeed."""
+
+    YES = "yes"
+    PARTLY = "partly"
+    NO = "no"
+    NOT_MEASURED = "not measured"
+
+
+class Answer(Immutable, kw_only=True):
+    """Whether requests, or writes, succeed."""
+
+    result: Result = Result.NOT_MEASURED
+    evidence: Uncompared[str] = "not read yet"
+    """What shows it, or why it is not measured; a phrase without a full stop."""
+    figure: Uncompared[str] = ""
+    """One number for the first line of the screen: `238/s`, `4 ms`, or the share that fails, `66 %`."""
+    age_s: Uncompared[float | None] = None
+    """Seconds since the evidence was read."""
+    pending: Uncompared[bool] = False
+    """Another reading may change the result, so commands that run once take one."""
+
+    @property
+    def failing(self) -> bool:
+        """Some or all operations fail."""
+        return self.result in (Result.PARTLY, Result.NO)
+
+
+class Service(Immutable, kw_only=True):
+    """Both answers. The verdict, runs and runbooks read them, and do not decide again."""
+
+    requests: Answer = Answer()
+    writes: Answer = Answer()
+
+    @property
+    def answers(self) -> dict[str, Answer]:
+        """Both answers, by the name that operators see."""
+        return {"requests": self.requests, "writes": self.writes}
