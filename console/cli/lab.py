@@ -88,7 +88,10 @@ FAULTS = {
     "pause": "Pause the process of a node (SIGSTOP).",
     "resume": "Resume a paused node (SIGCONT).",
     "partition": "Block all traffic to a node; connections hang without a reset.",
-    "heal": "Repair a node: start or resume its process, and unblock its traffic.",
+    "fail": "Make an application server answer 500 while it passes its health check.",
+    "lock": "Lock a member for a backup (fsyncLock).",
+    "close": "Disable the frontends of a load balancer.",
+    "heal": "Repair a node: start or resume its process, and end its other faults.",
 }
 for fault, words in FAULTS.items():
     lab.add_command(_fault(fault, words))

@@ -1,7 +1,7 @@
 """The lab: a real cluster on the loopback interface, started without root."""
 
 from console.lab.error import LabError
-from console.lab.faults import heal, kill, partition, pause, resume
+from console.lab.faults import close, fail, heal, kill, lock, partition, pause, resume
 from console.lab.green import await_green
 from console.lab.lifecycle import down, up
 from console.lab.report import reset_gap, traffic_report
@@ -12,9 +12,12 @@ __all__ = [
     "LabStatus",
     "NodeStatus",
     "await_green",
+    "close",
     "down",
+    "fail",
     "heal",
     "kill",
+    "lock",
     "partition",
     "pause",
     "reset_gap",

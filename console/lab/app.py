@@ -29,7 +29,10 @@ Answer = tuple[int, object]
 class Application:
     """Answers requests with data from the replica set."""
 
-    def __init__(self, name: str, token: str, workers: int, client: AsyncMongoClient[Document]) -> None:
+    def __init__(
+        self, name: str, token: str, workers: int, client: AsyncMongoClient[Document], fault_file: Path | None = None
+    ) -> None:
+        self._fault_file = fault_file
         self._base64 = name == BASE64_NODE
         self._token = token
         self._workers = workers
@@ -46,6 +49,10 @@ class Application:
                 return await self._health(method, target.query, request.body)
             case "GET", "/status":
                 return self._status(target.query)
+            case _ if self._fault_file and self._fault_file.exists():
+                return 500, {"error": "caused by `watchkeeper lab fail`"}
+            case (("GET" | "HEAD"), "/"):
+                return 200, {"application": "lab"}
             case "POST", "/write":
                 return await self._worked(self._write(request.body))
             case "GET", "/read":
@@ -129,7 +136,9 @@ async def _serve(layout: Layout, name: str, workers: int) -> None:
         timeoutMS=6000,
         maxPoolSize=20,
     )
-    server = Server(name, Application(name, layout.secret("health.token"), workers, client).answer)
+    server = Server(
+        name, Application(name, layout.secret("health.token"), workers, client, layout.fault_file(node)).answer
+    )
     await server.listen(layout.real_address(node), layout.ports.app)
     stop = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)

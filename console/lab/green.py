@@ -1,11 +1,10 @@
 """Checks whether a lab is healthy: all nodes running, the replica set complete, all servers UP."""
 
-import socket
 import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from console.lab import replica_set
+from console.lab import balancer, replica_set
 from console.lab.error import LabError
 from console.lab.layout import Layout, Node, of_role
 from console.lab.record import load
@@ -53,10 +52,6 @@ def pools_up(layout: Layout) -> bool:
     return True
 
 
-def _servers(layout: Layout, balancer: Node) -> Iterator[dict[str, str]]:
-    with socket.socket(socket.AF_UNIX) as admin:
-        admin.settimeout(1)
-        admin.connect(str(layout.socket(balancer.name)))
-        admin.sendall(b"show stat -1 4 -1\n")
-        rows = [row.split(",") for row in admin.makefile().read().splitlines()]
+def _servers(layout: Layout, node: Node) -> Iterator[dict[str, str]]:
+    rows = [row.split(",") for row in balancer.send(layout, node, "show stat -1 4 -1").splitlines()]
     return (dict(zip(rows[0], row, strict=False)) for row in rows[1:] if len(row) > 1)

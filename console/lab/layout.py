@@ -89,6 +89,10 @@ class Layout(msgspec.Struct, frozen=True):
         """Return the path of a unix socket, short enough to bind."""
         return Path(self.sockets, f"{name}.sock")
 
+    def fault_file(self, node: Node) -> Path:
+        """Return the path of the file that exists after `fail`, `lock` or `close`, until a repair or a restart."""
+        return self.path(f"{node.name}.fault")
+
     def secret(self, name: str) -> str:
         """Return the text of a secret file of this lab."""
         return self.path(name).read_text()

@@ -47,6 +47,7 @@ def begin(record: Record, node: Node) -> None:
         LabError: its program can't be executed.
     """
     argv = _command(record, node)
+    record.layout.fault_file(node).unlink(missing_ok=True)
     try:
         size = record.sizes.get(node.name)
         record.processes[node.name] = processes.start(argv, record.layout.path(), node.name, size)

@@ -27,6 +27,7 @@ ROLES: dict[str, list[tuple[str, str]]] = {
 }
 # Elections and first heartbeats at these intervals take one second instead of ten.
 START_SETTINGS = {"electionTimeoutMillis": 1000, "heartbeatIntervalMillis": 100}
+LOCK_TIMEOUT_MS = 10_000
 
 
 def initiate(layout: Layout, alive: Callable[[], None], patience_s: float) -> None:
@@ -102,6 +103,34 @@ def missing(layout: Layout, entries: list[str]) -> list[str]:
             f"Cannot check for lost writes: {error}. Repair the members first with `watchkeeper lab heal NODE`"
         ) from error
     return lost
+
+
+def set_backup_lock(layout: Layout, node: Node, *, locked: bool) -> None:
+    """Lock a member as `db.fsyncLock()` does, or release all of its locks.
+
+    Raises:
+        LabError: the member does not answer, or refuses.
+    """
+    import pymongo
+
+    client: Client = pymongo.MongoClient(
+        layout.real_address(node),
+        layout.ports.mongodb,
+        directConnection=True,
+        username="operator",
+        password=layout.secret("operator.password"),
+        serverSelectionTimeoutMS=LOCK_TIMEOUT_MS,
+        socketTimeoutMS=LOCK_TIMEOUT_MS,
+    )
+    try:
+        with client:
+            while bool(client.admin.command({"currentOp": 1, "op": "none"}).get("fsyncLock")) != locked:
+                client.admin.command({"fsync": 1, "lock": True} if locked else {"fsyncUnlock": 1})
+    except pymongo.errors.PyMongoError as error:
+        raise LabError(
+            f"Cannot {'lock' if locked else 'unlock'} {node.name}: {error}. It must be a running member of the replica "
+            "set; see `watchkeeper --cluster lab status`"
+        ) from error
 
 
 def _until(deadline: float, alive: Callable[[], None], what: str, met: Callable[[], object]) -> None:

@@ -11,7 +11,8 @@ from console.lab.error import LabError
 from console.lab.layout import NODES, Role
 from console.lab.record import Record, load
 
-State = Literal["running", "paused", "partitioned", "dead"]
+State = Literal["running", "paused", "partitioned", "dead", "failing", "locked", "closed"]
+FAULT_STATES: dict[Role, State] = {"app": "failing", "member": "locked", "balancer": "closed"}
 
 
 class NodeStatus(Immutable):
@@ -74,6 +75,8 @@ def of(record: Record) -> LabStatus:
         state: State = processes.life(started)
         if state == "running" and node.name in partitioned:
             state = "partitioned"
+        elif state == "running" and layout.fault_file(node).exists():
+            state = FAULT_STATES[node.role]
         port = layout.ports.of(node.role)[0]
         nodes.append(NodeStatus(node.name, node.role, layout.address(node), port, started.pid, state))
     urls = tuple(f"http://{address}:{port}" for _, address, port in layout.fronts())

@@ -1,0 +1,73 @@
+"""Faults of the lab that leave every process running, judged by what a client gets."""
+
+import http.client
+from contextlib import closing
+
+import pymongo
+import pytest
+
+from console import lab as labs
+from console.lab.record import load
+from tests.conftest import RunningLab
+from tests.live.test_lab import health, node
+
+pytestmark = pytest.mark.live
+
+
+def request(target: labs.NodeStatus, method: str = "GET", path: str = "/read", timeout_s: float = 20) -> int | None:
+    """The status of the answer on a new connection; None if there is none."""
+    with closing(http.client.HTTPConnection(target.address, target.port, timeout=timeout_s)) as connection:
+        try:
+            connection.request(method, path, '{"id": "fault"}' if method == "POST" else None)
+            return connection.getresponse().status
+        except OSError:
+            return None
+
+
+def find_primary(lab: RunningLab) -> str:
+    with pymongo.MongoClient(load(lab.name, lab.state_dir).layout.uri()) as client:
+        address = client.admin.command("hello")["me"]
+    return next(found.name for found in lab.status.nodes if f"{found.address}:{found.port}" == address)
+
+
+def test_a_failing_server_answers_500_and_passes_its_health_check(broken_lab: RunningLab) -> None:
+    server = node(broken_lab, "app1")
+    labs.fail(broken_lab.name, broken_lab.state_dir, "app1")
+    assert (broken_lab.state("app1"), request(server), request(server, path="/")) == ("failing", 500, 500)
+    assert health(server, (broken_lab.status.dir / "health.token").read_text())["errors"] == []
+    broken_lab.heal("app1")
+    assert (broken_lab.state("app1"), request(server), request(server, path="/")) == ("running", 200, 200)
+
+
+def test_a_locked_primary_blocks_writes_until_it_is_healed(broken_lab: RunningLab) -> None:
+    primary, server = find_primary(broken_lab), node(broken_lab, "app1")
+    for _ in range(2):
+        labs.lock(broken_lab.name, broken_lab.state_dir, primary)
+    assert broken_lab.state(primary) == "locked"
+    assert request(server, "POST", "/write", timeout_s=2) != 200
+    broken_lab.heal(primary)
+    assert (broken_lab.state(primary), request(server, "POST", "/write")) == ("running", 200)
+
+
+def test_a_closed_load_balancer_answers_no_new_client(broken_lab: RunningLab) -> None:
+    balancer = node(broken_lab, "lb1")
+    labs.close(broken_lab.name, broken_lab.state_dir, "lb1")
+    assert (broken_lab.state("lb1"), request(balancer, timeout_s=2)) == ("closed", None)
+    assert request(node(broken_lab, "lb2")) == 200
+    broken_lab.heal("lb1")
+    assert (broken_lab.state("lb1"), request(balancer)) == ("running", 200)
+
+
+@pytest.mark.parametrize(
+    ("fault", "name", "message"),
+    [
+        ("fail", "db1", "db1 is not an application server; use one of app1, app2, app3"),
+        ("lock", "lb1", "lb1 is not a member"),
+        ("lock", "db4", "Cannot lock db4.*must be a running member"),
+        ("close", "app1", "app1 is not a load balancer"),
+    ],
+)
+def test_a_fault_is_refused_for_another_kind_of_node(lab: RunningLab, fault: str, name: str, message: str) -> None:
+    with pytest.raises(labs.LabError, match=message):
+        getattr(labs, fault)(lab.name, lab.state_dir, name)
+    assert lab.state(name) == "running"
