@@ -7,7 +7,7 @@ Copy them with `msgspec.structs.replace`. Plugins may also use `replace`, `field
 from collections.abc import Callable
 from dataclasses import Field, field, fields, make_dataclass
 from functools import cache
-from inspect import Parameter, signature
+from inspect import Parameter, get_annotations, signature
 from operator import attrgetter
 from typing import Annotated, Any, ClassVar, TypeVar, dataclass_transform
 
@@ -37,7 +37,7 @@ class Immutable(msgspec.Struct, frozen=True):
     def __init_subclass__(cls, **options: Any) -> None:
         """Compare only some fields if others are `Uncompared`."""
         super().__init_subclass__(**options)
-        if any(map(_is_uncompared, vars(cls).get("__annotations__", {}).values())):
+        if any(map(_is_uncompared, get_annotations(cls).values())):
             cls.__eq__ = _equal  # type: ignore[method-assign,assignment]
             cls.__hash__ = _hash  # type: ignore[method-assign,assignment]
 
@@ -69,7 +69,7 @@ def _compared(kind: type[Immutable]) -> Callable[[Any], Any]:
 def _annotations(kind: type[Immutable]) -> dict[str, Any]:
     found: dict[str, Any] = {}
     for base in reversed(kind.__mro__):
-        found |= vars(base).get("__annotations__", {})
+        found |= get_annotations(base)
     return {name: found[name] for name in kind.__struct_fields__}
 
 
