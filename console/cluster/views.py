@@ -20,6 +20,7 @@ from console.cluster.snapshot import (
     PoolMember,
     ServiceState,
     SetChange,
+    SetFacts,
     Size,
     SpareMember,
     WriteConcern,
@@ -78,6 +79,12 @@ class MemberConfig(Immutable, kw_only=True):
     options: tuple[str, ...] = ()
     """Its other options that differ from the default, in MongoDB's syntax."""
 
+    @property
+    def tags(self) -> tuple[tuple[str, str], ...]:
+        """(name, value) of each tag among its options."""
+        pairs = (option.removeprefix("tags.").partition("=") for option in self.options if option.startswith("tags."))
+        return tuple((name, value.strip('"')) for name, _, value in pairs)
+
 
 class MemberView(Immutable, kw_only=True):
     """One member's own view: of itself, of its peers, and of the configuration it holds.
@@ -106,6 +113,8 @@ class MemberView(Immutable, kw_only=True):
     """False when the member accepts commands without a login; None while unknown."""
     write_concern: WriteConcern | None = None
     """The default write concern of the set, if this member could report it."""
+    facts: SetFacts = SetFacts()
+    """What this member knows about the whole set."""
 
 
 class HostView(Immutable, kw_only=True):

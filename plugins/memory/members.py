@@ -58,7 +58,11 @@ class Members:
     syncing: set[str] = field(default_factory=set)
     stale: set[str] = field(default_factory=set)
     """Members too stale for any oplog: they vote, but never catch up."""
-    write_concern: str = ""
+    locked: set[str] = field(default_factory=set)
+    """Members that are locked for a backup."""
+    index_builds: tuple[str, ...] = ()
+    """The collections on which all members are building an index."""
+    write_concern: int | str = ""
     """The default write concern set by an administrator; empty: MongoDB derives it from the configuration."""
     frozen: dict[str, int] = field(default_factory=dict)
     """The seconds for which each member was frozen."""

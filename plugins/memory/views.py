@@ -88,6 +88,8 @@ def member_view(world: World, name: str) -> MemberView:
             election_at=world.elected_at if leads else None,
             process_id=name,
             too_stale=name in world.stale,
+            backup_lock=name in world.locked,
+            index_builds=world.index_builds,
         ),
         set_name="rs0",
         peers=tuple(_peer(world, peer) for peer in world.members),

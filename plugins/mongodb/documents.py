@@ -1,12 +1,13 @@
 """Converts the answers of a mongod (hello, replSetGetStatus, the configuration) to observations."""
 
+import json
 from datetime import UTC, datetime
 from typing import Any
 
 from msgspec.structs import replace
 
 from console.cluster.immutable import Immutable
-from console.cluster.snapshot import Health, Member, MemberState, SyncProgress, WriteConcern
+from console.cluster.snapshot import Health, Member, MemberState, PeerView, SetFacts, SyncProgress, WriteConcern
 from console.cluster.views import MemberView
 
 from .configuration import Document, lines
@@ -28,7 +29,10 @@ class Facts(Immutable, kw_only=True):
     config: Document | None = None
     ping_ms: float | None = None
     version: str = ""
-    slow: "Slow | None" = None
+    measured: Member = Member(name="", address="")
+    """The member with only the values from `measurements`."""
+    replica_set: SetFacts = SetFacts()
+    write_concern: WriteConcern | None = None
     operable: bool | None = None
     """Whether the operator's user may change the replica set."""
     configurable: bool = True
@@ -38,26 +42,16 @@ class Facts(Immutable, kw_only=True):
     """It has never had a configuration, as its error to replSetGetStatus shows."""
 
 
-class Slow(Immutable, kw_only=True):
-    """Values that change slowly or are expensive to read."""
-
-    oplog_window_s: float | None = None
-    oplog_full_s: float | None = None
-    data_bytes: int | None = None
-    cache_bytes: int | None = None
-    compatibility: str = ""
-    write_concern: WriteConcern | None = None
-
-
 def member_view(facts: Facts) -> MemberView:
     """The observation of a member that answers."""
     status, config = facts.status or {}, facts.config or {}
     settings = config.get("settings", {})
+    members = peers(status)
     return MemberView(
         address=facts.address,
-        itself=_itself(facts, status),
+        itself=_itself(facts, status, members),
         set_name=str(facts.hello.get("setName", "")),
-        peers=peers(status),
+        peers=members,
         config=lines(config),
         config_version=_whole(config.get("version")),
         heartbeat_s=settings.get("heartbeatIntervalMillis", 2000) / 1000,
@@ -65,7 +59,8 @@ def member_view(facts: Facts) -> MemberView:
         operable=_operable(facts),
         configurable=facts.access_control is False or facts.configurable,
         access_control=facts.access_control,
-        write_concern=facts.slow.write_concern if facts.slow else None,
+        write_concern=_with_mode(facts.write_concern, settings),
+        facts=replace(facts.replica_set, chaining=bool(settings.get("chainingAllowed", True)) if config else None),
         names=_names(facts, status, config),
     )
 
@@ -103,11 +98,18 @@ def config_held(status: Document) -> tuple[int, int] | None:
 
 
 def write_concern(answer: Document) -> WriteConcern:
-    """The default write concern from getDefaultRWConcern; `w: 1` if none is set."""
+    """The default write concern from its section of serverStatus; `w: 1` if none is set."""
     found = answer.get("defaultWriteConcern") or {}
     # 4.4 reports no source, and only values set by an administrator.
     source = answer.get("defaultWriteConcernSource", "global" if found else "implicit")
-    return WriteConcern(w=found.get("w", 1), explicit=source == "global")
+    w, explicit = found.get("w", 1), source == "global"
+    if isinstance(w, dict):  # the tags of a mode, without a name
+        return WriteConcern(w=json.dumps(w), explicit=explicit, mode=_mode(w))
+    return WriteConcern(w=w if isinstance(w, str) else int(w), explicit=explicit)
+
+
+def _mode(tags: Document) -> tuple[tuple[str, int], ...]:
+    return tuple(sorted((str(tag), int(count)) for tag, count in tags.items()))
 
 
 def term(hello: Document) -> int | None:
@@ -138,6 +140,13 @@ def clock_ahead_s(hello: Document, at: datetime) -> float | None:
     return (server_at - at).total_seconds() if server_at else None
 
 
+def _with_mode(default: WriteConcern | None, settings: Document) -> WriteConcern | None:
+    """The write concern with the definition of its custom mode, if it has one."""
+    if default is None or not (mode := settings.get("getLastErrorModes", {}).get(default.w)):
+        return default
+    return replace(default, mode=_mode(mode))
+
+
 def _operable(facts: Facts) -> bool | None:
     """Whether this console can change the replica set: it has no access control, or the operator's user may do it."""
     if facts.access_control is False:
@@ -145,12 +154,12 @@ def _operable(facts: Facts) -> bool | None:
     return None if facts.access_control is None and not facts.operable else facts.operable
 
 
-def _itself(facts: Facts, status: Document) -> Member:
-    hello, slow, own = facts.hello, facts.slow or Slow(), _own(status)
+def _itself(facts: Facts, status: Document, members: tuple[PeerView, ...]) -> Member:
+    hello, own = facts.hello, _own(status)
     terms = [known for known in (_whole(status.get("term")), term(hello)) if known is not None]
     state = _state(hello, own, facts.awaits_config)
-    return Member(
-        name="",
+    return replace(
+        facts.measured,
         address=_own_address(facts, status),
         state=state,
         health=Health.UP,
@@ -164,14 +173,9 @@ def _itself(facts: Facts, status: Document) -> Member:
         ping_ms=facts.ping_ms,
         sync_source=own.get("syncSourceHost") or own.get("syncingTo") or None,
         progress=_progress(status.get("initialSyncStatus")),
-        oplog_window_s=slow.oplog_window_s,
-        oplog_full_s=slow.oplog_full_s,
-        data_bytes=slow.data_bytes,
-        cache_bytes=slow.cache_bytes,
-        compatibility=slow.compatibility,
         election_at=_utc(status.get("electionCandidateMetrics", {}).get("newTermStartDate")),
         process_id=process_id(hello),
-        lag_s=next((peer.lag_s for peer in peers(status) if peer.address == own.get("name")), None),
+        lag_s=next((peer.lag_s for peer in members if peer.address == own.get("name")), None),
     )
 
 

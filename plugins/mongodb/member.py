@@ -24,7 +24,7 @@ from .answers import MemberAnswers
 from .calls import Calls
 from .client import Login, Options, measured_ping_ms
 from .configuration import Document
-from .documents import Facts, Slow, member_view, process_id, unseen, with_problem
+from .documents import Facts, member_view, process_id, unseen, with_problem
 from .errors import (
     CALL_ERRORS,
     CLOSED,
@@ -32,11 +32,11 @@ from .errors import (
     connection_problem,
     is_connection_problem,
 )
+from .measurements import MEASUREMENTS
+from .measuring import Measuring
 from .rights import Allowed
-from .slow import slowly
+from .roles import monitoring_grant
 
-SLOWLY_EVERY_S, SLOWLY_CALM_S = 10.0, 60.0
-"""How old slow values may be in a complete read, and otherwise."""
 CALM_TIMES = 2.0
 """While nothing changes, the status is read this many times less often; it stays younger than FRESH_S."""
 
@@ -65,8 +65,7 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
         self._news = asyncio.Event()
         """Set by a pushed change, and by the end."""
         self._closing = False
-        self._slow: tuple[float, Slow] = (float("-inf"), Slow())
-        self._slowly = asyncio.Lock()
+        self._measuring = Measuring(MEASUREMENTS, lambda: monitoring_grant(login, options))
         self._unreachable: tuple[Health, str] | None = (Health.UNKNOWN, "not read yet")
         self._untold = ""
         """Why it answers hello but not replSetGetStatus."""
@@ -91,6 +90,7 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
     def _view(self) -> MemberView:
         if self._hello is None:
             return unseen(self.address, *self._never_answered())
+        results = self._measuring.results
         facts = Facts(
             address=self.address,
             hello=self._hello,
@@ -98,7 +98,9 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
             config=self._config,
             ping_ms=self._ping_ms,
             version=self._version or "",
-            slow=self._slow[1],
+            measured=results.member,
+            replica_set=results.replica_set,
+            write_concern=results.write_concern,
             operable=self.allowed.changes if self.allowed else None,
             configurable=self.allowed is None or self.allowed.configures,
             access_control=self.access_control,
@@ -174,16 +176,16 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
             # A first timeout at startup is more likely caused by this machine than by the member.
             hello = await self._look()
         self._asked = True
-        self._publish(self.view)
+        self._publish(view := self.view)
         if hello is not None and (self._version is None or process_id(hello) != self._process):
             with suppress(*CALL_ERRORS):  # retried with the next read
                 await self._meet(hello)
-                self._publish(self.view)
-        if not self._unreachable and not self._untold:
-            async with self._slowly:  # another read waits for these values too: a plan needs them
-                if time.monotonic() - self._slow[0] >= (SLOWLY_CALM_S if current else SLOWLY_EVERY_S):
-                    await self._ask_slowly()
-        return self.view
+            self._publish(view := self.view)
+        if not hello or not self._status or self._unreachable or self._untold:
+            return view
+        if await self._measuring.measure(self._client(hello), hello, self._status, complete=current is None):
+            self._publish(view := self.view)
+        return view if current else self.view
 
     async def _look(self, current: Document | None = None) -> Document | None:
         """The answer to hello, if any; an error is kept for the observation."""
@@ -220,16 +222,6 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
         """Stop the monitor and close the connections."""
         await self._calls.close()
         await asyncio.gather(*(client.close() for client in (self._main, self._anonymous) if client))
-
-    async def _ask_slowly(self) -> None:
-        """Read the slow values; a failure does not affect the member's health, and the last values are kept."""
-        hello = self._hello or {}
-        self._slow = (time.monotonic(), self._slow[1])
-        if hello.get("arbiterOnly"):
-            return
-        with suppress(BSONError, *CALL_ERRORS, *MALFORMED):
-            self._slow = (time.monotonic(), await slowly(self._client(hello), hello))
-            self._publish(self.view)
 
     def _never_answered(self) -> tuple[Health, str]:
         """Why there is no answer yet; a member that requires TLS or rejects the certificate closes the connection.

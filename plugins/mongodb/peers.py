@@ -34,6 +34,7 @@ def _peer(member: Document, date: datetime | None, newest: datetime | None) -> P
         says=str(member.get("lastHeartbeatMessage", "")),
         heartbeat_age_s=max(0.0, (date - heard).total_seconds()) if date and heard else None,
         lag_s=lag_s,
+        up_s=float(member["uptime"]) if "uptime" in member else None,
     )
 
 

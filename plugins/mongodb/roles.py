@@ -8,6 +8,7 @@ from console.cluster.immutable import Immutable
 from console.ports.protocols import Permission, Use
 
 from .client import EXTERNAL, Login, Options
+from .errors import grant_command
 from .lease import DATABASE
 from .settings import SetSettings
 
@@ -46,7 +47,7 @@ def _on(database: str, collection: str, *actions: str) -> Privilege:
 READS = (
     _cluster(
         *("replSetGetStatus", "replSetGetConfig", "serverStatus"),
-        *("getParameter", "getDefaultRWConcern", "listDatabases"),
+        *("getParameter", "getDefaultRWConcern", "listDatabases", "inprog", "getLog"),
     ),
     _on("", "", "dbStats"),
     _on("config", "", "dbStats"),
@@ -123,6 +124,12 @@ def permissions(use: Use, settings: SetSettings, options: Options, access_contro
     text = "\n".join([*map(str, roles), *(user.granted(those) for user, those in users.items())])
     notes = [ACCESS_CONTROL[access_control], *_missing(use, settings, options)]
     return Permission(where=WHERE, text=text, note=" ".join(note for note in notes if note), comment="//")
+
+
+def monitoring_grant(login: Login, options: Options) -> str:
+    """One command that allows every measurement, whichever roles the monitoring user has."""
+    user = User.of(login, options, MONITOR)
+    return grant_command(user.name, user.database, "clusterMonitor", "admin")
 
 
 def copying(login: Login, options: Options, database: str, collection: str) -> Permission:

@@ -43,15 +43,3 @@ async def test_a_stop_during_the_first_read_ends_the_watch_without_another_wait(
         await asyncio.wait_for(polling, 60)
     finally:
         await watch.close()
-
-
-async def test_a_busy_machine_does_not_end_the_watch(unused_port: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def busy(*_: object) -> None:
-        raise RuntimeError("the pool timed out")
-
-    monkeypatch.setattr("plugins.mongodb.member.slowly", busy)
-    watch = MemberWatch(f"127.0.0.1:{unused_port}", {}, Login(), 1.5, lambda view: None, lambda: False)
-    try:
-        await watch._ask_slowly()
-    finally:
-        await watch.close()

@@ -3,14 +3,14 @@
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from console.cluster.fresh import NOT_LOOKED_AT
 from console.cluster.identity import Nodes, Roster, roster
 from console.cluster.immutable import Immutable
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.observed import Known, Observed, known
-from console.cluster.snapshot import Health, Member, MemberState, Node, PeerView, ReplicaSet, ServiceState
+from console.cluster.snapshot import Health, Member, MemberState, Node, PeerView, ReplicaSet, ServiceState, SetFacts
 from console.cluster.views import MemberConfig, MemberView
 
 
@@ -87,8 +87,16 @@ def replica_set(
         configurable=all(w.view.configurable for w in trusted),
         access_control=next((w.view.access_control for w in trusted if w.view.access_control is not None), None),
         write_concern=next((w.view.write_concern for w in trusted if w.view.write_concern is not None), None),
+        facts=_merge_facts([w.view.facts for w in trusted]),
     )
     return whole, members
+
+
+def _merge_facts(reports: Sequence[SetFacts]) -> SetFacts:
+    """Each fact from the first report that has it."""
+    return SetFacts(
+        **{name: value for facts in reversed(reports) for name, value in asdict(facts).items() if value is not None}
+    )
 
 
 def _counts(one: Observed[MemberView], now_s: float, stale_after_s: float) -> Known:
@@ -170,6 +178,7 @@ def _member(line: MemberConfig, members: Roster, reports: _Reports) -> Member:
         delay_s=line.delay_s,
         newly_added=line.newly_added,
         options=line.options,
+        tags=line.tags,
         believes_primary=_in_the_sets_words(members, itself.believes_primary),
         sync_source=_in_the_sets_words(members, itself.sync_source),
         lag_s=_lag_s(own, reports.judge, seen),

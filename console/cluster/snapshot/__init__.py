@@ -8,7 +8,18 @@ from console.cluster.snapshot.load import Load, ServerLoad
 from console.cluster.snapshot.node import Node, Size
 from console.cluster.snapshot.picture import Approval, Bar, Finding, Hold, Lease, SetChange, Snapshot, Tolerates
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer, PoolMember, WrittenLine, all_sessions
-from console.cluster.snapshot.replica_set import Member, PeerView, ReplicaSet, SpareMember, SyncProgress, WriteConcern
+from console.cluster.snapshot.replica_set import (
+    Connections,
+    Member,
+    MissingPrivilege,
+    PeerView,
+    ReplicaSet,
+    Rollback,
+    SetFacts,
+    SpareMember,
+    SyncProgress,
+    WriteConcern,
+)
 from console.cluster.snapshot.service import Answer, Result, Service
 from console.cluster.snapshot.words import Admin, Health, MemberState, ServiceState, Severity
 
@@ -20,6 +31,7 @@ __all__ = [
     "Backend",
     "Balancer",
     "Bar",
+    "Connections",
     "Entries",
     "Finding",
     "Health",
@@ -28,15 +40,18 @@ __all__ = [
     "Load",
     "Member",
     "MemberState",
+    "MissingPrivilege",
     "Node",
     "PeerView",
     "PoolMember",
     "ReplicaSet",
     "Result",
+    "Rollback",
     "ServerLoad",
     "Service",
     "ServiceState",
     "SetChange",
+    "SetFacts",
     "Severity",
     "Size",
     "Snapshot",

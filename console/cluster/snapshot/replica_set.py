@@ -16,6 +16,8 @@ class PeerView(Immutable, kw_only=True):
     """The last heartbeat message, where there is one."""
     heartbeat_age_s: Uncompared[float | None] = None
     lag_s: Uncompared[float | None] = None
+    up_s: Uncompared[float | None] = None
+    """For how long it has been seen as up; for the member itself, the age of its process."""
 
 
 class SyncProgress(Immutable, kw_only=True):
@@ -25,6 +27,45 @@ class SyncProgress(Immutable, kw_only=True):
     total_bytes: int
     failed_attempts: int = 0
     remaining_s: float | None = None
+
+
+NEARLY_USED = 0.8
+"""The share of the connection limit from which there is a warning."""
+
+
+class Connections(Immutable, kw_only=True):
+    """The incoming connections of a member; their number changes all the time, so only its level is compared."""
+
+    used: Uncompared[int]
+    limit: Uncompared[int]
+    nearly_used: bool
+    used_up: bool
+
+    @classmethod
+    def of(cls, used: int, limit: int) -> "Connections":
+        """With its level; a client needs two connections, one of them to monitor the member."""
+        return cls(used=used, limit=limit, nearly_used=used >= NEARLY_USED * limit, used_up=limit - used < 2)
+
+
+class Rollback(Immutable, kw_only=True):
+    """A member has discarded writes that the new Primary does not have."""
+
+    at: datetime
+    time_known: bool = True
+    """False if `at` is only the earliest possible time."""
+    writes: int | None = None
+    """The number of discarded operations, if known."""
+    collections: tuple[str, ...] = ()
+    directory: str = ""
+    """Where the member has saved the documents, if known."""
+
+
+class MissingPrivilege(Immutable, kw_only=True):
+    """Something that is not measured because the user may not read it."""
+
+    subject: str
+    grant: str
+    """The command that allows it."""
 
 
 _VOTES_IN = (
@@ -88,6 +129,24 @@ class Member(Immutable, kw_only=True):
     """The identity of the process, the same at every address."""
     seen_by: tuple[tuple[str, PeerView], ...] = ()
     """(name of the peer, what it reports about this member)."""
+    tags: tuple[tuple[str, str], ...] = ()
+    """(name, value) from the configuration."""
+    backup_lock: bool | None = None
+    """It is locked with db.fsyncLock() and applies no writes; None if not measured."""
+    index_builds: tuple[str, ...] | None = None
+    """The collections on which it is building an index; None if not measured."""
+    connections: Connections | None = None
+    closes_connections: bool = False
+    """It accepts new connections and closes them without an answer."""
+    certificate_expires_at: datetime | None = None
+    certificate_expired: bool = False
+    """By its own clock, or as the TLS handshake shows."""
+    disk_bytes: Uncompared[int | None] = None
+    """The size of the file system of its data directory."""
+    disk_used_bytes: Uncompared[int | None] = None
+    rollback: Rollback | None = None
+    """The latest one of its process."""
+    missing_privileges: tuple[MissingPrivilege, ...] = ()
     age_s: Uncompared[float | None] = None
 
     @property
@@ -114,6 +173,7 @@ class Member(Immutable, kw_only=True):
             and self.voting
             and self.data_bearing
             and not self.too_stale
+            and not self.backup_lock
             and not self.delay_s
         )
 
@@ -158,9 +218,22 @@ class WriteConcern(Immutable, kw_only=True):
     """The default write concern of the replica set."""
 
     w: int | str
-    """How many members must acknowledge it, or `majority`."""
+    """How many members must acknowledge it, `majority`, or the name of a custom mode."""
     explicit: bool
     """Set by an administrator; otherwise MongoDB computes it from the configuration."""
+    mode: tuple[tuple[str, int], ...] = ()
+    """For a custom mode, from getLastErrorModes: (tag, how many different values of it must acknowledge)."""
+
+
+class SetFacts(Immutable, kw_only=True):
+    """Facts about the whole set. Each is None, or the value from the most authoritative member that reports one."""
+
+    chaining: bool | None = None
+    """Whether a secondary may copy from another secondary."""
+    commit_wait_s: float | None = None
+    """How long the oldest write on the Primary has waited for a majority; 0 if that is no longer than usual."""
+    commit_advances: bool | None = None
+    """False if writes wait, and the majority commit point was not seen to move."""
 
 
 class ReplicaSet(Immutable, kw_only=True):
@@ -190,6 +263,7 @@ class ReplicaSet(Immutable, kw_only=True):
     """The default write concern; None while unknown."""
     elections_last_minute: Uncompared[int] = 0
     """Elections in the last minute, as seen by this console."""
+    facts: SetFacts = SetFacts()
 
     @property
     def title(self) -> str:

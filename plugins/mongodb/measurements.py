@@ -1,0 +1,186 @@
+"""What is read from a member besides its status. A new value needs a function here and a field in the snapshot."""
+
+from collections.abc import Awaitable, Callable
+from datetime import UTC, datetime, timedelta
+
+from msgspec.structs import replace
+
+from console.cluster.snapshot import Connections, MemberState, Rollback
+
+from .client import Client
+from .configuration import Document
+from .documents import oplog_full_s, oplog_window_s, writable, write_concern
+from .measuring import URGENT_S, Measurement, Results
+from .peers import peers
+from .rollback import logged_rollback
+
+Read = Callable[[Client, Results], Awaitable[None]]
+
+NATURAL, REVERSED = 1, -1
+SECONDARY = 2
+NORMAL_WAIT_S = 1.0
+"""A shorter wait for a majority is reported as none."""
+NOT_NEEDED = dict.fromkeys(("locks", "opLatencies", "tcmalloc", "network", "opcounters", "transactions", "queues"), 0)
+LARGE_METRICS = dict.fromkeys(("commands", "aggStageCounters", "operatorCounters", "query"), False)
+LIMIT_SECTIONS = ("connections", "security", "defaultRWConcern", "$clusterTime")
+
+MEASUREMENTS: list[Measurement] = []
+"""In the order in which they are taken: those that a locked member may not answer come last."""
+
+
+def measurement(
+    subject: str,
+    *,
+    complete_s: float = 10.0,
+    urgent: Callable[[Results], bool] | None = None,
+    urgent_s: float = URGENT_S,
+) -> Callable[[Read], Read]:
+    """Declare a measurement: it is taken once a minute, and every `urgent_s` while `urgent` is true."""
+
+    def declare(read: Read) -> Read:
+        MEASUREMENTS.append(
+            Measurement(read=read, subject=subject, complete_s=complete_s, urgent=urgent, urgent_s=urgent_s)
+        )
+        return read
+
+    return declare
+
+
+def _optime(status: Document, name: str) -> object:
+    return status.get("optimes", {}).get(name)
+
+
+def _may_be_locked(results: Results) -> bool:
+    """A member that applies writes is not locked, and the lock of a secondary matters once it is behind."""
+    if results.member.backup_lock:
+        return True
+    if _optime(results.status, "appliedOpTime") != _optime(results.previous_status, "appliedOpTime"):
+        return False
+    return writable(results.hello) or any(p.lag_s and p.state is MemberState.SECONDARY for p in peers(results.status))
+
+
+@measurement("backup lock", complete_s=0.0, urgent=_may_be_locked)
+async def read_backup_lock(client: Client, results: Results) -> None:
+    """With `$ownOps` the command needs no privilege, and still reports the lock."""
+    answer = await client.admin.command({"currentOp": 1, "$ownOps": True, "opid": -1})
+    results.update(backup_lock=bool(answer.get("fsyncLock")))
+
+
+@measurement("commit point", complete_s=0.0, urgent=lambda results: writable(results.hello), urgent_s=0.0)
+async def read_commit_point(client: Client, results: Results) -> None:
+    """How long the oldest write has waited for a majority, by the Primary's clock and within its term."""
+    status = results.status
+    term_start = status.get("electionCandidateMetrics", {}).get("newTermStartDate")
+    if not writable(results.hello) or term_start is None:
+        return
+    optimes = status["optimes"]
+    committed = optimes["lastCommittedOpTime"]
+
+    def age_s(at: datetime) -> float:
+        return float((status["date"] - max(at, term_start)).total_seconds())
+
+    def note(wait_s: float) -> None:
+        waits = wait_s >= NORMAL_WAIT_S
+        advances = not waits or _optime(results.previous_status, "lastCommittedOpTime") not in (None, committed)
+        results.replica_set = replace(
+            results.replica_set, commit_wait_s=wait_s if waits else 0.0, commit_advances=advances
+        )
+
+    if committed["ts"] >= optimes["appliedOpTime"]["ts"] or age_s(optimes["lastCommittedWallTime"]) < NORMAL_WAIT_S:
+        note(0.0)
+        return
+    # The age of the commit point proves nothing: the set may have been idle until a moment ago.
+    oldest = None
+    try:
+        oldest = await client["local"]["oplog.rs"].find_one({"ts": {"$gt": committed["ts"]}}, {"wall": 1})
+    finally:
+        note(age_s(oldest["wall"] if oldest else optimes["lastAppliedWallTime"]))
+
+
+@measurement("cache size")
+async def read_server_status(client: Client, results: Results) -> None:
+    """The large answer, parts of which later measurements use."""
+    status = await client.admin.command({"serverStatus": 1, **NOT_NEEDED, "metrics": LARGE_METRICS})
+    results.server_status = status
+    results.update(cache_bytes=int(status["wiredTiger"]["cache"]["maximum bytes configured"]))
+
+
+def _limits_matter(results: Results) -> bool:
+    connections, expiry = results.member.connections, results.member.certificate_expires_at
+    expires = expiry is not None and expiry - datetime.now(UTC) < timedelta(minutes=2)
+    return writable(results.hello) or expires or (connections is not None and connections.nearly_used)
+
+
+@measurement("connections and certificate", complete_s=1.0, urgent=_limits_matter)
+async def read_limits(client: Client, results: Results) -> None:
+    """What keeps new clients out. Other sections can only be left out by name; they are 100 kB."""
+    sections = (name for name, value in results.server_status.items() if isinstance(value, dict))
+    unwanted = {name: 0 for name in sections if name not in LIMIT_SECTIONS}
+    status = await client.admin.command({"serverStatus": 1, **NOT_NEEDED, **unwanted})
+    used, available = int(status["connections"]["current"]), int(status["connections"]["available"])
+    expiry = status.get("security", {}).get("SSLServerCertificateExpirationDate")
+    results.update(
+        connections=Connections.of(used, used + available),
+        certificate_expires_at=expiry and expiry.replace(tzinfo=UTC),
+        certificate_expired=expiry is not None and expiry <= status["localTime"],
+    )
+    if default := status.get("defaultRWConcern"):
+        results.write_concern = write_concern(default)
+
+
+@measurement("index builds", complete_s=1.0, urgent=lambda results: bool(results.member.index_builds))
+async def read_index_builds(client: Client, results: Results) -> None:
+    """Builds are operations of the server itself, so listing them needs the privilege inprog."""
+    wanted = {"$or": [{"command.createIndexes": {"$exists": True}}, {"desc": {"$regex": "^IndexBuildsCoordinator"}}]}
+    answer = await client.admin.command({"currentOp": 1, **wanted})
+    collections = {str(operation["ns"]) for operation in answer["inprog"] if operation.get("ns")}
+    results.update(index_builds=tuple(sorted(name for name in collections if not name.endswith(".$cmd"))))
+
+
+@measurement("number of rolled back writes")
+async def read_rollback(client: Client, results: Results) -> None:
+    """The rollback ID also rises after a crash, so the evidence is the last change of state, and the log."""
+    status = results.server_status
+    before, current = results.rollback_id, status["repl"]["rbid"]
+    if before == current or not (writable(results.hello) or results.status["myState"] == SECONDARY):
+        return
+    results.rollback_id = current
+    proved = status["metrics"]["repl"]["stateTransition"]["lastStateTransition"] == "rollback"
+    if proved:
+        now = status["localTime"].replace(tzinfo=UTC)
+        at = now - timedelta(seconds=status["uptime"]) if before is None else now
+        results.update(rollback=Rollback(at=at, time_known=before is not None))
+    if current > 1 and (logged := logged_rollback((await client.admin.command("getLog", "global"))["log"])):
+        results.update(rollback=logged)
+
+
+@measurement("feature compatibility version")
+async def read_compatibility(client: Client, results: Results) -> None:
+    """The version whose data format the member writes."""
+    answer = await client.admin.command({"getParameter": 1, "featureCompatibilityVersion": 1})
+    results.update(compatibility=str(answer["featureCompatibilityVersion"]["version"]))
+
+
+@measurement("oplog window")
+async def read_oplog(client: Client, results: Results) -> None:
+    """The time that the oplog covers now, and once it is full."""
+    local = client["local"]
+    first, last = [
+        await local["oplog.rs"].find_one({}, {"ts": 1}, sort=[("$natural", way)]) for way in (NATURAL, REVERSED)
+    ]
+    window_s, full_s = oplog_window_s(first, last), results.member.oplog_full_s
+    try:
+        full_s = oplog_full_s(window_s, await local.command("collStats", "oplog.rs"), results.server_status)
+    finally:
+        results.update(oplog_window_s=window_s, oplog_full_s=full_s)
+
+
+@measurement("data size and disk")
+async def read_storage(client: Client, results: Results) -> None:
+    """The size of the replicated databases without indexes, and the fullest file system that holds one of them."""
+    listed = await client.admin.command("listDatabases", nameOnly=True)
+    names = [str(database["name"]) for database in listed["databases"]]
+    stats = [await client[name].command("dbStats") for name in names if name != "local"]
+    disks = [(int(s["fsUsedSize"]), int(s["fsTotalSize"])) for s in stats if s.get("fsTotalSize", 0) > 0]
+    used, total = max(disks, key=lambda disk: disk[0] / disk[1]) if disks else (None, None)
+    results.update(data_bytes=sum(int(s["dataSize"]) for s in stats), disk_used_bytes=used, disk_bytes=total)
