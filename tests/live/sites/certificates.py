@@ -1,6 +1,7 @@
 """Certificates of a site, signed by its own authority: servers with their host names, users with their subject."""
 
 import datetime
+import ipaddress
 from pathlib import Path
 
 from cryptography import x509
@@ -9,6 +10,18 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 
 DAY = datetime.timedelta(days=1)
+YEAR = 365 * DAY
+SIGNS_CERTIFICATES = x509.KeyUsage(
+    digital_signature=False,
+    content_commitment=False,
+    key_encipherment=False,
+    data_encipherment=False,
+    key_agreement=False,
+    key_cert_sign=True,
+    crl_sign=True,
+    encipher_only=False,
+    decipher_only=False,
+)
 
 
 class Authority:
@@ -18,24 +31,27 @@ class Authority:
         self._folder = folder
         self._key = ec.generate_private_key(ec.SECP256R1())
         self._name = _subject("Site tests", "authority")
-        own = self._builder(self._name, self._key)
+        own = self._builder(self._name, self._key, YEAR)
         own = own.add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
+        own = own.add_extension(SIGNS_CERTIFICATES, critical=True)
         self.ca_file = folder / "ca.pem"
         self.ca_file.write_bytes(own.sign(self._key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM))
 
-    def server(self, name: str, *hosts: str) -> Path:
-        """Key and certificate of a server with these host names."""
-        names = x509.SubjectAlternativeName([x509.DNSName(host) for host in hosts])
-        return self._signed(name, _subject("Site members", name), names)
+    def server(self, name: str, *hosts: str, lifetime: datetime.timedelta = YEAR) -> Path:
+        """Key and certificate of a server with these host names or IP addresses."""
+        names = x509.SubjectAlternativeName([_alternative_name(host) for host in hosts])
+        return self._signed(name, _subject("Site members", name), names, lifetime)
 
     def user(self, name: str) -> tuple[Path, str]:
         """Key and certificate of a client, and its subject as MongoDB writes it."""
         subject = _subject("Site users", name)
-        return self._signed(name, subject, None), subject.rfc4514_string()
+        return self._signed(name, subject, None, YEAR), subject.rfc4514_string()
 
-    def _signed(self, name: str, subject: x509.Name, names: x509.SubjectAlternativeName | None) -> Path:
+    def _signed(
+        self, name: str, subject: x509.Name, names: x509.SubjectAlternativeName | None, lifetime: datetime.timedelta
+    ) -> Path:
         key = ec.generate_private_key(ec.SECP256R1())
-        builder = self._builder(subject, key)
+        builder = self._builder(subject, key, lifetime)
         if names:
             builder = builder.add_extension(names, critical=False)
         path = self._folder / f"{name}.pem"
@@ -48,7 +64,9 @@ class Authority:
         )
         return path
 
-    def _builder(self, subject: x509.Name, key: ec.EllipticCurvePrivateKey) -> x509.CertificateBuilder:
+    def _builder(
+        self, subject: x509.Name, key: ec.EllipticCurvePrivateKey, lifetime: datetime.timedelta
+    ) -> x509.CertificateBuilder:
         now = datetime.datetime.now(datetime.UTC)
         return (
             x509.CertificateBuilder()
@@ -57,8 +75,17 @@ class Authority:
             .public_key(key.public_key())
             .serial_number(x509.random_serial_number())
             .not_valid_before(now - DAY)
-            .not_valid_after(now + DAY)
+            .not_valid_after(now + lifetime)
+            .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
+            .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(self._key.public_key()), critical=False)
         )
+
+
+def _alternative_name(host: str) -> x509.GeneralName:
+    try:
+        return x509.IPAddress(ipaddress.ip_address(host))
+    except ValueError:
+        return x509.DNSName(host)
 
 
 def _subject(organization: str, name: str) -> x509.Name:
