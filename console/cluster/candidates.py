@@ -2,8 +2,10 @@
 
 from msgspec.structs import replace
 
+from console.cluster.finding import listed
 from console.cluster.fresh import FRESH_S, fresh, seen
 from console.cluster.immutable import Immutable
+from console.cluster.reachability import list_copies, list_cut_off, reaches_voters
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 
 LAG_LIMIT_S = 10.0
@@ -49,7 +51,7 @@ def electable_after_step_down(snapshot: Snapshot) -> list[Candidate]:
     """Every other member as a candidate; the eligible first, in the order in which they are likely to take over."""
     primary = snapshot.replica_set.primary
     others = [member for member in snapshot.replica_set.members if member is not primary]
-    judged = [(member, _barred(_candidate(member, primary), member, snapshot)) for member in others]
+    judged = [(member, _barred(_candidate(member, snapshot.replica_set), member, snapshot)) for member in others]
     heir = _heir([member for member, candidate in judged if candidate.eligible])
     judged.sort(key=lambda pair: (not pair[1].eligible, pair[0] is not heir, succession(pair[0])))
     return [candidate for _, candidate in judged]
@@ -58,6 +60,20 @@ def electable_after_step_down(snapshot: Snapshot) -> list[Candidate]:
 def successor(snapshot: Snapshot) -> str | None:
     """The name of the member that is likely to take over after a step-down, or None."""
     return next((c.member for c in electable_after_step_down(snapshot) if c.eligible), None)
+
+
+def list_electable(replica_set: ReplicaSet) -> list[Member]:
+    """The members that have caught up and can ask for enough votes."""
+    return [member for member in replica_set.members if caught_up(member) and reaches_voters(replica_set, member)]
+
+
+def predict_primary(replica_set: ReplicaSet) -> Member | None:
+    """The Primary if it reaches the voters; otherwise the likely winner among those that the fewest can follow."""
+    primary = replica_set.primary
+    if primary and reaches_voters(replica_set, primary):
+        return primary
+    electable = list_electable(replica_set)
+    return min(electable, key=lambda m: (len(list_copies(replica_set, m)), succession(m)), default=None)
 
 
 def caught_up(member: Member) -> bool:
@@ -73,7 +89,8 @@ def has_newest(member: Member) -> bool:
 
 def up_to_date(replica_set: ReplicaSet) -> list[Member]:
     """Members that can acknowledge a majority write at once: seen recently, with the newest writes."""
-    return [m for m in replica_set.members if m.acknowledges and fresh(m.age_s) and has_newest(m)]
+    copies = list_copies(replica_set, replica_set.primary)
+    return [m for m in copies if m.acknowledges and fresh(m.age_s) and has_newest(m)]
 
 
 def without_passing_lag(snapshot: Snapshot) -> Snapshot:
@@ -113,7 +130,8 @@ def _lags(member: Member) -> bool:
     return member.lag_s is None or member.lag_s > LAG_NOISE_S
 
 
-def _candidate(member: Member, primary: Member | None) -> Candidate:
+def _candidate(member: Member, replica_set: ReplicaSet) -> Candidate:
+    primary, cut_off = replica_set.primary, list_cut_off(replica_set, member)
     return Candidate(
         member=member.name,
         predicates=(
@@ -122,6 +140,8 @@ def _candidate(member: Member, primary: Member | None) -> Candidate:
             _predicate("votes", member.voting, "newly added" if member.newly_added else str(member.votes), "1"),
             _predicate("priority", member.priority > 0, f"{member.priority:g}", "above 0"),
             _full(member),
+            *([_predicate("backup lock", False, "held", "none")] if member.backup_lock else ()),
+            *([_predicate("network", False, f"cut off from {listed(cut_off)}", "all members")] if cut_off else ()),
             _within("lag", member.lag_s, LAG_LIMIT_S),
             _within("heartbeat", heartbeat_age_s(member, primary), HEARTBEAT_LIMIT_S),
         ),

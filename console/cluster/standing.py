@@ -1,13 +1,17 @@
 """The numbers that decide whether service and writes continue, now and after a loss."""
 
 from collections.abc import Sequence
-from typing import Any
 
-from console.cluster.candidates import caught_up
+from msgspec.structs import asdict, replace
+
+from console.cluster.candidates import list_electable, predict_primary
 from console.cluster.capacity import Burden, burden
 from console.cluster.immutable import Immutable
+from console.cluster.once import once
+from console.cluster.reachability import find_broken_links, list_copies
 from console.cluster.serving import Entry, pools_known, serves, serving_in
 from console.cluster.snapshot import AppServer, Health, ReplicaSet, Snapshot, Tolerates
+from console.cluster.write_concern import count_write_majority, measure_margin, unmet_reason
 
 __all__ = ["Entry", "Quorum", "Standing", "pools_known", "quorum", "serves", "serving", "standing", "tolerates"]
 
@@ -23,16 +27,32 @@ class Quorum(Immutable, kw_only=True):
     write_majority: int
     """Members that must acknowledge a majority write."""
     electable: int
-    """Members that may be Primary and have caught up."""
+    """Members that may be Primary, have caught up, and can ask for enough votes."""
     members: int
     """Members that may still be lost before writes stop."""
     writable: bool
     """There is a Primary."""
     votes_known: bool = True
     """False if votes are missing only because their members could not be read."""
+    default_spare: int | None = None
+    """Members that the default write concern can do without; negative if it is not met, None if it is unknown."""
+    default_description: str = ""
+    """What the default write concern needs, and what is available."""
+    default_acknowledged: bool | None = None
+    """The Primary can get default writes acknowledged now; None without one, or if that depends on unread members."""
 
     @property
     def writes_stand(self) -> bool:
+        """A Primary can be elected, and both majority writes and default writes can be acknowledged."""
+        return self.majority_met and self.default_met
+
+    @property
+    def default_met(self) -> bool:
+        """Enough members are up for the default write concern, or it is unknown."""
+        return self.default_spare is None or self.default_spare >= 0
+
+    @property
+    def majority_met(self) -> bool:
         """A Primary can be elected, and a majority write can be acknowledged."""
         return self.votes_up >= self.majority and self.copies_up >= self.write_majority and self.electable > 0
 
@@ -67,7 +87,7 @@ def standing(snapshot: Snapshot) -> Standing:
     scarcest = min(pools, key=lambda where: counts[where], default=("", ""))
     servers = {where: {server.name for server, entry in pool if not entry.backup} for where, pool in pools.items()}
     return Standing(
-        **_quorum(snapshot.replica_set),
+        **asdict(quorum(snapshot.replica_set)),
         serving=serving(snapshot),
         capacity=min(map(_capacity, pools.values()), default=0.0),
         burden=burden(snapshot),
@@ -78,9 +98,15 @@ def standing(snapshot: Snapshot) -> Standing:
     )
 
 
+@once
 def quorum(replica_set: ReplicaSet) -> Quorum:
     """The numbers of the replica set alone."""
-    return Quorum(**_quorum(replica_set))
+    state = _count(replica_set)
+    if state.members and find_broken_links(replica_set):
+        # Now it matters which member is lost. Each single loss is tried, and no second one is promised.
+        losses = (_count(_without(replica_set, member.name)) for member in replica_set.members if member.up)
+        return replace(state, members=int(all(left.writes_stand for left in losses)))
+    return state
 
 
 def serving(snapshot: Snapshot, without: str = "") -> int:
@@ -90,24 +116,43 @@ def serving(snapshot: Snapshot, without: str = "") -> int:
     return min(left, default=0)
 
 
-def _quorum(replica_set: ReplicaSet) -> dict[str, Any]:
-    copies = sum(m.voting and m.data_bearing for m in replica_set.members)
-    write_majority = min(replica_set.majority, copies)
-    votes_up, copies_up = replica_set.voters_up, sum(m.acknowledges for m in replica_set.members)
-    electable = sum(caught_up(member) for member in replica_set.members)
+def _count(replica_set: ReplicaSet) -> Quorum:
+    primary = predict_primary(replica_set)
+    copies = list_copies(replica_set, primary)
+    margin, write_majority = measure_margin(replica_set, copies), count_write_majority(replica_set)
+    votes_up, copies_up = replica_set.voters_up, sum(member.voting for member in copies)
+    electable = len(list_electable(replica_set))
     writable = replica_set.primary is not None
     unread = any(member.voting and member.health is Health.UNKNOWN for member in replica_set.members)
     spare = min(votes_up - replica_set.majority, copies_up - write_majority, electable - 1)
-    return {
-        "votes_up": votes_up,
-        "majority": replica_set.majority,
-        "copies_up": copies_up,
-        "write_majority": write_majority,
-        "electable": electable,
-        "members": max(0, spare) if writable else 0,
-        "writable": writable,
-        "votes_known": votes_up >= replica_set.majority > 0 or (replica_set.known and not unread),
-    }
+    return Quorum(
+        votes_up=votes_up,
+        majority=replica_set.majority,
+        copies_up=copies_up,
+        write_majority=write_majority,
+        electable=electable,
+        members=max(0, min(spare, margin.spare) if margin else spare) if writable else 0,
+        writable=writable,
+        votes_known=votes_up >= replica_set.majority > 0 or (replica_set.known and not unread),
+        default_spare=margin.spare if margin else None,
+        default_description=margin.description if margin else "",
+        default_acknowledged=_is_acknowledged(replica_set),
+    )
+
+
+def _is_acknowledged(replica_set: ReplicaSet) -> bool | None:
+    primary = replica_set.primary
+    if primary is None or not replica_set.known:
+        return None
+    margin = measure_margin(replica_set, list_copies(replica_set, primary))
+    if margin and margin.spare >= 0:
+        return True
+    return False if unmet_reason(replica_set) else None
+
+
+def _without(replica_set: ReplicaSet, name: str) -> ReplicaSet:
+    members = (replace(m, health=Health.DOWN) if m.name == name else m for m in replica_set.members)
+    return replace(replica_set, members=tuple(members))
 
 
 def _is_backup(server: AppServer) -> bool:

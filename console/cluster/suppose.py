@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Set
 
 from msgspec.structs import replace
 
-from console.cluster.candidates import caught_up, succession
+from console.cluster.candidates import predict_primary
 from console.cluster.snapshot import (
     Admin,
     AppServer,
@@ -178,6 +178,7 @@ def _down(member: Member) -> Member:
         health=Health.DOWN,
         reason="assumed to be lost",
         writable=False,
+        backup_lock=None,
         lag_s=None,
         seen_by=(),
     )
@@ -197,7 +198,9 @@ def led_by(replica_set: ReplicaSet, address: str) -> ReplicaSet:
         if not leads and member.state is not MemberState.PRIMARY:
             return now
         state = MemberState.PRIMARY if leads else MemberState.SECONDARY
-        seen_by = tuple((name, replace(view, state=state)) for name, view in member.seen_by)
+        seen_by = tuple(
+            (name, replace(view, state=state) if view.health is Health.UP else view) for name, view in member.seen_by
+        )
         return replace(now, state=state, writable=leads, lag_s=0.0, seen_by=seen_by)
 
     return replace(replica_set, term=term, members=tuple(map(turned, replica_set.members)))
@@ -206,11 +209,8 @@ def led_by(replica_set: ReplicaSet, address: str) -> ReplicaSet:
 def elected(replica_set: ReplicaSet) -> ReplicaSet:
     """The replica set after an election: one Primary with a majority, none without."""
     quorum = 0 < replica_set.majority <= replica_set.voters_up
-    if replica_set.primary and quorum:
-        return replica_set
-    ranked = sorted((m for m in replica_set.members if caught_up(m)), key=succession)
-    if ranked and quorum:
-        return led_by(replica_set, ranked[0].address)
+    if quorum and (primary := predict_primary(replica_set)):
+        return replica_set if primary is replica_set.primary else led_by(replica_set, primary.address)
     left = (_no_primary(member) for member in replica_set.members)
     return replace(replica_set, members=tuple(left))
 

@@ -27,7 +27,7 @@ class Domain(Immutable, kw_only=True):
     service: bool | None = None
     """Clients are still served; None if they are not served now, or if that is unknown."""
     writes: bool | None = None
-    """Majority writes still work; None if they do not work now, or if that is unknown."""
+    """Writes still work; None if they do not work now, or if that is unknown."""
     says: str = ""
 
     @property
@@ -120,7 +120,7 @@ def _domain(
     before, after = quorum(snapshot.replica_set), quorum(set_without(snapshot.replica_set, set(members)))
     service = left > 0 if now else None
     writes = after.writes_stand if before.writes_stand else None
-    stopped = snapshot.replica_set.has_primary is False and not before.writes_stand
+    stopped = False in (snapshot.replica_set.has_primary, before.default_acknowledged) and not before.writes_stand
     stands = _stands(service, writes, stopped=stopped)
     if service and writes and snapshot.replica_set.has_primary is False:
         stands = "service continues, writes can resume"
@@ -136,6 +136,10 @@ def _votes(snapshot: Snapshot, after: Quorum) -> str:
     if after.votes_up >= after.majority and after.copies_up < after.write_majority:
         able = count(after.copies_up, "member")
         return f"{able} can acknowledge a majority write, {after.write_majority} needed"
+    if after.majority_met and not after.default_met:
+        return after.default_description
+    if after.votes_up >= after.majority and not after.electable:
+        return "no member can become Primary"
     return f"{after.votes_up} of {snapshot.replica_set.votes} votes, {after.majority} needed"
 
 

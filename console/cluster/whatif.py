@@ -11,6 +11,7 @@ from console.cluster.capacity import Burden
 from console.cluster.duration import span, spelled
 from console.cluster.finding import listed
 from console.cluster.immutable import Immutable
+from console.cluster.reachability import describe_broken_links
 from console.cluster.snapshot import AppServer, Balancer, Member, ReplicaSet, Snapshot
 from console.cluster.standing import Standing, pools_known, quorum, serves, serving, standing, tolerates
 from console.cluster.suppose import (
@@ -98,6 +99,7 @@ def impact(before: Snapshot, after: Snapshot, tier: str = "", absence_s: float =
         weighed=(
             *(_peak_says(after, then.burden, further.burden) if "app" in tiers else ()),
             *exposed,
+            *(describe_broken_links(after.replica_set).values() if "replica_set" in tiers else ()),
             *(_oplog_says(name, covers, absence_s) for name, covers in away.items()),
         ),
     )
@@ -216,6 +218,8 @@ def _members_say(after: Standing) -> str:
             f"{count(after.copies_up, 'member')} could acknowledge a majority write and "
             f"{are(after.write_majority)} needed: majority writes wait"
         )
+    if not after.default_met:
+        return f"{after.default_description}: writes wait"
     votes = f"{count(after.votes_up, 'vote')} {form(after.votes_up, 'stays', 'stay')} up"
     return f"{votes} and {are(after.majority)} needed; {_more(after.members)}"
 

@@ -4,7 +4,9 @@ from console.change.members import configuration as members
 from console.change.plan import Check
 from console.cluster.absence import lost, others, wanting
 from console.cluster.candidates import without_passing_lag
+from console.cluster.finding import listed
 from console.cluster.fresh import fresh, seen
+from console.cluster.reachability import describe_broken_links
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.text import count
 from console.cluster.whatif import oplog_covers, oplog_lasts, standing, without_member
@@ -36,13 +38,44 @@ def checks(snapshot: Snapshot, member: Member, absence_s: float) -> list[Check]:
         ),
         Check(
             says=f"majority writes without {member.name}",
-            ok=left.writes_stand,
-            value=_what_is_up(left.votes_up, left.copies_up, left.electable),
+            ok=left.majority_met,
+            value="; ".join((_what_is_up(left.votes_up, left.copies_up, left.electable), *_list_obstacles(snapshot))),
             limit=f"at least {_what_is_up(left.majority, left.write_majority, 1)}",
-            warns=not left.writes_stand and standing(without_member(later, member.name)).writes_stand,
+            warns=not left.majority_met and standing(without_member(later, member.name)).majority_met,
         ),
         *((_oplog_check(snapshot, member, absence_s),) if member.data_bearing else ()),
     ]
+
+
+def check_data(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
+    """The failed checks for stopping a member with or without a vote: backup, default write concern, index builds."""
+    member = snapshot.member(name)
+    if member is None:
+        return ()
+    if not member.configured:
+        return members.check_backup_lock(member)
+    after = without_member(members.with_old_data_unknown(snapshot), name).replica_set
+    return (
+        *members.check_backup_lock(member),
+        *members.check_default_without(member, after),
+        *_check_index_builds(snapshot, member),
+    )
+
+
+def _check_index_builds(snapshot: Snapshot, member: Member) -> tuple[Check, ...]:
+    """By default, an index build ends only when every voting member with data has finished it."""
+    builders = snapshot.replica_set.members if member.voting and member.data_bearing else (member,)
+    collections = [collection for builder in builders for collection in builder.index_builds or ()]
+    if not collections:
+        return ()
+    value = f"running on {listed(collections)}; a build may not finish until {member.name} is back"
+    return (Check(says="index builds", ok=False, value=value, limit="none", warns=True),)
+
+
+def _list_obstacles(snapshot: Snapshot) -> list[str]:
+    """Why members that are up may not count."""
+    locked = [f"{member.name} is locked for a backup" for member in snapshot.replica_set.members if member.backup_lock]
+    return [*locked, *describe_broken_links(snapshot.replica_set).values()]
 
 
 def _what_is_up(votes: int, copies: int, electable: int) -> str:

@@ -8,11 +8,14 @@ from console.change.members.configuration_proofs import ConfigurationIs
 from console.change.members.operations import Reconfigure
 from console.change.plan import Check, PlanError, Step
 from console.change.proof import Proof
+from console.cluster.absence import lost
 from console.cluster.configuration import Lines, configuration, moved
 from console.cluster.finding import listed
 from console.cluster.fresh import FRESH_S, fresh, seen
 from console.cluster.primary import why_unknown
+from console.cluster.reachability import applies_writes, describe_broken_links, reaches_voters
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
+from console.cluster.standing import quorum
 from console.cluster.text import count, meant
 from console.cluster.whatif import Grade, Impact
 from console.cluster.write_concern import SET_DEFAULT, changed_default
@@ -107,6 +110,7 @@ def changing_checks(replica_set: ReplicaSet, *after: Lines) -> tuple[Check, ...]
         operator_check(replica_set),
         *configuration_right_checks(replica_set),
         quorum_check(replica_set),
+        *check_backup_lock(replica_set.primary),
         _agreement_check(replica_set),
         *write_concern_checks(replica_set, *after),
     )
@@ -128,6 +132,44 @@ def write_concern_checks(replica_set: ReplicaSet, *after: Lines, forced: bool = 
             limit=f"unchanged; {fix}",
         ),
     )
+
+
+def check_default_without(member: Member, after: ReplicaSet) -> tuple[Check, ...]:
+    """A failed check if the other members have a majority, but cannot meet the default write concern.
+
+    It is only a warning if the member acknowledges nothing now, so that it can be repaired or replaced.
+    """
+    left = quorum(after)
+    if left.default_met or left.copies_up < left.write_majority:
+        return ()
+    return (
+        Check(
+            says=f"writes without {member.name}",
+            ok=False,
+            value=left.default_description,
+            limit=f"acknowledged; start or add a member, or lower the default first: {SET_DEFAULT}",
+            warns=not applies_writes(member) and (member.health is Health.UP or not member.may_vote or lost(member)),
+        ),
+    )
+
+
+def check_election(after: ReplicaSet) -> tuple[Check, ...]:
+    """A failed check if broken links keep every member of a new configuration from being elected."""
+    links = describe_broken_links(after)
+    if not links or any(member.electable and reaches_voters(after, member) for member in after.members):
+        return ()
+    limit = "an electable member reaches a majority; repair the network first"
+    return (
+        Check(says="network between the remaining members", ok=False, value="; ".join(links.values()), limit=limit),
+    )
+
+
+def check_backup_lock(member: Member | None) -> tuple[Check, ...]:
+    """A failed check if the member is locked for a backup."""
+    if member is None or not member.backup_lock:
+        return ()
+    fix = f"wait for the end of the backup, or run `db.fsyncUnlock()` on {member.name}"
+    return (Check(says=f"backup lock on {member.name}", ok=False, value="locked", limit=f"none; {fix}"),)
 
 
 def operator_check(replica_set: ReplicaSet) -> Check:

@@ -1,6 +1,7 @@
 """force-reconfigure: continue with the remaining members after the loss of a majority. Data may be lost."""
 
 from collections.abc import Mapping
+from functools import reduce
 
 from msgspec.structs import replace
 
@@ -26,6 +27,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     lost = [m for m in snapshot.replica_set.members if m.configured and not _answers(m)]
     gone = {member.address for member in lost}
     after = tuple(line for line in before if line.address not in gone)
+    then = reduce(member_removed, (member.name for member in lost), snapshot)
     return Plan(
         action="force-reconfigure",
         target=target,
@@ -38,10 +40,12 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
             *members.configuration_right_checks(snapshot.replica_set),
             *_lost_checks(snapshot, lost),
             _able_check(after),
+            *members.check_backup_lock(survivor),
+            *members.check_election(then.replica_set),
             *members.write_concern_checks(snapshot.replica_set, after, forced=True),
         ),
         steps=(_step(survivor, lost, before, after),),
-        impact=_impact(snapshot, lost),
+        impact=_impact(snapshot, then, lost),
         fingerprint=(
             *members.fingerprint(snapshot),
             *((f"{m.name} answers", "yes" if _answers(m) else "no") for m in snapshot.replica_set.members),
@@ -123,10 +127,7 @@ def _able_check(after: Lines) -> Check:
     )
 
 
-def _impact(snapshot: Snapshot, lost: list[Member]) -> Impact:
-    then = snapshot
-    for member in lost:
-        then = member_removed(then, member.name)
+def _impact(snapshot: Snapshot, then: Snapshot, lost: list[Member]) -> Impact:
     weighed = impact(snapshot, then, tier="replica_set")
     names = listed(member.name for member in lost)
     says = f"writes that only {names} had are lost, including majority writes; {weighed.says}"

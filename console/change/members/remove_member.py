@@ -6,7 +6,7 @@ from console.change.action import Action, Value
 from console.change.members import configuration as members
 from console.change.members.configuration_proofs import Outside
 from console.change.plan import Check, Plan
-from console.cluster.candidates import caught_up
+from console.cluster.candidates import caught_up, list_electable
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.whatif import impact, member_removed, standing
 
@@ -61,7 +61,7 @@ def _not_primary_check(snapshot: Snapshot, member: Member) -> Check:
 
 def _what_is_left(then: Snapshot, member: Member, primary: Member | None) -> tuple[Check, ...]:
     left, current = standing(then), primary.name if primary else ""
-    others = [m.name for m in then.replica_set.members if caught_up(m) and m.name != current]
+    others = [m.name for m in list_electable(then.replica_set) if m.name != current]
     return (
         Check(
             says=f"votes up without {member.name}",
@@ -75,6 +75,8 @@ def _what_is_left(then: Snapshot, member: Member, primary: Member | None) -> tup
             value=str(left.copies_up),
             limit=f"at least {left.write_majority}",
         ),
+        *members.check_default_without(member, then.replica_set),
+        *members.check_election(then.replica_set),
         Check(
             says="other members that can become Primary",
             ok=bool(others) or not caught_up(member),

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from console.change.action import Action, Parameter, Setting, Settings, Value
 from console.change.members import configuration as members
 from console.change.plan import Check, Plan
-from console.cluster.candidates import caught_up
+from console.cluster.candidates import list_electable
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.whatif import impact, with_priority
 
@@ -82,7 +82,7 @@ def _notes(snapshot: Snapshot, member: Member, wanted: float) -> tuple[str, ...]
     primary = snapshot.replica_set.primary
     if primary is None:
         return ()
-    priorities = {m.name: wanted if m is member else m.priority for m in snapshot.replica_set.members if caught_up(m)}
+    priorities = {m.name: wanted if m is member else m.priority for m in list_electable(snapshot.replica_set)}
     best = max(priorities, key=lambda name: (priorities[name], name == primary.name), default=primary.name)
     if best == primary.name:
         return ()

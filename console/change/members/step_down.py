@@ -11,6 +11,7 @@ from console.change.plan import Check, Plan, PlanError, Step
 from console.cluster.candidates import LAG_LIMIT_S, up_to_date, without_passing_lag
 from console.cluster.duration import Duration
 from console.cluster.finding import listed
+from console.cluster.reachability import find_broken_links, list_cut_off
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 from console.cluster.standing import quorum
 from console.cluster.whatif import Candidate, electable_after_step_down, impact
@@ -64,7 +65,8 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
             members.primary_check(replica_set, target),
             members.operator_check(replica_set),
             members.quorum_check(replica_set),
-            _majority_check(replica_set, later.replica_set),
+            *(members.check_backup_lock(primary) or [_majority_check(replica_set, later.replica_set)]),
+            *(() if to or not successors else _check_cut_off(replica_set, successors[0])),
             _eligible_check(candidates, soon),
             *(_candidate(candidate) for candidate in candidates),
         ),
@@ -109,6 +111,7 @@ def _follow(replica_set: ReplicaSet, primary: Member, successors: list[str]) -> 
         and member.state is MemberState.SECONDARY
         and member.voting
         and not member.delay_s
+        and not member.backup_lock
         and member is not successor
     )
     return ((successor.address, primary.address), *followers) if followers else ()
@@ -124,6 +127,17 @@ def _majority_check(replica_set: ReplicaSet, later: ReplicaSet) -> Check:
         limit=f"at least {needed}, at most {LAG_LIMIT_S:g} s behind",
         warns=len(near) < needed <= len(up_to_date(later)),
     )
+
+
+def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]:
+    """The Primary does not know of broken links between secondaries, and could hand over to one of them."""
+    primary, broken = replica_set.primary, find_broken_links(replica_set)
+    rivals = [m for m in replica_set.members if primary and m is not primary and (primary.name, m.name) not in broken]
+    names = [member.name for member in rivals if member.electable and list_cut_off(replica_set, member)]
+    if not names:
+        return ()
+    limit = f"none; repair the network, or run `step-down --to {successor}`"
+    return (Check(says="possible successors that are cut off", ok=False, value=listed(names), limit=limit),)
 
 
 def _eligible_check(candidates: list[Candidate], soon: list[str]) -> Check:

@@ -10,6 +10,7 @@ from console.cluster.diagnoses.steps import (
     start_voter,
 )
 from console.cluster.finding import (
+    NextStep,
     Rank,
     critical,
     diagnosis,
@@ -19,6 +20,7 @@ from console.cluster.finding import (
     warning,
 )
 from console.cluster.primary import votes_up, why_unknown
+from console.cluster.reachability import find_broken_links
 from console.cluster.snapshot import Finding, Health, Member, ReplicaSet, Snapshot
 from console.cluster.standing import Quorum, quorum
 from console.cluster.text import are, count
@@ -108,11 +110,24 @@ def quorum_lost(snapshot: Snapshot) -> Iterator[Finding]:
         yield critical(snapshot.replica_set.title, says)
 
 
+def _regain_spare(_: Finding, snapshot: Snapshot) -> NextStep | None:
+    """The step if no member is lost."""
+    replica_set = snapshot.replica_set
+    members, state = [member for member in replica_set.members if member.configured], quorum(replica_set)
+    if find_broken_links(replica_set):
+        return NextStep(says="check the network and the firewall between the members")
+    if any(member.backup_lock for member in members):
+        return NextStep(says="wait for the end of the backup before you change a member")
+    if all(member.up for member in members) and state.default_spare == 0 and state.copies_up > state.write_majority:
+        return NextStep(says="lower the default write concern, or add a member")
+    return None
+
+
 @diagnosis(
     "no-spare-vote",
     warning=Rank.REDUNDANCY + 160,
     step="repair the lost member before you change another one",
-    preferred_steps=(start_voter,),
+    preferred_steps=(start_voter, _regain_spare),
     advice="bring a member back before you change anything",
 )
 def no_spare_vote(snapshot: Snapshot) -> Iterator[Finding]:
@@ -213,4 +228,6 @@ def _scarce(now: Quorum) -> str:
     if now.copies_up <= now.write_majority:
         able = count(now.copies_up, "member")
         return f"{able} can acknowledge a majority write and {are(now.write_majority)} needed"
-    return "no other member can become Primary"
+    if now.default_spare == 0:
+        return now.default_description
+    return "no other member can become Primary" if now.electable < 2 else "not all members can reach each other"

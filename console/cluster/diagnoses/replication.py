@@ -1,0 +1,52 @@
+"""Findings on the way of a write from the Primary to the other members."""
+
+from collections.abc import Iterator
+
+from console.cluster.diagnoses import replica_set as set_findings
+from console.cluster.diagnoses.steps import start_first
+from console.cluster.finding import NextStep, Rank, critical, diagnosis, warning
+from console.cluster.reachability import describe_broken_links
+from console.cluster.snapshot import Finding, Snapshot
+from console.cluster.standing import quorum
+from console.cluster.write_concern import unmet_reason
+
+SECTION = set_findings.SECTION
+
+
+def _restore_copy(_: Finding, snapshot: Snapshot) -> NextStep | None:
+    """Start a stopped member with data, or unlock a locked one."""
+    members = [member for member in snapshot.replica_set.members if member.configured and member.data_bearing]
+    unlock = (NextStep(says=f"run `db.fsyncUnlock()` on {member.name}") for member in members if member.backup_lock)
+    return start_first(snapshot, [member.name for member in members if not member.up]) or next(unlock, None)
+
+
+@diagnosis(
+    "write-concern-unmet",
+    critical=Rank.OUTAGE + 35,
+    step="repair the missing members, or lower the default write concern",
+    preferred_steps=(_restore_copy,),
+    advice="start, unlock or reconnect the missing members, or lower the default with `setDefaultRWConcern`",
+)
+def write_concern_unmet(snapshot: Snapshot) -> Iterator[Finding]:
+    """Too few members can acknowledge writes with the default write concern."""
+    replica_set, primary = snapshot.replica_set, snapshot.replica_set.primary
+    # A locked Primary and a lost majority have findings of their own.
+    if primary is None or primary.backup_lock or replica_set.voters_up < replica_set.majority:
+        return
+    if reason := unmet_reason(replica_set):
+        yield critical(replica_set.title, f"Writes are not acknowledged: {reason}.")
+
+
+@diagnosis(
+    "members-cut-off",
+    warning=Rank.REDUNDANCY + 45,
+    step="check the network and the firewall between the members",
+    advice="check network, firewall, name resolution and key file of both members",
+)
+def members_cut_off(snapshot: Snapshot) -> Iterator[Finding]:
+    """Two members run, but heartbeats between them fail."""
+    for (source, _), phrase in describe_broken_links(snapshot.replica_set).items():
+        state = quorum(snapshot.replica_set)
+        at_risk = state.writable and state.writes_stand and not state.members
+        risk = " The loss of one member can stop writes." if at_risk else ""
+        yield warning(source, f"{phrase}, although both are running.{risk}")
