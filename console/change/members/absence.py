@@ -8,6 +8,7 @@ from console.cluster.finding import listed
 from console.cluster.fresh import fresh, seen
 from console.cluster.reachability import describe_broken_links
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
+from console.cluster.standing import quorum
 from console.cluster.text import count
 from console.cluster.whatif import oplog_covers, oplog_lasts, standing, without_member
 
@@ -60,6 +61,12 @@ def check_data(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
         *members.check_default_without(member, after),
         *_check_index_builds(snapshot, member),
     )
+
+
+def is_needed_for_default(snapshot: Snapshot, name: str) -> bool:
+    """Without this member the default write concern has none to spare; that can be so without a vote, too."""
+    now, then = (quorum(state.replica_set).default_spare for state in (snapshot, without_member(snapshot, name)))
+    return now is not None and then is not None and then < min(now, 1)
 
 
 def _check_index_builds(snapshot: Snapshot, member: Member) -> tuple[Check, ...]:

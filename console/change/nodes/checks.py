@@ -14,13 +14,15 @@ from console.cluster.snapshot import Admin, Node, ServiceState, Snapshot
 def checks(snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Value]) -> tuple[Check, ...]:
     """The service can be stopped and started, and the cluster can do without the node meanwhile."""
     away = absence.checks(snapshot, parts.member, float(parameters["absence"])) if parts.member else ()
+    data = absence.check_data(snapshot, parts.node.name)
     return (
         _service_check(parts.node),
         *right_checks(parts.node),
         *_role_checks(snapshot, parts),
         *_server_checks(snapshot, parts),
+        *data,
         *away,
-        *_primary_checks(snapshot, parts),
+        *(check for check in _primary_checks(snapshot, parts) if check not in data),
     )
 
 

@@ -1,5 +1,7 @@
 """Proofs that read the service, size and health of a node."""
 
+from console.change.members.absence import check_data
+from console.change.plan import refusals
 from console.change.proof import ProofResult
 from console.cluster.absence import lost, wanting
 from console.cluster.bytesize import exactly
@@ -164,15 +166,21 @@ class Spared(Immutable):
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         """Reports which other members are down or behind, or how many votes would be left."""
         member = snapshot.member(self.member)
-        if member is None or not _known(snapshot, member, since_s):
+        if member is None or (member.votes and not _known(snapshot, member, since_s)):
             return ProofResult(False, f"no data from {self.member} for {since_s:g} s", blind=True)
         if member.writable:
             return ProofResult(False, f"{self.member} is Primary")
+        if failed := [check for check in check_data(snapshot, self.member) if not check.warns]:
+            return ProofResult(False, refusals(failed))
+        if not member.votes:
+            return ProofResult(True, self.says)
         if behind := wanting(snapshot, self.member):
             return ProofResult(False, f"down or behind, but needed without {self.member}: {listed(behind)}")
         left = standing(without_member(snapshot, self.member))
-        if not left.writes_stand:
+        if left.votes_up < left.majority:
             return ProofResult(False, f"votes left without {self.member}: {left.votes_up}, {left.majority} are needed")
+        if not left.majority_met:
+            return ProofResult(False, f"without {self.member}, no Primary could get a majority write acknowledged")
         return ProofResult(True, self.says)
 
 

@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from msgspec.structs import replace
 
 from console.change.action import Action, Parameter, Setting, Settings, Value
+from console.change.members.configuration import check_backup_lock
 from console.change.nodes import checks as node_checks
 from console.change.nodes import service as node
 from console.change.nodes.operations import Resize
@@ -57,13 +58,14 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     parts = node.find(snapshot, target)
     wanted = _wanted(parts, parameters)
     turn = not parts.node.size_live or wanted.cache_bytes is not None
+    checks = node_checks.checks(snapshot, parts, parameters) if turn else check_backup_lock(snapshot.member(target))
     return Plan(
         action="resize",
         target=target,
         parameters=parameters,
         title=f"Resize {target}" + (f" to {_short(wanted, parameters)}" if wanted != Size() else ""),
         cluster=snapshot.cluster,
-        checks=(*size_checks(parts.node, wanted), *(node_checks.checks(snapshot, parts, parameters) if turn else ())),
+        checks=(*size_checks(parts.node, wanted), *checks),
         steps=_steps(snapshot, parts, parameters, wanted, turn) if wanted != Size() else (),
         impact=node.impact_of(snapshot, parts, parameters),
         fingerprint=node.fingerprint(snapshot, parts),

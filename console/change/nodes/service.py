@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping
 from msgspec.structs import replace
 
 from console.change.action import Parameter, Value
-from console.change.members import step_down
+from console.change.members import absence, step_down
 from console.change.nodes.operations import TurnService
 from console.change.nodes.proofs import Healthy, Rejoined, Replicates, ServiceIs, Spared
 from console.change.operation import Wait
@@ -149,7 +149,7 @@ def notes(snapshot: Snapshot, parts: NodeParts) -> tuple[str, ...]:
 
 def impact_of(snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Value]) -> Impact:
     """The impact while the node is out of service."""
-    if parts.member:
+    if parts.member or (parts.replicates and absence.is_needed_for_default(snapshot, parts.node.name)):
         after, absence_s = without_member(snapshot, parts.node.name), float(parameters["absence"])
         return impact(snapshot, after, tier="replica_set", absence_s=absence_s)
     return impact(snapshot, without_server(snapshot, parts.node.name), tier="app")
@@ -203,7 +203,7 @@ def _stop(parts: NodeParts) -> Step:
 
 def _expected_before_stop(parts: NodeParts) -> Proof | None:
     """The condition right before the stop, because the steps before may have taken long."""
-    if parts.member:
+    if parts.member or (parts.replicates and not parts.server):
         return Spared(parts.node.name)
     if parts.server:
         return AdminIs(_maint(tuple(pool.place(entry) for entry in parts.server.pools)))
