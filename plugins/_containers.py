@@ -26,6 +26,9 @@ STATES = {
 NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*")
 UNIT_LABEL = "PODMAN_SYSTEMD_UNIT"
 """The label of a container that a systemd unit creates, as Quadlet does; podman-compose sets it for all containers."""
+STOP_S = 60
+FORMER_STOP_OPTIONS = ("--time", "30")
+"""The options of `stop` in sudo rules that were written for version 0.1.0."""
 ANSWER_S = 10.0
 """Extra seconds for the engine to answer after the container has stopped or was killed."""
 
@@ -53,7 +56,7 @@ class ContainerService:
     class Settings(Container, kw_only=True, forbid_unknown_fields=True):
         """The `service` table of a node."""
 
-        stop_s: int = 60
+        stop_s: int = STOP_S
         """Seconds for the container to stop before the engine kills it; its own `--stop-timeout` applies if longer."""
 
         def __post_init__(self) -> None:
@@ -68,6 +71,7 @@ class ContainerService:
         self._name = settings.container
         self._commands = Commands(context, settings.deadline_s, sudo=settings.sudo)
         self._stop_s = settings.stop_s
+        self._uses_former_rule = False
 
     async def look(self) -> ServiceView:
         """The state of the container, with the reason if it is not running."""
@@ -79,7 +83,7 @@ class ContainerService:
             self._stop_s = max(self._settings.stop_s, own_stop_s)
             word = str(state.get("Status", ""))
             reason, lost = _reason(word, state), _lost_when_stopped(container)
-            forbidden = lost or await self._commands.forbidden([self._words("stop"), self._words("start")])
+            forbidden = lost or await self._check_sudo()
         except Unread as problem:
             return ServiceView(node=node, state=ServiceState.UNKNOWN, reason=str(problem))
         except MALFORMED as problem:
@@ -99,11 +103,11 @@ class ContainerService:
         if verb == "stop":
             deadline_s = max(self._settings.deadline_s, self._stop_s + ANSWER_S)
             commands = Commands(self._context, deadline_s, sudo=self._settings.sudo)
-        await commands.change(self._words(verb))
+        await commands.change(self._allowed_words(verb))
 
     def command(self, verb: Verb) -> str:
         """The command as typed on the node."""
-        return self._commands.line(self._words(verb))
+        return self._commands.line(self._allowed_words(verb))
 
     async def log(self, lines: int) -> str:
         """The last lines of stdout and stderr, by time. Raises ShellError with the fix."""
@@ -123,6 +127,21 @@ class ContainerService:
         reads = [Needed(inspecting(self.program, self._name)), Needed.with_numbers(self._log_words(100))]
         verbs: tuple[Verb, ...] = () if use is Use.READ_ONLY else ("stop", "start")
         return await self._commands.permissions([*reads, *(Needed(self._words(verb)) for verb in verbs)])
+
+    async def _check_sudo(self) -> str:
+        """Choose the form of `stop` that sudo allows; return the missing rule, if any. Raises Unread."""
+        start = self._words("start")
+        problem = await self._commands.forbidden([self._words("stop"), start])
+        may_fall_back = bool(problem) and self._settings.stop_s == STOP_S  # a configured time is never replaced
+        self._uses_former_rule = may_fall_back and not await self._commands.forbidden([self._former_stop, start])
+        return "" if self._uses_former_rule else problem
+
+    @property
+    def _former_stop(self) -> list[str]:
+        return [self.program, "stop", *FORMER_STOP_OPTIONS, self._name]
+
+    def _allowed_words(self, verb: Verb) -> list[str]:
+        return self._former_stop if verb == "stop" and self._uses_former_rule else self._words(verb)
 
     def _log_words(self, lines: int) -> list[str]:
         return [self.program, "logs", "--timestamps", "--tail", str(lines), self._name]

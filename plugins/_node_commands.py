@@ -38,7 +38,7 @@ class Commands:
         self._shell: Shell = context.shells.on(name)
         self._deadline_s = deadline_s
         self._sudo = sudo
-        self._rights: tuple[Sequence[Sequence[str]], float, str] | None = None
+        self._rights: dict[tuple[tuple[str, ...], ...], tuple[float, str]] = {}
 
     async def read(self, argv: Sequence[str], *, statuses: Sequence[int] = (0,)) -> str:
         """The output of a command. Raises Unread if its exit status is not one of `statuses`."""
@@ -95,10 +95,11 @@ class Commands:
         """
         if not self._sudo or not argvs:
             return ""
-        if self._rights and self._rights[0] == argvs and time.monotonic() - self._rights[1] < RIGHTS_FOR_S:
-            return self._rights[2]
+        key = tuple(map(tuple, argvs))
+        if (known := self._rights.get(key)) and time.monotonic() - known[0] < RIGHTS_FOR_S:
+            return known[1]
         found = await self._forbidden(argvs, pattern)
-        self._rights = (argvs, time.monotonic(), found)
+        self._rights[key] = (time.monotonic(), found)
         return found
 
     async def permissions(self, commands: Sequence[Needed]) -> tuple[Permission, ...]:

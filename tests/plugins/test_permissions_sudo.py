@@ -94,6 +94,44 @@ async def test_each_use_may_do_what_it_needs_and_no_more(
     assert [may_not(use, resizes) for use in Use] == [len(resizes), len(resizes), 0]
 
 
+@pytest.mark.parametrize("plugin", ["docker", "podman"])
+@pytest.mark.parametrize(
+    ("allowed", "table", "expected"),
+    [
+        (["--time 30"], {}, "--time 30"),
+        (["-t 60"], {}, "-t 60"),
+        (["--time 30", "-t 60"], {}, "-t 60"),
+        ([], {}, "-t 60"),
+        (["--time 30"], {"stop_s": 300}, "-t 300"),
+    ],
+)
+async def test_a_container_is_stopped_in_the_form_that_sudo_allows(
+    tmp_path: Path, plugin: str, allowed: list[str], table: dict[str, int], expected: str
+) -> None:
+    commands = ["start", *(f"stop {options}" for options in allowed)]
+    sudoers = check(tmp_path, "\n".join(f"nobody ALL=(root) NOPASSWD: {PROGRAM} {words} {NAME}" for words in commands))
+    host = with_sudo(Docker(podman="5.4.0") if plugin == "podman" else Docker())
+
+    def sudo(words: list[str]) -> Completed:
+        if words[1:] == ["-l", "-l"]:
+            return said("Options: !authenticate")
+        if words[1] == "-l":
+            return said(status=len(refused(sudoers, "nobody", [[PROGRAM, *words[3:]]])))
+        return host._programs[words[1]](words[2:])
+
+    host._programs["sudo"] = sudo
+    service = made(plugin, "service", {"container": NAME, "sudo": True, **table}, host)
+    view = await service.look()
+    assert service.command("stop") == f"sudo -n {plugin} stop {expected} {NAME}"
+    assert "--time 30" not in text([line for use in Use for line in await service.permissions(use)])
+    if expected in allowed:
+        assert not view.forbidden
+        await service.turn("stop")
+        assert refused(sudoers, "nobody", by_sudo(host)[-1:]) == []
+    else:
+        assert f"stop {expected} {NAME}" in view.forbidden
+
+
 class Root(LocalShell):
     """This machine, with a sudo that allows everything."""
 
