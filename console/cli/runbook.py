@@ -24,7 +24,7 @@ from console.change.runbook.schema import encoded
 from console.cli.change import a_reason
 from console.cli.echo import echo, echo_json
 from console.cli.rehearsal import rehearsed
-from console.cli.runbook_run import ENDS, Terminal, check_answers, gone_through
+from console.cli.runbook_run import ENDS, Terminal, check_answers, choose_unattended, gone_through
 from console.cli.runbook_screens import as_page, write_screens
 from console.cli.runbook_words import described, in_lines
 from console.cli.settings import JSON_LINES, Mistake, settings, shared
@@ -102,7 +102,7 @@ def run(
 ) -> None:
     """Run a runbook, or one action on several targets in turn.
 
-    Without a terminal, --confirm is required, and no stage may ask a question.
+    Without a terminal, --confirm is required, and no stage may ask a question; rolling-patch then only restarts.
     """
     given = dict(_param(text) for text in params)
     if targets:
@@ -112,6 +112,8 @@ def run(
     if rehearse:
         raise click.exceptions.Exit(waited(rehearsed(found, given, as_json)))
     values = found.values(given)
+    if confirm is not None:
+        found = choose_unattended(found)
     if dry:
         raise click.exceptions.Exit(waited(_dry(found, values, as_json)))
     reason = a_reason(reason)

@@ -12,6 +12,7 @@ from console.change.plan import Plan
 from console.change.run import Confirmation
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
+from console.change.runbook.library import BUNDLED
 from console.change.runbook.operator import CONTINUE, Answer, Asks, Moment, Operator, Way
 from console.cli.change import numbered, stopped_by_signals
 from console.cli.echo import echo, echo_json
@@ -86,6 +87,19 @@ class Terminal:
 
 async def _typed(asks: str) -> str:
     return str(await asked(partial(click.prompt, asks, err=True)))
+
+
+def choose_unattended(runbook: Runbook) -> Runbook:
+    """Without a terminal, the bundled rolling-patch has the stages of rolling-restart: existing scripts rely on it."""
+    if sys.stdin.isatty() or runbook.path != BUNDLED / "rolling-patch.toml":
+        return runbook
+    echo(
+        f"Without a terminal, {runbook.name} restarts the nodes in turn and does not wait for patches. "
+        "To patch each node while it is stopped, run it in a terminal.",
+        err=True,
+    )
+    restart = Runbook.read(BUNDLED / "rolling-restart.toml")
+    return Runbook(runbook.name, restart.table, restart.path, restart.text)
 
 
 def check_answers(found: Runbook, file: ClusterFile, confirm: str | None) -> None:

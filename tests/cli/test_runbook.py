@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 
 from console.change.journal import Journal
+from console.change.runbook.library import runbook_named
+from console.cli.runbook_run import choose_unattended
 from plugins.memory import cluster_file
 from tests.cli.conftest import Typing
 from tests.cli.test_cli import watchkeeper
@@ -350,3 +352,18 @@ def test_a_problem_at_a_terminal_is_answered_by_word_or_number(tmp_path: Path, t
     operator.read_until("problem> ")
     operator.type("quit")
     assert operator.ended() == 0
+
+
+def test_rolling_patch_without_a_terminal_restarts_the_nodes(tmp_path: Path, memory: str) -> None:
+    options = ("--param", "only=app1,db2", "--param", "absence=2h", "--reason", "patch", "--confirm", "runbooks")
+    code, out, err = watchkeeper(tmp_path, "--cluster", memory, "runbook", "run", "rolling-patch", *options, "--json")
+    assert code == 0, err
+    assert "does not wait for patches" in err
+    plans = [line["plan"] for line in map(json.loads, out.splitlines()) if line["kind"] == "plan"]
+    assert [plan["title"] for plan in plans] == ["Restart app1", "Restart db2"]
+
+
+def test_rolling_patch_at_a_terminal_waits_for_patches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+    runbook = runbook_named("rolling-patch", tmp_path)
+    assert choose_unattended(runbook) is runbook
