@@ -161,9 +161,10 @@ class Session:
 
     def connections(self, state_dir: Path) -> "AsyncGenerator[Row]":
         """Test the connections of the current cluster file, with new connections; close the generator after use."""
+        from console.change.journal.self_test import check_journal
         from console.ports.connections import connection_test
 
-        return connection_test(self.file.path, self.file.plugins, state_dir)
+        return connection_test(self.file.path, self.file.plugins, state_dir, check_journal)
 
     def plan(self, action: str, target: str, parameters: "Mapping[str, Value] | None" = None) -> "Plan":
         """What an action would do in the current state; fast, without I/O. Raises PlanError."""

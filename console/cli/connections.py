@@ -5,6 +5,7 @@ from pathlib import Path
 
 import msgspec
 
+from console.change.journal.self_test import check_journal
 from console.cli.echo import echo, echo_json
 from console.cli.settings import settings
 from console.cli.tables import say, text
@@ -16,7 +17,7 @@ STYLES = {TrialResult.OK: "up", TrialResult.FAILED: "down", TrialResult.SKIPPED:
 async def tested(path: Path, *, as_json: bool) -> int:
     """Test every connection in the cluster file; returns the number of failures."""
     failed = 0
-    async with aclosing(connection_test(path, settings().plugins, settings().state_dir)) as rows:
+    async with aclosing(connection_test(path, settings().plugins, settings().state_dir, check_journal)) as rows:
         async for row in rows:
             if row.verdict is TrialResult.TRYING:
                 continue

@@ -22,8 +22,10 @@ PAGE_ROWS = 500
 
 TABLE = (
     "CREATE TABLE IF NOT EXISTS record"
-    " (seq INTEGER PRIMARY KEY, body BLOB NOT NULL, prev BLOB NOT NULL, hash BLOB NOT NULL) STRICT"
+    " (seq INTEGER PRIMARY KEY, body BLOB NOT NULL, prev BLOB NOT NULL, hash BLOB NOT NULL)"
 )
+STRICT_SINCE = (3, 37)
+"""The first SQLite with STRICT tables, which existing journals may have. All statements here work with 3.26."""
 
 
 def _column(name: str) -> str:
@@ -43,6 +45,8 @@ def connect(path: Path, read_only: bool) -> sqlite3.Connection:
         f"{path.absolute().as_uri()}?mode=rw", uri=True, timeout=BUSY_S, isolation_level=None, check_same_thread=False
     )
     try:
+        if sqlite3.sqlite_version_info < STRICT_SINCE:
+            connection.execute("PRAGMA writable_schema=ON")  # makes it ignore the keyword that it does not know
         connection.execute(f"PRAGMA query_only={int(read_only)}")
         connection.execute("PRAGMA synchronous=EXTRA")
     except UnicodeDecodeError as error:  # SQLite's message contains the bytes of a damaged schema

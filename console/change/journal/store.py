@@ -76,9 +76,7 @@ class Journal:
                 connection.close()
                 raise
         except sqlite3.Error as error:
-            raise JournalError(
-                f"Cannot read journal {path}: {error}. To start a new one, move the file and {ANCHOR} away"
-            ) from None
+            raise read_error(path, error) from None
         if fstype:
             journal.append_now("journal.network_fs_allowed", detail={"fstype": fstype})
         return journal
@@ -246,6 +244,11 @@ class Journal:
             self.read_only_because = says
             write_syslog(says)
         return JournalError(says)
+
+
+def read_error(path: Path, error: sqlite3.Error) -> JournalError:
+    """The error for a journal that cannot be opened."""
+    return JournalError(f"Cannot read journal {path}: {error}. To start a new one, move the file and {ANCHOR} away")
 
 
 def _clock_step(head: Mapping[str, Any], now: datetime) -> dict[str, Any] | None:

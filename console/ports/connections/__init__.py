@@ -6,7 +6,7 @@ from functools import partial
 from pathlib import Path
 
 from console.ports.connections.balancers import servers_and_balancers
-from console.ports.connections.file import Found, named_secrets, resolved, writable
+from console.ports.connections.file import Found, JournalCheck, named_secrets, resolved, try_journal, writable
 from console.ports.connections.hosts import hosts
 from console.ports.connections.replica_set import replica_set
 from console.ports.connections.row import Row, Trial, TrialResult
@@ -16,20 +16,22 @@ from console.ports.resolver import Resolver
 __all__ = ["Row", "TrialResult", "connection_test"]
 
 LOADING_S = 60.0
-"""The longest that loading the plugins may take: no network is involved, but the machine may be busy."""
+"""The longest that loading the plugins or the journal may take: no network is involved, but the machine may be busy."""
 
 
-async def connection_test(path: Path, plugins: Plugins, state_dir: Path) -> AsyncGenerator[Row]:
+async def connection_test(
+    path: Path, plugins: Plugins, state_dir: Path, check_journal: JournalCheck | None = None
+) -> AsyncGenerator[Row]:
     """Yield every row when its test begins and when it ends.
 
-    It only reads. Closing the generator stops the test at once.
+    It changes nothing. Closing the generator stops the test at once.
     """
     Resolver.install()
     news: asyncio.Queue[Row | None] = asyncio.Queue()
 
     async def go_through() -> None:
         try:
-            await _go_through(Trial(news.put_nowait), Found(path, plugins), state_dir)
+            await _go_through(Trial(news.put_nowait), Found(path, plugins), state_dir, check_journal)
         finally:
             news.put_nowait(None)
 
@@ -43,9 +45,11 @@ async def connection_test(path: Path, plugins: Plugins, state_dir: Path) -> Asyn
         await asyncio.gather(going, return_exceptions=True)
 
 
-async def _go_through(trial: Trial, found: Found, state_dir: Path) -> None:
+async def _go_through(trial: Trial, found: Found, state_dir: Path, check_journal: JournalCheck | None) -> None:
     await trial.tried("cluster file", "valid", found.valid)
-    await trial.tried("journal", "directory", partial(writable, state_dir))
+    directory = await trial.tried("journal", "directory", partial(writable, state_dir))
+    if check_journal and directory.verdict is TrialResult.OK:
+        await trial.tried("journal", "records", partial(try_journal, check_journal, state_dir), LOADING_S)
     if found.file is None:
         return
     missing = 0

@@ -1,8 +1,8 @@
-"""Tests without a connection: the cluster file, its secrets, and the journal's directory."""
+"""Tests without a connection: the cluster file, its secrets, and the journal."""
 
 import asyncio
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -10,12 +10,15 @@ import msgspec
 
 from console.ports.clusterfile import ClusterFile, ClusterFileError
 from console.ports.connections.row import Failed
+from console.ports.error import OperatorError
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Plugins
 from console.ports.secrets import KINDS, resolve
 
 LEAST_BYTES = 64 * 2**20
 """Free space that the journal should have."""
+JournalCheck = Callable[[Path], str]
+"""Tests the journal of a state directory, and returns the text of a success. Raises OperatorError."""
 
 
 class Found:
@@ -91,3 +94,11 @@ async def writable(state_dir: Path) -> str:
     if disk.f_bavail * disk.f_frsize < LEAST_BYTES:
         raise Failed(f"the disk of {there} is full", f"Free at least {LEAST_BYTES // 2**20} MiB")
     return f"{state_dir} is writable"
+
+
+async def try_journal(check: JournalCheck, state_dir: Path) -> str:
+    """Test whether the journal accepts records. Raises Failed."""
+    try:
+        return await asyncio.to_thread(check, state_dir)
+    except OperatorError as error:
+        raise Failed(str(error), "Changes need a journal: repair it, or use another with --state-dir") from None

@@ -1,0 +1,49 @@
+"""The journal works with SQLite 3.26, which RHEL 8 has; OLD_SQLITE names the directory of that library."""
+
+import os
+import sqlite3
+import subprocess
+import sys
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from console.change.journal import FILE, Journal
+from console.change.journal.database import TABLE
+from plugins.memory import cluster_file
+
+LIBRARY = os.environ.get("OLD_SQLITE", "")
+# Lazy binding: a Python that was built with a newer SQLite refers to functions that the old one lacks.
+PROGRAM = "import os, sys; sys.setdlopenflags(os.RTLD_LAZY); from console.cli import main; main()"
+
+
+def test_a_new_journal_has_no_strict_table(tmp_path: Path) -> None:
+    Journal.open(tmp_path, "shop").close()
+    with closing(sqlite3.connect(tmp_path / FILE)) as connection:
+        [(statement,)] = connection.execute("SELECT sql FROM sqlite_master")
+    assert "STRICT" not in statement
+
+
+@pytest.mark.skipif(not LIBRARY, reason="OLD_SQLITE is not set")
+@pytest.mark.parametrize("strict", [False, True], ids=["new journal", "journal of a released version"])
+def test_changes_are_journaled_with_the_oldest_sqlite(tmp_path: Path, strict: bool) -> None:
+    (tmp_path / "memory.toml").write_text(cluster_file())
+    if strict:
+        (tmp_path / FILE).touch(0o600)
+        with closing(sqlite3.connect(tmp_path / FILE)) as connection:
+            connection.execute(f"{TABLE} STRICT")
+
+    def run(command: str) -> str:
+        options = ["--cluster", str(tmp_path / "memory.toml"), "--state-dir", str(tmp_path)]
+        argv = [sys.executable, "-c", PROGRAM, *options, *command.split()]
+        environment = {**os.environ, "LD_LIBRARY_PATH": LIBRARY}
+        done = subprocess.run(argv, env=environment, capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    assert "SQLite 3.26" in run("config test")
+    assert "Drain app2: done" in run("run drain app2 --reason test --yes")
+    assert '"ok":true' in run("journal verify --json")
+    with closing(Journal.open(tmp_path, "memory")) as journal:
+        assert "plan.finished" in [record.kind for record in journal.records()]
