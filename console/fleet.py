@@ -40,7 +40,7 @@ class Look(Immutable, kw_only=True):
             return (0, 0, self.name) if self.problem else (4, 0, self.name)
         left = self.snapshot.tolerates
         severity = list(Severity).index(self.worst.severity) if self.worst else 3
-        return severity, min(left.app_servers, left.members), self.name
+        return 0 if self.snapshot.service.failing else severity, min(left.app_servers, left.members), self.name
 
 
 class Fleet:

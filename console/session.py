@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from console.ports.connections import Row
 
 DAY_S = 86400.0
-ONCE = WatchTable(health_s=DAY_S, balancers_s=DAY_S, hosts_s=DAY_S, services_s=DAY_S, lease_s=DAY_S)
+ONCE = WatchTable(health_s=DAY_S, balancers_s=DAY_S, hosts_s=DAY_S, services_s=DAY_S, lease_s=DAY_S, probes_s=DAY_S)
 """Intervals for a command that reads the cluster once, and ends before the next read."""
 FILE_EVERY_S = 5.0
 """How often the cluster file is compared with the one in use."""
@@ -143,7 +143,7 @@ class Session:
 
     async def look(self, *nodes: str) -> Snapshot:
         """Read every source again, within the deadlines; also services and sizes of these nodes."""
-        return self._completed(await self.watch.look(nodes=nodes))
+        return self._completed(await self.watch.measure(nodes))
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
         """The current snapshot, then each one that differs."""

@@ -3,6 +3,7 @@
 import socket
 import ssl
 from collections.abc import Iterator, Mapping
+from datetime import datetime
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -72,6 +73,7 @@ class Answer(Immutable):
     """By lower-case name."""
     raw: bytes
     limit_bytes: int
+    certificate_expires_at: datetime | None = None
 
     def body(self) -> bytes:
         """The whole body. Raises Unfit if it exceeds the size limit."""

@@ -7,6 +7,9 @@ import re
 import ssl
 from asyncio import IncompleteReadError, StreamReader
 from collections.abc import Mapping
+from datetime import UTC, datetime
+
+from msgspec.structs import replace
 
 from console.cluster.immutable import Immutable
 from console.cluster.snapshot import Health
@@ -45,8 +48,10 @@ async def answer_to(
     options = {"ssl": tls, "server_hostname": name, "ssl_shutdown_timeout": 1.0} if tls else {}
     reader, writer = await connect(host, port, **options)
     try:
+        end = (writer.get_extra_info("peercert") or {}).get("notAfter")
+        expires_at = datetime.fromtimestamp(ssl.cert_time_to_seconds(end), UTC) if end else None
         writer.write(sent)
-        return await _answer(reader, read, limit_bytes)
+        return replace(await _answer(reader, read, limit_bytes), certificate_expires_at=expires_at)
     except (IncompleteReadError, ValueError):
         raise Unfit("not an HTTP answer") from None
     finally:

@@ -11,7 +11,7 @@ from console.cluster.duration import span
 from console.cluster.finding import listed
 from console.cluster.history import EVERY_S, Sample
 from console.cluster.immutable import Immutable
-from console.cluster.rates import WINDOW_S
+from console.cluster.service.meter import WINDOW_S
 from console.cluster.snapshot import Snapshot
 
 COMPARED_S = 180.0

@@ -19,12 +19,17 @@ from console.change.precondition import unexpected
 from console.change.proof import Proof, ProofResult
 from console.change.run import Run
 from console.change.sender import Sender
+from console.change.service_guard import ServiceGuard
 
 LOOK_EVERY_S = 0.1
 """Interval between two evaluations of a proof."""
 REFUSED_S = 1.0
 """Age that data must exceed after a refused rollback: an earlier poll may still show the state before it."""
 CHECK_FIRST = "Check the cluster before any other change"
+
+
+class ServiceHarmed(Exception):
+    """Requests or writes got worse; the message says how."""
 
 
 class StepRunner:
@@ -34,6 +39,7 @@ class StepRunner:
         self._run = run
         self._cluster = cluster
         self._sender = Sender(run, cluster, lock)
+        self._guard = ServiceGuard(run, cluster.watch)
         self._ended = 0
         """The last step whose remaining sessions were ended."""
 
@@ -45,21 +51,27 @@ class StepRunner:
     async def run(self, first: int) -> tuple[Outcome, str]:
         """Run this step and all after it; after a failure, roll back to the first step of the plan."""
         run = self._run
+        self._guard.begin()
         for number, step in enumerate(run.plan.steps[first - 1 :], first):
             if run.stopped_by:
                 return await self._stopped(number - 1)
             if problem := await unexpected(step, self._cluster.watch):
                 return await self._failed(number, f"step {number} was not started: {problem}", last=number - 1)
+            began_s = time.monotonic()
             try:
                 result = await self._run_step(number, step)
             except LockLost as lost:
                 run.stop(str(lost))
                 result = None
+            except ServiceHarmed as harmed:
+                return self._stop_for_harm(number - 1, str(harmed))
             if result is None:
                 return await self._stopped(number - 1)
             if not result.holds:
                 unapplied = {number} if result.unchanged else ()
                 return await self._failed(number, result.says, last=number, unapplied=unapplied)
+            if harm := await self._guard.find_harm_after(number, began_s):
+                return self._stop_for_harm(number, harm)
         return Outcome.DONE, f"{run.plan.title}: {'done' if run.plan.steps else 'no change needed'}"
 
     async def roll_back(self, last: int) -> tuple[Outcome, str]:
@@ -78,6 +90,14 @@ class StepRunner:
         remains = f"Completed steps remain; {self._next_commands}" if done else "No changes were made"
         at = f"after step {done} of {len(run.plan.steps)}" if done else "before the first step"
         return Outcome.PARTIAL, f"stopped by {run.stopped_by} {at}. {remains}"
+
+    def _stop_for_harm(self, done: int, harm: str) -> tuple[Outcome, str]:
+        """The run ends because service got worse; the operator decides, as the cause may be another one."""
+        run = self._run
+        return Outcome.PARTIAL, (
+            f"service got worse after step {done} of {len(run.plan.steps)}: {harm}. No further step was started. "
+            f"`watchkeeper journal undo {run.id}` rolls the run back, `resume {run.id}` completes it"
+        )
 
     async def _failed(
         self, number: int, reason: str, *, last: int, unapplied: Container[int] = ()
@@ -141,9 +161,15 @@ class StepRunner:
                 if step.asks and not result.blind and result.says != reported:
                     reported = result.says
                     await self._run.tell(EventKind.DOING, number, reported)
-            if self._run.stopped_by and isinstance(step.op, Wait):
+            if isinstance(step.op, Wait) and self._ends_wait():
                 return None
             await asyncio.sleep(LOOK_EVERY_S)
+
+    def _ends_wait(self) -> bool:
+        """Whether the run was stopped. Raises ServiceHarmed: clients must not fail for the rest of a long wait."""
+        if harm := self._guard.find_harm():
+            raise ServiceHarmed(harm)
+        return bool(self._run.stopped_by)
 
     async def _at_deadline(self, number: int, step: Step, result: ProofResult) -> float | None:
         """New deadline by the monotonic clock; None: no deadline; 0: give up."""
@@ -152,6 +178,7 @@ class StepRunner:
             return None
         if choice == "end-sessions" and step.ends:
             self._ended = number
+            self._guard.expect_interruption()
             await self._sender.send(number, step.ends, "end the remaining sessions", step.patience_s)
         return 0 if choice == "undo" else time.monotonic() + step.patience_s
 

@@ -5,7 +5,19 @@ from typing import Any
 
 from console.cluster.changes import Change
 from console.cluster.next_step import next_step
-from console.cluster.snapshot import AppServer, Balancer, Finding, Hold, Lease, Member, Node, Snapshot
+from console.cluster.snapshot import (
+    AppServer,
+    Balancer,
+    Finding,
+    Hold,
+    Lease,
+    Member,
+    Node,
+    Probe,
+    Snapshot,
+    Tolerates,
+)
+from console.cluster.verdict import verdict
 
 
 def status_document(snapshot: Snapshot) -> dict[str, Any]:
@@ -16,7 +28,9 @@ def status_document(snapshot: Snapshot) -> dict[str, Any]:
         "cluster": snapshot.cluster,
         "at": snapshot.at.isoformat(),
         "environment": snapshot.environment,
-        "tolerates": {"app_servers": snapshot.tolerates.app_servers, "members": snapshot.tolerates.members},
+        "tolerates": tolerates_document(snapshot.tolerates),
+        **service_document(snapshot),
+        "probes": [_probe(probe) for probe in snapshot.probes],
         "app_servers": [_app_server(server) for server in snapshot.app_servers],
         "balancers": [_balancer(balancer) for balancer in snapshot.balancers],
         "replica_set": {
@@ -34,6 +48,20 @@ def status_document(snapshot: Snapshot) -> dict[str, Any]:
         "lease_reason": snapshot.lease_reason,
         "holds": [_hold(hold) for hold in snapshot.holds],
     }
+
+
+def service_document(snapshot: Snapshot) -> dict[str, Any]:
+    """The verdict and both answers, as `status`, `check` and `fleet` print them."""
+    answers = {
+        name: {"result": str(answer.result), "evidence": answer.evidence, "age_s": _rounded(answer.age_s)}
+        for name, answer in snapshot.service.answers.items()
+    }
+    return {"verdict": str(verdict(snapshot).condition), "service": answers}
+
+
+def tolerates_document(tolerates: Tolerates) -> dict[str, int]:
+    """What can still be lost."""
+    return {"app_servers": tolerates.app_servers, "members": tolerates.members, "balancers": tolerates.balancers}
 
 
 def finding_document(finding: Finding, snapshot: Snapshot) -> dict[str, Any]:
@@ -84,6 +112,8 @@ def _app_server(server: AppServer) -> dict[str, Any]:
                 "weight": pool.weight,
                 "sessions": pool.sessions,
                 "queue": pool.queue,
+                "fault": pool.fault and str(pool.fault),
+                "saturated": pool.saturated,
             }
             for pool in server.pools
         ],
@@ -99,6 +129,16 @@ def _balancer(balancer: Balancer) -> dict[str, Any]:
         "version": balancer.version,
         "uptime_s": balancer.uptime_s,
         "age_s": _rounded(balancer.age_s),
+    }
+
+
+def _probe(probe: Probe) -> dict[str, Any]:
+    return {
+        "name": probe.name,
+        "result": str(probe.result),
+        "reason": probe.reason,
+        "latency_ms": _rounded(probe.latency_ms),
+        "age_s": _rounded(probe.age_s),
     }
 
 

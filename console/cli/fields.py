@@ -13,12 +13,17 @@ from console.cluster.series import KINDS, MEASURES, series
 from console.cluster.snapshot import AppServer, Balancer, Member, Node, Snapshot, SpareMember
 
 UNITS = {"_s": "s", "_ms": "ms", "_bytes": "GiB"}
-TITLES = {"check_says": ("check result", ""), "errors_s": ("errors", "/s"), "requests_s": ("requests", "/s")}
+TITLES = {
+    "check_says": ("check result", ""),
+    "facts": ("counters", ""),
+    "errors_s": ("errors", "/s"),
+    "requests_s": ("requests", "/s"),
+}
 """Titles and units that do not follow from the name of the field."""
 GIB = 2**30
 HIDDEN = frozenset(
     {"name", "server", "line", "ready", "maint", "weighed", "written", "has_service", "has_size", "every_s"}
-    | {"oplog_window_s", "oplog_full_s"}
+    | {"oplog_window_s", "oplog_full_s", "arrivals", "pending", "succeeded_per_s", "counts_answers"}
 )
 """Fields that another field or the line itself already shows."""
 

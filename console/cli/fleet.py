@@ -5,6 +5,7 @@ from contextlib import suppress
 import click
 
 from console import lab
+from console.cli.document import service_document, tolerates_document
 from console.cli.echo import echo, echo_json
 from console.cli.settings import settings, shared
 from console.cli.status import waited
@@ -30,7 +31,7 @@ def fleet(as_json: bool) -> None:
     """Show all clusters, the worst first.
 
     These are the cluster files in the configuration directory, and the lab while it runs. Exit code 3 if a cluster
-    has a critical finding or cannot be read.
+    fails requests or writes, has a critical finding, or cannot be read.
     """
     looks = waited(known().once())
     for look in looks:
@@ -53,9 +54,8 @@ def fleet_document(look: Look) -> dict[str, object]:
         "at": look.at.isoformat() if look.at else None,
         "problem": look.problem or None,
         "environment": snapshot.environment if snapshot else None,
-        "tolerates": {"app_servers": snapshot.tolerates.app_servers, "members": snapshot.tolerates.members}
-        if snapshot
-        else None,
+        "tolerates": tolerates_document(snapshot.tolerates) if snapshot else None,
+        **(service_document(snapshot) if snapshot else {"verdict": None, "service": None}),
         "primary": snapshot.replica_set.primary.name if snapshot and snapshot.replica_set.primary else None,
         "worst": {"severity": str(look.worst.severity), "says": look.worst.says} if look.worst else None,
     }
@@ -65,5 +65,6 @@ def _line(look: Look) -> str:
     if look.snapshot is None:
         return f"{look.name}: cannot be read: {look.problem}"
     may = f"tolerates the loss of: {look.snapshot.tolerates.says}"
+    answers = "; ".join(f"{name} succeed: {answer.result}" for name, answer in look.snapshot.service.answers.items())
     worst = f"{look.worst.severity}: {look.worst.says}" if look.worst else "no findings"
-    return f"{look.name} ({look.snapshot.environment or 'no environment'}): {may}; {worst}"
+    return f"{look.name} ({look.snapshot.environment or 'no environment'}): {may}; {answers}; {worst}"

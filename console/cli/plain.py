@@ -241,6 +241,7 @@ class Prompt:
         kind = f" ({session.environment})" if session.environment else ""
         yield f"{session.cluster}{kind} at {snapshot.at:%Y-%m-%d %H:%M:%S} UTC"
         yield f"tolerates the loss of: {snapshot.tolerates.says}"
+        yield from (f"{name} succeed: {answer.describe()}" for name, answer in snapshot.service.answers.items())
         yield f"findings: {len(snapshot.findings)}"
         if session.read_only:
             yield f"read-only: {session.journal_problem}"

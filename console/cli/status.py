@@ -9,11 +9,11 @@ from typing import Any, TypeVar
 
 import click
 
-from console.cli.document import change_document, finding_document, status_document
+from console.cli.document import change_document, finding_document, service_document, status_document
 from console.cli.duration_range import DurationRange
 from console.cli.echo import echo, echo_json
 from console.cli.settings import JSON_DOCUMENT, JSON_LINES, settings, shared
-from console.cli.tables import print_findings, print_snapshot
+from console.cli.tables import print_findings, print_service, print_snapshot
 from console.cluster.changes import Change, changes
 from console.cluster.diagnoses.own_state import unread
 from console.cluster.diagnoses.requirements import check as requirements
@@ -79,7 +79,7 @@ def status(as_json: bool, watch: bool) -> None:
 def check(as_json: bool) -> None:
     """Show findings and missing fault-tolerance requirements.
 
-    Exit code 3 if a finding is critical.
+    Exit code 3 if requests or writes fail, or if a finding is critical.
     """
     file = settings().file()
     members = (node.name for node in file.table.nodes if "member" in node.roles and node.size)
@@ -87,10 +87,11 @@ def check(as_json: bool) -> None:
     findings = in_order((*unread(snapshot), *snapshot.findings, *requirements(snapshot)))
     if as_json:
         found = [finding_document(finding, snapshot) for finding in findings]
-        echo_json({"cluster": snapshot.cluster, "findings": found})
+        echo_json({"cluster": snapshot.cluster, **service_document(snapshot), "findings": found})
     else:
         print_findings(findings, snapshot)
-    if any(finding.severity is Severity.CRITICAL for finding in findings):
+        print_service(snapshot)
+    if snapshot.service.failing or any(finding.severity is Severity.CRITICAL for finding in findings):
         raise click.exceptions.Exit(3)
 
 

@@ -11,6 +11,7 @@ from console.cluster.matching import matches
 from console.cluster.next_step import next_step
 from console.cluster.snapshot import AppServer, Balancer, Finding, Member, Node, PoolMember, Snapshot
 from console.cluster.text import clean
+from console.cluster.verdict import verdict
 
 STYLES = {
     "up": "green",
@@ -40,6 +41,7 @@ def print_snapshot(snapshot: Snapshot) -> None:
     environment = f" ({snapshot.environment})" if snapshot.environment else ""
     say(text(f"{snapshot.cluster}{environment} at {snapshot.at:%Y-%m-%d %H:%M:%S} UTC"))
     say(text(f"tolerates the loss of: {snapshot.tolerates.says}"))
+    print_service(snapshot)
     print_servers(snapshot)
     print_balancers(snapshot)
     print_members(snapshot)
@@ -51,6 +53,13 @@ def print_snapshot(snapshot: Snapshot) -> None:
         about = f"run {lease.run}, {snapshot.lease_says}"
         say(text(f"{lease.owner} is changing the cluster: {lease.says} ({about}): {lease.reason}", "warning"))
     print_findings(snapshot.findings, snapshot)
+
+
+def print_service(snapshot: Snapshot) -> None:
+    """Print the verdict, and both answers with their evidence."""
+    say(text(f"verdict: {verdict(snapshot).condition}", "bold"))
+    for name, answer in snapshot.service.answers.items():
+        say(text(f"{name} succeed: {answer.describe()}", "critical" if answer.failing else ""))
 
 
 def print_servers(snapshot: Snapshot, matching: str = "") -> None:

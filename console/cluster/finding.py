@@ -70,6 +70,7 @@ class Declaration(Immutable, kw_only=True):
     preferred_steps: tuple[StepChooser, ...]
     advice: str
     scope: Scope
+    from_silence: bool
     detect: Callable[..., Iterator[Finding]]
 
 
@@ -87,11 +88,13 @@ def diagnosis(
     preferred_steps: tuple[StepChooser, ...] = (),
     advice: str = "",
     scope: Scope = Scope.CLUSTER,
+    from_silence: bool = False,
 ) -> Callable[[Callable[Arguments, Iterator[Finding]]], Callable[Arguments, Iterator[Finding]]]:
     """Declare a finding at the function that detects it, with a rank for each severity that it can have.
 
     The next step is the finding's own action, else the first of `preferred_steps` that applies, else `step`.
     The manual shows the function's docstring and `advice` (default: `step`) under the `SECTION` of its module.
+    `from_silence`: missing answers alone can cause it, so it is left out while this console is starved or suspended.
     """
     ranks = {Severity.CRITICAL: critical, Severity.WARNING: warning, Severity.INFO: info}
 
@@ -110,6 +113,7 @@ def diagnosis(
             preferred_steps=preferred_steps,
             advice=advice or step.replace("{subject}", "it"),
             scope=scope,
+            from_silence=from_silence,
             detect=detect,
         )
         return detect

@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from console.cluster.immutable import Immutable
 from console.cluster.peaks import Peaks
+from console.cluster.service.requests import count_errors_per_s
 from console.cluster.snapshot import (
     AppServer,
     Health,
@@ -114,7 +115,7 @@ class History:
         """The peaks so far, and the current rates of the snapshot."""
         pools = [pool for server in snapshot.app_servers for pool in server.pools]
         return replace(
-            self._load, requests_s=total([p.requests_s for p in pools]), errors_s=total([p.errors_s for p in pools])
+            self._load, requests_s=total([p.requests_s for p in pools]), errors_s=_total_errors_s(snapshot, pools)
         )
 
 
@@ -129,7 +130,7 @@ def sampled(snapshot: Snapshot, at_s: float, before: Sample | None = None) -> Sa
     return Sample(
         at_s=at_s,
         requests_s=total(pool.requests_s for pool in pools),
-        errors_s=total(pool.errors_s for pool in pools),
+        errors_s=_total_errors_s(snapshot, pools),
         sessions=all_sessions(pools),
         latency_ms=median(latencies) if latencies else None,
         lag_s=max(lags, default=None),
@@ -160,6 +161,12 @@ def total(rates: Iterable[float | None]) -> float | None:
     """The sum of the known values; None if all are unknown."""
     known = [rate for rate in rates if rate is not None]
     return sum(known) if known else None
+
+
+def _total_errors_s(snapshot: Snapshot, pools: Iterable[PoolMember]) -> float | None:
+    """With the errors of the load balancers themselves, where they are counted."""
+    counted = total(map(count_errors_per_s, snapshot.balancers))
+    return total(pool.errors_s for pool in pools) if counted is None else counted
 
 
 def _add(peaks: Peaks, sample: Sample) -> None:

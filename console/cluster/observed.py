@@ -8,7 +8,7 @@ from console.cluster.fresh import NOT_LOOKED_AT
 from console.cluster.identity import Nodes, split
 from console.cluster.immutable import Immutable
 from console.cluster.layout import Layout, NodeLine
-from console.cluster.snapshot import Health
+from console.cluster.snapshot import Health, Probe
 from console.cluster.views import (
     BalancerView,
     HealthView,
@@ -38,6 +38,7 @@ _NAMED_BY: dict[type[View], str] = {
     ServiceView: "node",
     SizeView: "node",
     SpareView: "name",
+    Probe: "name",
 }
 """The field with the name of the source; there is only one source of the other views."""
 

@@ -1,78 +1,81 @@
-"""Requests and errors per second, from the counters of successive reads of each load balancer."""
+"""Adds rates and faults to the reads of each load balancer."""
 
-from collections import deque
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
 
-import msgspec
 from msgspec.structs import replace
 
-from console.cluster.immutable import Immutable
-from console.cluster.snapshot import Health, PoolMember
+from console.cluster.service.meter import Meter
+from console.cluster.snapshot import Fault, Health, PoolMember, Route
 from console.cluster.views import BalancerView
 
-WINDOW_S = 5.0
-"""A rate is the mean over about this time."""
-LEAST_S = 1.0
-"""Two reads closer together than this give no rate: a single request would change it too much."""
 
-Place = tuple[str, str]
-"""(backend, server)."""
+class _Process:
+    """The meters of one load balancer process."""
 
-
-class _Look(Immutable):
-    at_s: float
-    process_id: int | None
-    counters: dict[Place, tuple[int, int]]
-    """Requests and errors since the load balancer started."""
-
-    def follows(self, before: "_Look") -> bool:
-        """The counters continue: the process is the same, and no counter has decreased."""
-        if None not in (self.process_id, before.process_id) and self.process_id != before.process_id:
-            return False
-        return all(
-            now[0] >= was[0] and now[1] >= was[1]
-            for place, was in before.counters.items()
-            if (now := self.counters.get(place)) is not None
-        )
+    def __init__(self, process_id: int | None) -> None:
+        self.id = process_id
+        self.frontends: defaultdict[str, Meter] = defaultdict(Meter)
+        self.backends: defaultdict[str, Meter] = defaultdict(Meter)
+        self.servers: dict[tuple[str, str], Meter] = {}
+        self.out_of_service: set[tuple[str, str]] = set()
 
 
-class Rates(msgspec.Struct):
-    """The reads of each load balancer in the last seconds."""
+class Rates:
+    """The meters of all load balancers; a failed read or a new process starts them anew."""
 
-    _looks: dict[str, deque[_Look]] = msgspec.field(default_factory=dict)
+    def __init__(self) -> None:
+        self._processes: dict[str, _Process] = {}
 
     def rated(self, view: BalancerView, at_s: float) -> BalancerView:
-        """The view with rates; they are None until there are two reads of one process, LEAST_S apart."""
-        looks = self._looks.setdefault(view.balancer, deque())
+        """The view with the rates and faults of its frontends, backends and servers."""
         if view.health is not Health.UP:
-            looks.clear()
+            self._processes.pop(view.balancer, None)
             return view
-        counters = {
-            _place(p): (p.requests, p.errors) for p in view.servers if p.requests is not None and p.errors is not None
-        }
-        look = _Look(at_s, view.process_id, counters)
-        if looks and not look.follows(looks[-1]):
-            looks.clear()
-        looks.append(look)
-        while len(looks) > 2 and looks[1].at_s <= at_s - WINDOW_S:
-            looks.popleft()
-        return replace(view, servers=tuple(_rated(entry, looks) for entry in view.servers))
+        view = self.measure_routes(view, at_s)
+        process = self._processes[view.balancer]
+        failing = {backend.name for backend in view.facts.backends if backend.fault is Fault.ERRORS}
+        meters, servers = {}, []
+        for entry in view.servers:
+            key = entry.backend, entry.server
+            meter = meters[key] = process.servers.get(key) or Meter()
+            if key in process.out_of_service and entry.serving:  # it may have been repaired
+                meter.forget_failures(at_s)
+            measured = meter.measure(entry, at_s)
+            servers.append(_attribute_errors(measured) if entry.backend in failing else measured)
+        process.servers = meters
+        process.out_of_service = {(entry.backend, entry.server) for entry in servers if not entry.serving}
+        facts = replace(view.facts, pending=view.facts.pending or _is_pending(servers))
+        return replace(view, servers=tuple(servers), facts=facts)
+
+    def measure_routes(self, view: BalancerView, at_s: float) -> BalancerView:
+        """The same for frontends and backends only."""
+        process = self._processes.get(view.balancer)
+        if process is None or process.id != view.process_id:
+            process = self._processes[view.balancer] = _Process(view.process_id)
+        backends = view.facts.backends or _sum_servers(view)
+        facts = replace(
+            view.facts,
+            frontends=tuple(process.frontends[route.name].measure(route, at_s) for route in view.facts.frontends),
+            backends=tuple(process.backends[route.name].measure(route, at_s) for route in backends),
+        )
+        return replace(view, facts=replace(facts, pending=_is_pending((*facts.frontends, *facts.backends))))
 
 
-def _rated(entry: PoolMember, looks: deque[_Look]) -> PoolMember:
-    """The entry with its rates since the oldest kept read that contains it."""
-    place, newest = _place(entry), looks[-1]
-    oldest = next((look for look in looks if place in look.counters), newest)
-    over_s = newest.at_s - oldest.at_s
-    if over_s < LEAST_S or place not in newest.counters:
-        return _with(entry, None, None)
-    (requests, errors), (requests_before, errors_before) = newest.counters[place], oldest.counters[place]
-    return _with(entry, (requests - requests_before) / over_s, (errors - errors_before) / over_s)
+def _is_pending(parts: Iterable[PoolMember | Route]) -> bool:
+    return any(part.traffic and part.traffic.pending for part in parts)
 
 
-def _with(entry: PoolMember, requests_s: float | None, errors_s: float | None) -> PoolMember:
-    same = entry.requests_s == requests_s and entry.errors_s == errors_s
-    return entry if same else replace(entry, requests_s=requests_s, errors_s=errors_s)
+def _attribute_errors(entry: PoolMember) -> PoolMember:
+    """In a failing backend, a server without any success fails, even if it got too few requests to be judged alone."""
+    only_failures = entry.traffic and entry.traffic.failed and not entry.traffic.succeeded
+    return replace(entry, fault=Fault.ERRORS) if only_failures else entry
 
 
-def _place(entry: PoolMember) -> Place:
-    return entry.backend, entry.server
+def _sum_servers(view: BalancerView) -> Iterator[Route]:
+    totals: dict[str, tuple[int, int]] = {}
+    for entry in view.servers:
+        if entry.requests is not None and entry.errors is not None:
+            requests, errors = totals.get(entry.backend, (0, 0))
+            totals[entry.backend] = requests + entry.requests, errors + entry.errors
+    return (Route(name=name, requests=requests, errors=errors) for name, (requests, errors) in totals.items())

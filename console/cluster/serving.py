@@ -17,8 +17,8 @@ Where = tuple[str, str]
 
 
 def serves(server: AppServer, pool: PoolMember) -> bool:
-    """It passes its own health check and takes clients from this backend as a regular server."""
-    return server.health is Health.UP and pool.serving and not pool.backup
+    """It passes its own health check, and answers clients of this backend as a regular server, with room for more."""
+    return server.health is Health.UP and pool.serving and not pool.backup and not pool.impaired
 
 
 def standby(snapshot: Snapshot, where: Where, entries: Iterable[Entry]) -> list[Entry]:

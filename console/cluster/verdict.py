@@ -4,8 +4,11 @@ from enum import StrEnum
 
 from console.cluster.finding import harms_now
 from console.cluster.immutable import Immutable
-from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, Severity, Snapshot
+from console.cluster.service.sight import is_disturbed
+from console.cluster.snapshot import Admin, AppServer, Balancer, Finding, Health, Member, Result, Severity, Snapshot
 from console.cluster.text import count
+
+ALL_UP = "all nodes are up"
 
 
 class Condition(StrEnum):
@@ -18,7 +21,7 @@ class Condition(StrEnum):
     """It works, with a warning."""
     CRITICAL = "CRITICAL"
     NOT_SERVING = "NOT SERVING"
-    """No application server is in service."""
+    """No request succeeds."""
     NO_PRIMARY = "NO PRIMARY"
     """Writes fail."""
     NO_MAJORITY = "NO MAJORITY"
@@ -42,21 +45,40 @@ def verdict(snapshot: Snapshot) -> Verdict:
     if not (servers or replica_set.members or snapshot.balancers or snapshot.nodes):
         return Verdict(Condition.UNKNOWN, "the cluster file defines nothing to watch")
     worst = next(filter(harms_now, snapshot.findings), None)
-    says = worst.says if worst else ""
-    if replica_set.members and replica_set.has_primary is False:
-        return Verdict(Condition.NO_PRIMARY, says)
-    if worst and (worst.code, worst.severity) == ("quorum-lost", Severity.CRITICAL):
-        return Verdict(Condition.NO_MAJORITY, says)
+    failures = (answer.evidence for answer in snapshot.service.answers.values() if answer.failing)
+    says = worst.says if worst else next(failures, "")
+    if outage := _find_outage(snapshot, worst):
+        return Verdict(outage, says)
+    if is_disturbed(snapshot):
+        return Verdict(Condition.UNKNOWN, says)
     if servers and not any(server.serving for server in servers):
         if any(balancer.age_s is None for balancer in snapshot.balancers) and not worst:
             return Verdict(Condition.READING, "reading the load balancers for the first time")
-        unseen = any(server.health is Health.UNKNOWN or not all(p.known for p in server.pools) for server in servers)
-        return Verdict(Condition.UNKNOWN if unseen else Condition.NOT_SERVING, says)
+        return Verdict(_judge_without_servers(snapshot), says)
     if replica_set.members and replica_set.has_primary is None:
         return Verdict(Condition.UNKNOWN, says or "the replica set has not been read yet")
     if worst:
         return Verdict(Condition.CRITICAL if worst.severity is Severity.CRITICAL else Condition.DEGRADED, says)
     return _without_finding(snapshot)
+
+
+def _find_outage(snapshot: Snapshot, worst: Finding | None) -> Condition | None:
+    """The condition if clients are known to fail."""
+    if snapshot.replica_set.members and snapshot.replica_set.has_primary is False:
+        return Condition.NO_PRIMARY
+    if worst and (worst.code, worst.severity) == ("quorum-lost", Severity.CRITICAL):
+        return Condition.NO_MAJORITY
+    if snapshot.service.requests.result is Result.NO:
+        return Condition.NOT_SERVING
+    return Condition.CRITICAL if snapshot.service.failing else None
+
+
+def _judge_without_servers(snapshot: Snapshot) -> Condition:
+    """The condition if no server is known to be in service, and no request is known to fail."""
+    parts: tuple[AppServer | Balancer, ...] = (*snapshot.app_servers, *snapshot.balancers)
+    if any(part.health is Health.UNKNOWN for part in parts):
+        return Condition.UNKNOWN
+    return Condition.CRITICAL if snapshot.service.requests.result is Result.YES else Condition.NOT_SERVING
 
 
 def _without_finding(snapshot: Snapshot) -> Verdict:
@@ -74,7 +96,7 @@ def _without_finding(snapshot: Snapshot) -> Verdict:
         return Verdict(Condition.READING, f"reading {what} for the first time")
     if missing := next((one for one in needed if one.health is not Health.UP), None):
         return Verdict(Condition.DEGRADED, f"{missing.name} is {missing.health}")
-    says = "all tiers serve"
+    says = ALL_UP
     if out:
         says = f"{len(out)} of {count(len(servers), 'application server')} out of service by plan"
     warnings = sum(found.severity is not Severity.INFO for found in snapshot.findings)

@@ -11,6 +11,7 @@ from console.cluster.immutable import Immutable, Uncompared
 from console.cluster.snapshot import (
     Approval,
     Backend,
+    BalancerFacts,
     Bar,
     Health,
     Hold,
@@ -18,6 +19,7 @@ from console.cluster.snapshot import (
     Member,
     PeerView,
     PoolMember,
+    Probe,
     ServiceState,
     SetChange,
     SetFacts,
@@ -56,6 +58,7 @@ class BalancerView(Immutable, kw_only=True):
     pools: tuple[Backend, ...] = ()
     """The same backends, and how servers join them."""
     servers: tuple[PoolMember, ...] = ()
+    facts: BalancerFacts = BalancerFacts()
 
     def twin(self, others: Iterable["BalancerView"]) -> str:
         """Another load balancer with the same endpoint and backend, so one of them is wrong in the cluster file."""
@@ -195,5 +198,16 @@ class NamesView(Immutable, kw_only=True):
     """(host name, its IP addresses)."""
 
 
-View = HealthView | BalancerView | MemberView | HostView | ServiceView | SizeView | SpareView | LeaseView | NamesView
+View = (
+    HealthView
+    | BalancerView
+    | MemberView
+    | HostView
+    | ServiceView
+    | SizeView
+    | SpareView
+    | LeaseView
+    | NamesView
+    | Probe
+)
 """Any view."""

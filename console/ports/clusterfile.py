@@ -1,5 +1,6 @@
 """Reads and validates the cluster file; errors name the path into it and what was expected."""
 
+import re
 from collections import defaultdict
 from collections.abc import Mapping
 from pathlib import Path
@@ -57,6 +58,7 @@ class WatchTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     services_s: float = 30.0
     """Services and sizes of nodes; read every second while an action changes the node."""
     lease_s: float = 1.0
+    probes_s: Annotated[float, msgspec.Meta(ge=1)] = 2.0
     stale_after_s: float = 10.0
 
 
@@ -86,6 +88,8 @@ class ClusterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     nodes: list[NodeTable] = msgspec.field(default_factory=list)
     journal: list[dict[str, Any]] = msgspec.field(default_factory=list)
     """Where the journal is copied to."""
+    probes: list[dict[str, Any]] = msgspec.field(default_factory=list)
+    """The addresses that clients use."""
     watch: WatchTable = msgspec.field(default_factory=WatchTable)
     safety: SafetyTable = msgspec.field(default_factory=SafetyTable)
 
@@ -151,6 +155,7 @@ class ClusterFile:
             table = _convert(raw, ClusterTable, "$", [])
             _unique("$.nodes", [node.name for node in table.nodes])
             _unique("$.balancers", [str(balancer.get("name", "")) for balancer in table.balancers])
+            _check_probes(table)
             _unique("$.journal", [str(copy.get("name") or copy.get("plugin", "")) for copy in table.journal])
         except ClusterFileError as error:
             raise ClusterFileError(f"{path}: {error}") from None
@@ -237,6 +242,22 @@ def _convert(raw: object, into: type[T], at: str, secrets: list[Secret]) -> T:
         return convert(raw, into, at, decode_secret)
     except Mistake as mistake:
         raise ClusterFileError(str(mistake)) from None
+
+
+def name_probe(probe: Mapping[str, Any]) -> str:
+    """Its name, or else its URL without the parts that may be secret."""
+    return str(probe.get("name") or re.sub(r"(?<=//)[^/]*@|[?#].*", "", str(probe.get("url", ""))))
+
+
+def _check_probes(table: ClusterTable) -> None:
+    balancers = [str(balancer["name"]) for balancer in table.balancers]
+    for index, probe in enumerate(table.probes):
+        if not name_probe(probe):
+            raise ClusterFileError(f"$.probes[{index}].url: missing; it is required")
+        if (balancer := probe.get("balancer", "")) not in ("", *balancers):
+            known = ", ".join(balancers) or "none"
+            raise ClusterFileError(f"$.probes[{index}].balancer: no load balancer '{balancer}'; there are: {known}")
+    _unique("$.probes", [name_probe(probe) for probe in table.probes])
 
 
 def _unique(at: str, names: list[str]) -> None:

@@ -9,7 +9,8 @@ from msgspec import field
 
 from console.cluster.immutable import Immutable
 from console.cluster.text import meant
-from console.ports.clusterfile import ClusterFile
+from console.ports.clusterfile import ClusterFile, name_probe
+from console.ports.prober import Prober
 from console.ports.protocols import (
     BalancerPort,
     Closes,
@@ -45,6 +46,7 @@ class PluginInstances(Immutable, kw_only=True):
     sizes: Mapping[str, SizePort] = field(default_factory=dict)
     copies: Mapping[str, JournalCopy] = field(default_factory=dict)
     """Where the journal is copied to, by name."""
+    probers: tuple[Prober, ...] = ()
 
     @classmethod
     def of(cls, file: ClusterFile) -> "PluginInstances":
@@ -77,6 +79,7 @@ class PluginInstances(Immutable, kw_only=True):
             services={n.name: made("service", n.service, i, n.name) for i, n in enumerate(table.nodes) if n.service},
             sizes={n.name: made("size", n.size, i, n.name) for i, n in enumerate(table.nodes) if n.size},
             hosts=file.hosts,
+            probers=tuple(_make_prober(file, index, shells) for index in range(len(table.probes))),
             copies={
                 name: file.make("journal", copy, f"$.journal[{index}]", name, shells)
                 for index, copy in enumerate(table.journal)
@@ -111,8 +114,14 @@ class PluginInstances(Immutable, kw_only=True):
         """Close every connection; a plugin that hangs or fails does not stop the others, or the end of the program."""
         several = (self.balancers, self.own_checks, self.services, self.sizes, self.copies)
         ports = [port for named in several for port in named.values()]
-        await _close(*ports, self.replica_set, self.health)
+        await _close(*ports, *(prober.port for prober in self.probers), self.replica_set, self.health)
         await _close(self.shells)  # last, because the others use them
+
+
+def _make_prober(file: ClusterFile, index: int, shells: Shells | None) -> Prober:
+    settings = {"plugin": "probe", **file.table.probes[index]}
+    name, balancer = name_probe(settings), settings.pop("balancer", "")
+    return Prober(name, balancer, file.make("probe", settings, f"$.probes[{index}]", name, shells))
 
 
 def _own_check(shared: Mapping[str, Any] | None, own: Mapping[str, Any]) -> Mapping[str, Any]:

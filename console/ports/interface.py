@@ -13,6 +13,7 @@ from console.ports.protocols import (
     HealthCheck,
     HostFacts,
     JournalCopy,
+    ProbePort,
     ReplicaSetPort,
     ServicePort,
     Shells,
@@ -28,6 +29,7 @@ PROTOCOLS: Mapping[str, type] = {
     "service": ServicePort,
     "size": SizePort,
     "journal": JournalCopy,
+    "probe": ProbePort,
 }
 """By port."""
 

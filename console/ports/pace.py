@@ -34,8 +34,8 @@ def state_of(view: View) -> object:
     """A view without the numbers that change all the time, such as sessions and lag."""
     match view:
         case BalancerView():
-            servers = [(s.backend, s.server, s.admin, s.check, s.weight, s.stopping) for s in view.servers]
-            return view.health, view.reason, view.process_id, view.writable, servers
+            servers = [(s.backend, s.server, s.admin, s.check, s.weight, s.stopping, s.impaired) for s in view.servers]
+            return view.health, view.reason, view.process_id, view.writable, view.facts, servers
         case MemberView():
             return replace(view, itself=replace(view.itself, lag_s=None, progress=None))
         case _:

@@ -29,7 +29,7 @@ if TYPE_CHECKING:  # not imported before the first frame, to start faster
 
     from console.ports.protocols import Shells
 
-PORTS = ("replica_set", "balancer", "health", "shell", "facts", "service", "size", "journal")
+PORTS = ("replica_set", "balancer", "health", "shell", "facts", "service", "size", "journal", "probe")
 """Every port that a plugin may provide."""
 FOR_INIT = ("config", "address")
 """Readers of existing configurations, which only bundled plugins provide."""

@@ -6,6 +6,8 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import suppress
 
+from msgspec.structs import replace
+
 from console.cluster.layout import Layout
 from console.cluster.snapshot import Health, ServiceState, SpareMember
 from console.cluster.views import BalancerView, HealthView, HostView, LeaseView, ServiceView, SizeView, SpareView, View
@@ -14,6 +16,7 @@ from console.ports.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.interface import WrongResult
 from console.ports.pace import Pace
+from console.ports.prober import Prober
 from console.ports.protocols import (
     BalancerPort,
     HealthCheck,
@@ -139,6 +142,16 @@ def sources(reach: PluginInstances, layout: Layout, paces: WatchTable, *, observ
     if isinstance(reach.replica_set, KeepsLease):
         found.append(_lease(reach.replica_set.lease, paces.lease_s))
     return found
+
+
+def make_probe_source(prober: Prober, every_s: float, is_counted: Callable[[], bool]) -> Source:
+    """The source of a probe; `is_counted` returns whether the load balancers count failed answers."""
+    return Source(
+        lambda: prober.measure(counted=is_counted()),
+        lambda reason: replace(prober.unmeasured, reason=reason),
+        Pace(every_s, every_s),
+        background=True,
+    )
 
 
 def _health(check: HealthCheck, name: str, address: str, port: int | None, pace: Pace) -> Source:

@@ -13,7 +13,7 @@ from console.cluster.merging.pools import pool_place
 from console.cluster.observed import source as source_of
 from console.cluster.observed import unanswered
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Severity, Snapshot
-from console.cluster.views import View
+from console.cluster.views import BalancerView, View
 from console.ports import names
 from console.ports.attention import Attention
 from console.ports.balancer_checks import BalancerChecks
@@ -21,8 +21,8 @@ from console.ports.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.pace import state_of
 from console.ports.protocols import ReplicaSetPort
-from console.ports.source import Source, sources
-from console.ports.starvation import Starvation
+from console.ports.source import Source, make_probe_source, sources
+from console.ports.starvation import TICK_S, Pulse, Starvation
 
 PUBLISH_EVERY_S = 0.05
 """Changes within this time are published together."""
@@ -40,6 +40,8 @@ MEMBERS_EVERY_S = 0.5
 """How often all members are read while an action runs; while one is planned, half as often."""
 LOOK_DEADLINE_S = 8.0
 """The time limit of one complete read; a source that has not answered by then keeps its last state."""
+MEASURE_EVERY_S, MEASURE_WITHIN_S = 1.1, 6.0
+"""The interval and the time limit of the further readings that rates need."""
 NAMES_EVERY_S = 10.0
 """How often host names are resolved while a node cannot be identified without them."""
 RESTART_AFTER_S = 1.0
@@ -56,6 +58,10 @@ class Watch:
         self._board = board
         self._replica_set = reach.replica_set
         self._sources = sources(reach, board.layout, paces, observes=observes)
+        self._probes = [make_probe_source(prober, paces.probes_s, self._is_counted) for prober in reach.probers]
+        self._sources += self._probes
+        self._pulse = Pulse()
+        self._first_look_s: float | None = None
         self._tasks: list[asyncio.Task[None]] = []
         self._changed = asyncio.Condition()
         self._news = 0
@@ -76,6 +82,7 @@ class Watch:
         loop = asyncio.get_running_loop()
         self._tasks = [loop.create_task(self._poll(source)) for source in self._sources]
         self._tasks.append(loop.create_task(self._resolve_names()))
+        self._tasks.append(loop.create_task(self._follow_pulse()))
         if self._replica_set:
             self._tasks.append(loop.create_task(self._follow_members(self._replica_set)))
             self._tasks.append(loop.create_task(self._attend_to_members()))
@@ -88,6 +95,7 @@ class Watch:
 
     def snapshot(self) -> Snapshot:
         """The present snapshot, ages included."""
+        self._board.note_console(self._pulse.tick())
         return self._board.snapshot(time.monotonic(), datetime.now(UTC))
 
     @property
@@ -143,8 +151,24 @@ class Watch:
 
         Services and sizes are read only for the given nodes, because each read is a command on the host.
         """
+        return await self._read(
+            [s for s in self._sources if (s.node in nodes if s.node else background or not s.background)]
+        )
+
+    async def measure(self, nodes: Collection[str] = ()) -> Snapshot:
+        """Like `look`; in the first seconds, with as many further readings as the answers on service need."""
+        read_s = time.monotonic()
+        snapshot = await self.look(nodes=nodes)
+        self._first_look_s = self._first_look_s or time.monotonic()
+        repeated = [s for s in self._sources if s in self._probes or not (s.background or s.node)]
+        while snapshot.service.pending and time.monotonic() < self._first_look_s + MEASURE_WITHIN_S:
+            await asyncio.sleep(read_s + MEASURE_EVERY_S - time.monotonic())
+            read_s = time.monotonic()
+            snapshot = await self._read(repeated)
+        return snapshot
+
+    async def _read(self, asked: list[Source]) -> Snapshot:
         began_s = time.monotonic()
-        asked = [s for s in self._sources if (s.node in nodes if s.node else background or not s.background)]
         for source in asked:
             source.ask()
         # A source that has not answered by then is unknown in the snapshot.
@@ -179,9 +203,25 @@ class Watch:
         if attention.changes and not source.background and (changed or not source.server):
             return min(pace.every_s, HURRY_EVERY_S)
         alone = source.server and not self._checks.suffice(source.server)
-        if attention.active or alone:
+        if attention.active or alone or (source in self._probes and not self._is_counted()):
             return pace.every_s
         return pace.interval_s * (RESTING_TIMES if attention.resting else 1.0)
+
+    def _is_counted(self) -> bool:
+        """Whether every load balancer that answers counts failed answers."""
+        return all(view.facts.counts_answers for view in self._board.balancers.values() if view.health is Health.UP)
+
+    async def _follow_pulse(self) -> None:
+        """Read everything again after this console was suspended."""
+        before = self._pulse.tick()
+        while True:
+            await asyncio.sleep(TICK_S)
+            state = self._pulse.tick()
+            if state.suspended_s and state != before:
+                self._attention.wake()
+                for source in self._sources:
+                    source.ask()
+            before = state
 
     def _reconsider(self) -> None:
         """Let every source wait only for its present interval."""
@@ -258,8 +298,11 @@ class Watch:
         """
         if self._our_own_fault(view):
             return False
+        self._board.note_console(self._pulse.tick())
         changed = self._board.put(view, at_s, every_s)
         if changed:
+            if isinstance(view, BalancerView):
+                view = self._board.balancers.get(view.balancer, view)  # with its faults
             before, now = self._states.get(source_of(view)), state_of(view)
             self._states[source_of(view)], changed = now, now != before
             if changed:

@@ -44,7 +44,8 @@ class Feed:
         """The state of the whole cluster in the newest snapshot, also while the screens are paused."""
         self.verdict_since: datetime | None = None
         """When this state began; None if it was so when this console started."""
-        self._newest: Snapshot | None = None
+        self.newest: Snapshot | None = None
+        """The snapshot of the verdict."""
         self._shown_s = float("-inf")
         self._session: Session | None = None
         self._reversals: Reversals | None = None
@@ -100,14 +101,14 @@ class Feed:
         from console.cluster.verdict import Condition, verdict
 
         if self.noting:
-            for change in changes(self._newest, snapshot):
+            for change in changes(self.newest, snapshot):
                 self.events.appendleft((snapshot.at, change))
         now = verdict(snapshot)
         if self.verdict is None or now.condition is not self.verdict.condition:
             began = self.verdict is not None and self.verdict.condition is not Condition.READING
             self.verdict_since = snapshot.at if began else None
         self.verdict = now
-        self._newest, self._shown_s = snapshot, get_time()
+        self.newest, self._shown_s = snapshot, get_time()
         if self.snapshot is None or not self.paused:
             self.snapshot = snapshot
         self.changed.publish(self.snapshot)
@@ -115,22 +116,22 @@ class Feed:
     def pause(self, paused: bool) -> None:
         """Pause live updates, or resume them with the newest snapshot."""
         self.paused = paused
-        if self._newest is not None:
-            self.show(self._newest)
+        if self.newest is not None:
+            self.show(self.newest)
 
     @property
     def newest_at(self) -> datetime:
         """The time of the newest snapshot. Raises OperatorError if there is none yet."""
-        if self._newest is None:
+        if self.newest is None:
             raise OperatorError("not connected yet")
-        return self._newest.at
+        return self.newest.at
 
     @property
     def held_s(self) -> float:
         """How far the snapshot on screen is behind the newest one, in seconds."""
-        if self.snapshot is None or self._newest is None:
+        if self.snapshot is None or self.newest is None:
             return 0.0
-        return (self._newest.at - self.snapshot.at).total_seconds()
+        return (self.newest.at - self.snapshot.at).total_seconds()
 
     def tick(self) -> None:
         """Publish the current snapshot to update numbers and ages."""

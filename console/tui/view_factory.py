@@ -84,5 +84,5 @@ def create_view(name: str, app: ViewContext) -> Screen[Any]:  # noqa: C901 - one
         case "themes":
             from console.tui.screens.themes import ThemesScreen
 
-            return ThemesScreen(app.shelf, app.cluster)
+            return ThemesScreen(feed, app.shelf, app.cluster)
     raise NotNow("No other clusters are available here")

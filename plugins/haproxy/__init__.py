@@ -31,10 +31,11 @@ from .persisting import Written
 from .raw import documents
 from .runtime import NotAnswered, NotReached, Runtime
 from .servers import pool_members
+from .traffic import read_facts
 
 CONFIG_EVERY_S = 30.0
-STATE = "show info; show servers state; show stat -1 6 -1"
-"""One connection for the whole state; of the statistics, only backends (2) and servers (4)."""
+STATE = "show info; show servers state; show stat -1 7 -1"
+"""One connection for the whole state; of the statistics, frontends (1), backends (2) and servers (4)."""
 ONLY_READS = "the stats socket does not have admin level: add `level admin` to the `stats socket` line"
 
 
@@ -95,6 +96,7 @@ class HAProxy(ServerCommands):
                 process_id=process.process_id,
                 writable=writable,
                 writable_reason="" if writable is not False else ONLY_READS,
+                facts=read_facts(rows, wanted, self._config, process.free_connections),
                 endpoint=self._settings.socket,
                 backends=tuple(name for name in wanted if name in present),
                 pools=tuple(self._written.with_lines(self._pools[name]) for name in wanted if name in present),

@@ -12,10 +12,9 @@ Row = Mapping[str, str]
 States = Mapping[tuple[str, str], "ServerState"]
 """By backend and server."""
 
-SERVER = "2"
-"""The `type` of a server's row."""
-TYPES = frozenset({"0", "1", SERVER, "3"})
-"""Frontend, backend, server and listener."""
+FRONTEND, BACKEND, SERVER, LISTENER = "0", "1", "2", "3"
+"""The `type` of a row."""
+TYPES = frozenset({FRONTEND, BACKEND, SERVER, LISTENER})
 CHECK_CONFIGURED, CHECK_ENABLED = 0x02, 0x04
 """Bits of srv_check_state and srv_agent_state: the check is configured and enabled."""
 
@@ -30,6 +29,8 @@ class Process(Immutable):
     version: str
     process_id: int
     uptime_s: int
+    free_connections: int | None = None
+    """How many more clients the global `maxconn` allows."""
 
 
 class ServerState(Immutable):
@@ -79,7 +80,9 @@ def parse_info(answer: str) -> Process:
     process_id, uptime_s = number(fields, "Pid"), number(fields, "Uptime_sec")
     if process_id is None or uptime_s is None:
         raise ParseError(f"show info has no Pid: {_shortened(answer)!r}")
-    return Process(fields.get("Version", ""), process_id, uptime_s)
+    limit, used = number(fields, "Maxconn"), number(fields, "CurrConns")
+    free_connections = max(0, limit - used) if limit and used is not None else None
+    return Process(fields.get("Version", ""), process_id, uptime_s, free_connections)
 
 
 def parse_stat(answer: str) -> list[Row]:

@@ -38,6 +38,7 @@ def parse_config(text: str) -> dict[str, BackendFacts]:
 def backends_of(lines: Iterable[Line]) -> dict[str, BackendFacts]:
     """The settings by backend, from the lines of all files."""
     backends: dict[str, Proxy] = {}
+    frontends: dict[str, Proxy] = {}
     named: dict[str, Proxy] = {}
     healthchecks: dict[str, Proxy] = {}
     defaults = section = Proxy()
@@ -52,11 +53,17 @@ def backends_of(lines: Iterable[Line]) -> dict[str, BackendFacts]:
             defaults = named[name] = section
         elif words[0] == "healthcheck":
             healthchecks[name] = section
-        elif words[0] in ("backend", "listen") and name:
+        elif words[0] in ("frontend", "backend", "listen") and name:
             section.base = section.base or defaults
-            backends[name] = section
+            if words[0] != "frontend":
+                backends[name] = section
+            if words[0] != "backend":
+                frontends[name] = section
     reading = {name: check.reads_body() for name, check in healthchecks.items()}
-    return {name: backend.facts(reading) for name, backend in backends.items()}
+    return {
+        name: backend.facts(reading, frozenset(key for key, frontend in frontends.items() if frontend.leads_to(name)))
+        for name, backend in backends.items()
+    }
 
 
 def _read(path: Path) -> str:

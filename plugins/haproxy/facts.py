@@ -37,6 +37,8 @@ class BackendFacts(Immutable):
     """The kind of health check, such as `httpchk` or `mysql-check`; empty: it only connects."""
     rules: tuple[Rule, ...] = ()
     """The lines of an HTTP or TCP health check, each without `option`."""
+    frontends: frozenset[str] = frozenset()
+    """The frontends that can send requests to it."""
 
     def parameters(self, server: str) -> tuple[str, ...]:
         """All parameters that apply to a server; own ones are last."""

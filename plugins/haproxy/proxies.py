@@ -19,7 +19,7 @@ EXPECT_OPTIONS = frozenset(
 
 
 class Proxy(msgspec.Struct):
-    """A `defaults`, `backend`, `listen` or `healthcheck` section."""
+    """A `defaults`, `frontend`, `backend`, `listen` or `healthcheck` section."""
 
     base: "Proxy | None" = None
     """The `defaults` section that it inherits from."""
@@ -34,8 +34,15 @@ class Proxy(msgspec.Struct):
     """The number of words in `default_server` at the line of each server."""
     servers: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     addresses: dict[str, str] = msgspec.field(default_factory=dict)
+    default_backend: str | None = None
+    used_backends: list[str] = msgspec.field(default_factory=list)
 
-    def facts(self, healthchecks: Mapping[str, bool | None]) -> BackendFacts:
+    def leads_to(self, backend: str) -> bool:
+        """Whether this frontend can use a backend; a name with `%[…]` is computed, and may be any."""
+        used = any(name == backend or "%[" in name for name in self.used_backends)
+        return used or self._inherited("default_backend") == backend
+
+    def facts(self, healthchecks: Mapping[str, bool | None], frontends: frozenset[str]) -> BackendFacts:
         """All settings, including inherited ones."""
         given = tuple(word for section in reversed(self._bases()) for word in section.default_server)
         own = len(self.default_server)
@@ -52,6 +59,7 @@ class Proxy(msgspec.Struct):
             healthchecks=healthchecks,
             check=str(self._inherited("check") or ""),
             rules=self._rules(),
+            frontends=frontends,
         )
 
     def reads_body(self) -> bool | None:
@@ -69,6 +77,10 @@ class Proxy(msgspec.Struct):
             case ["server-template", prefix, numbers, address, *rest]:
                 for name in _template(prefix, numbers):
                     self._server(name, address, tuple(rest))
+            case ["default_backend", name]:
+                self.default_backend = name
+            case ["use_backend", name, *_]:
+                self.used_backends.append(name)
             case _:
                 self._setting(words)
 

@@ -8,6 +8,7 @@ from .addresses import address_of
 from .answers import SERVER, Row, ServerState, States, number
 from .facts import BackendFacts
 from .joining import model, options_of
+from .traffic import read_counters
 
 # srv_admin_state: forced, inherited, by DNS; drain forced, drain inherited. 0x04 means only that the server is disabled
 # in the configuration: it remains set after the server is made ready.
@@ -82,8 +83,7 @@ def _member(
         checked=checked,
         check_reads_body=check_reads_body if checked else None,
         limit=number(row, "slim"),
-        errors=count("econ") + count("eresp") + count("hrsp_5xx"),
-        requests=count("req_tot") or count("stot"),
+        **read_counters(row),
         dynamic=row["svname"] not in facts.servers if facts else None,
         written_weight=facts.written_weight(row["svname"]) if facts else None,
         options=options,

@@ -14,7 +14,7 @@ from plugins._api import Api, Where, said
 from plugins._http import Unfit
 from plugins.haproxy.runtime import safe_address, safe_name
 
-from .model import Document, Section, backend_of, pool_member, server_of
+from .model import Document, Section, backend_of, facts_of, pool_member, server_of
 
 HAPROXY = ("services", "haproxy")
 SETTLES_S = 20.0
@@ -44,7 +44,11 @@ class DataPlane:
         """All backends and their servers, or the reason why they cannot be read."""
         try:
             itself = _info(await self._get("runtime", "info"))
-            stats = _stats(await self._get("stats", "native", type="server"))
+            answer = await self._get("stats", "native")
+            proxies = (answer[0] if isinstance(answer, list) else answer)[
+                "stats"
+            ]  # older versions return a list of one
+            stats = _stats(proxies)
             wanted = self._settings.backends or tuple(name for name, servers in stats.items() if servers)
             there = [name for name in wanted if name in stats]
             sections = {name: await self._section(name, stats[name]) for name in there}
@@ -59,6 +63,7 @@ class DataPlane:
                 process_id=int(itself["pid"]),
                 writable=True,  # every user of this API may also write
                 backends=tuple(there),
+                facts=facts_of(proxies, there, itself),
                 pools=tuple(backend_of(name, section) for name, section in sections.items()),
                 servers=tuple(
                     pool_member(self._name, backend, name, section)
@@ -264,11 +269,12 @@ def _info(answer: Any) -> Document:
     return first
 
 
-def _stats(answer: Any) -> dict[str, dict[str, Document]]:
-    """Statistics by backend and server; older versions return a list of one."""
+def _stats(proxies: list[Document]) -> dict[str, dict[str, Document]]:
+    """The statistics of servers, by backend and name."""
     found: dict[str, dict[str, Document]] = {}
-    for one in (answer[0] if isinstance(answer, list) else answer)["stats"]:
-        found.setdefault(one["backend_name"], {})[one["name"]] = one["stats"]
+    for proxy in proxies:
+        if proxy["type"] == "server":
+            found.setdefault(proxy["backend_name"], {})[proxy["name"]] = proxy["stats"]
     return found
 
 

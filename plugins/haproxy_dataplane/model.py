@@ -4,11 +4,13 @@ from collections.abc import Mapping
 from typing import Any
 
 from console.cluster.immutable import Immutable
-from console.cluster.snapshot import Admin, Backend, Health, PoolMember
+from console.cluster.snapshot import Admin, Backend, BalancerFacts, Health, PoolMember
 from console.cluster.text import whole
+from plugins.haproxy.answers import BACKEND, FRONTEND, SERVER, Row
 from plugins.haproxy.joining import DYNAMIC, HASHED
 from plugins.haproxy.runtime import safe_words
 from plugins.haproxy.servers import check_of
+from plugins.haproxy.traffic import read_counters, read_facts
 
 Document = Mapping[str, Any]
 """An object of the API."""
@@ -91,14 +93,31 @@ def pool_member(balancer: str, backend: str, name: str, section: Section) -> Poo
         checked=checked,
         stopping=status.startswith("NOLB"),
         limit=_number(stats, "slim"),
-        errors=sum(_number(stats, column) or 0 for column in ("econ", "eresp", "hrsp_5xx")),
-        requests=_number(stats, "req_tot") or 0,
+        **read_counters(_convert_stats(SERVER, backend, stats)),
         dynamic=written is None,
         written_weight=None if written is None else int(written.get("weight", 1)),
         options=options_of(written or {}),
         backup=(written or {}).get("backup") == "enabled",
         changed_s=_number(stats, "lastchg"),
     )
+
+
+def facts_of(proxies: list[Document], managed: list[str], info: Document) -> BalancerFacts:
+    """Frontends and backends, from the statistics."""
+    types = {"frontend": FRONTEND, "backend": BACKEND, "server": SERVER}
+    rows = [
+        _convert_stats(types[proxy["type"]], str(proxy.get("backend_name") or proxy["name"]), proxy["stats"])
+        for proxy in proxies
+        if proxy["type"] in types
+    ]
+    limit, used = _number(info, "max_conn"), _number(info, "curr_conns")
+    return read_facts(rows, managed, {}, max(0, limit - used) if limit and used is not None else None)
+
+
+def _convert_stats(kind: str, proxy: str, stats: Document) -> Row:
+    """The row of `show stat` that the API made these statistics from."""
+    numbers = {column: str(value) for column, value in stats.items() if type(value) is int and value.bit_length() < 60}
+    return {**numbers, "type": kind, "pxname": proxy, "status": str(stats.get("status", ""))}
 
 
 def _weight(running: Document, written: Document | None, stats: Document) -> int:

@@ -55,7 +55,6 @@ def test_a_rate_covers_only_the_last_seconds() -> None:
         idle = watched.look(1.0)
     assert app1(busy) == (100.0, 0.0)
     assert app1(idle) == (0.0, 0.0)
-    assert len(watched.rates._looks["lb1"]) <= 6
 
 
 def test_reads_far_apart_still_give_a_rate() -> None:

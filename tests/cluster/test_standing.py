@@ -53,7 +53,7 @@ def test_an_unknown_state_tolerates_nothing(snapshot: Snapshot) -> None:
 
 
 def test_a_drained_server_does_not_count() -> None:
-    assert draining().tolerates == Tolerates(app_servers=1, members=1)
+    assert draining().tolerates == Tolerates(app_servers=1, members=1, balancers=1)
 
 
 def test_a_server_counts_only_if_its_own_check_and_the_balancers_agree() -> None:

@@ -62,7 +62,7 @@ def one_member_left(others: Health, *, primary: bool = False) -> Snapshot:
         (before_the_load_balancers(), Condition.READING, "reading the load balancers"),
         (before_the_replica_set(), Condition.READING, "reading the replica set"),
         (before_one_balancer(), Condition.READING, "reading 1 node"),
-        (calm(), Condition.HEALTHY, "all tiers serve"),
+        (calm(), Condition.HEALTHY, "all nodes are up"),
         (draining(), Condition.HEALTHY, "1 of 3 application servers out of service by plan"),
         (crowd(), Condition.DEGRADED, "app48 "),
         (with_balancer(calm(), "lb2", health=Health.DOWN), Condition.DEGRADED, "lb2 "),
@@ -71,10 +71,10 @@ def one_member_left(others: Health, *, primary: bool = False) -> Snapshot:
         (one_member_left(Health.DOWN), Condition.NO_PRIMARY, "No Primary and no majority: writes are not possible"),
         (one_member_left(Health.UNKNOWN), Condition.NO_MAJORITY, "No majority can be reached: writes fail unless db2 "),
         (one_member_left(Health.DOWN, primary=True), Condition.NO_MAJORITY, "No majority: db1 steps down within 10 s"),
-        (unknown(), Condition.UNKNOWN, "The Primary is unknown"),
+        (unknown(), Condition.UNKNOWN, "This console gets no answer from any node"),
         (empty(), Condition.UNKNOWN, "the cluster file defines nothing"),
         (replace(with_member(calm(), "db2", health=Health.DOWN), findings=()), Condition.DEGRADED, "db2 is down"),
-        (replace(calm(), replica_set=ReplicaSet()), Condition.HEALTHY, "all tiers serve"),
+        (replace(calm(), replica_set=ReplicaSet()), Condition.HEALTHY, "all nodes are up"),
     ],
 )
 def test_the_condition_and_its_reason(snapshot: Snapshot, condition: Condition, says: str) -> None:

@@ -16,7 +16,7 @@ from tests.plugins.ssh_server import Network
 ANSWERS = {
     "show info": "Name: HAProxy\nVersion: 2.8.25\nPid: 18\nUptime_sec: 61\n\n",
     "show cli level": "admin\n\n",
-    "show stat -1 6 -1": (
+    "show stat -1 7 -1": (
         "# pxname,svname,type,status,weight,check_status,\napp,app1,2,UP,1,L7OK,\napp,BACKEND,1,UP,1,,\n\n"
     ),
     "show servers state": "1\n# be_name srv_name srv_admin_state srv_check_state\napp app1 0 6\n\n",

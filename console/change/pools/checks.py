@@ -74,12 +74,25 @@ def capacity_check(snapshot: Snapshot, server: AppServer, asked: Admin = Admin.D
     others = {where: [s for s, p in pool if s is not server and serves(s, p)] for where, pool in pools.items()}
     least = min((sum(fresh(s.age_s) for s in serving) for serving in others.values()), default=None)
     old = {f"{s.name} {seen(s.age_s)}" for serving in others.values() for s in serving if not fresh(s.age_s)}
+    impaired = {where: [(s, p) for s, p in pool if p.serving and p.impaired] for where, pool in pools.items()}
+    old |= {
+        f"{s.name} {'fails requests' if p.fault else 'is saturated'}"
+        for pool in impaired.values()
+        for s, p in pool
+        if s is not server
+    }
+    # If all servers fail, one must be the first to be repaired; the plan is then unsafe.
+    all_fail = all(
+        any(fresh(s.age_s) for s in others[where]) or (len(pool) > 1 and any(s is server and p.fault for s, p in pool))
+        for where, pool in impaired.items()
+    )
     backups = _only_backups(snapshot, server, {where: pools[where] for where, serving in others.items() if not serving})
     unread = least is None and any(not pool.known for pool in server.pools)
     value = f"not needed, {server.name} is not in service" if least is None else str(least)
     return Check(
         says=f"other servers in service in every backend of {server.name}",
         ok=not unread and (least is None or least >= 1),
+        warns=least == 0 and all_fail,
         value="unknown" if unread else backups or value + (f" (not counted: {listed(old)})" if old else ""),
         limit="at least 1" + _to_put_back(server, [pools[where] for where, serving in others.items() if not serving]),
     )

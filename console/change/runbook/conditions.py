@@ -1,11 +1,12 @@
 """Conditions that a stage can check or wait for; each is a pure function of a snapshot."""
 
 from collections.abc import Callable, Mapping
+from functools import partial
 
 from console.change.plan import Check
 from console.cluster.candidates import LAG_LIMIT_S
 from console.cluster.fresh import FRESH_S, fresh
-from console.cluster.snapshot import Health, MemberState, Severity, Snapshot
+from console.cluster.snapshot import Health, MemberState, Result, Severity, Snapshot
 from console.cluster.standing import quorum, serving
 
 Condition = Callable[[Snapshot], Check]
@@ -17,6 +18,8 @@ def _all_servers_serve(snapshot: Snapshot) -> Check:
     servers = [server for server in snapshot.app_servers if server.pools]
     well = [server for server in servers if server.serving and fresh(server.age_s)]
     wrong = ", ".join(server.name for server in servers if server not in well)
+    if not wrong and snapshot.service.requests.failing:
+        return _check_answer("requests", snapshot)
     return Check(
         says="application servers in service",
         ok=bool(servers) and len(well) == len(servers),
@@ -35,6 +38,8 @@ def _all_members_replicate(snapshot: Snapshot) -> Check:
         and (member.writable or (member.lag_s is not None and member.lag_s <= LAG_LIMIT_S))
     ]
     wrong = ", ".join(f"{member.name} {member.state}" for member in members if member not in well)
+    if not wrong and snapshot.service.writes.failing:
+        return _check_answer("writes", snapshot)
     return Check(
         says="members that are PRIMARY or up to date",
         ok=bool(members) and len(well) == len(members),
@@ -69,9 +74,15 @@ def _one_server_can_fail(snapshot: Snapshot) -> Check:
 
 
 def _nothing_critical(snapshot: Snapshot) -> Check:
-    found = [finding for finding in snapshot.findings if finding.severity is Severity.CRITICAL]
-    value = "; ".join(finding.says for finding in found) or "none"
+    found = [finding.says for finding in snapshot.findings if finding.severity is Severity.CRITICAL]
+    found = found or [answer.evidence for answer in snapshot.service.answers.values() if answer.failing]
+    value = "; ".join(found) or "none"
     return Check(says="critical findings", ok=not found, value=value, limit="none")
+
+
+def _check_answer(name: str, snapshot: Snapshot) -> Check:
+    answer = snapshot.service.answers[name]
+    return Check(says=f"{name} succeed", ok=answer.result is Result.YES, value=answer.describe(), limit="yes")
 
 
 def _all_balancers_answer(snapshot: Snapshot) -> Check:
@@ -115,6 +126,8 @@ CONDITIONS: Mapping[str, Condition] = {
     "one app server can fail": _one_server_can_fail,
     "nothing critical": _nothing_critical,
     "every balancer answers": _all_balancers_answer,
+    "requests succeed": partial(_check_answer, "requests"),
+    "writes succeed": partial(_check_answer, "writes"),
     "a member may be lost": _one_member_can_fail,
     "an app server may be lost": _one_server_can_fail,
 }

@@ -6,7 +6,8 @@ from pkgutil import iter_modules
 from msgspec.structs import replace
 
 from console.cluster.diagnoses import app
-from console.cluster.finding import Scope, in_order, run_diagnoses
+from console.cluster.finding import DECLARATIONS, Scope, in_order, run_diagnoses
+from console.cluster.service.sight import is_disturbed
 from console.cluster.serving import alike
 from console.cluster.snapshot import AppServer, Finding, Snapshot
 
@@ -17,7 +18,10 @@ for _module in iter_modules(__path__):  # importing a module declares its findin
 def diagnose(snapshot: Snapshot) -> tuple[Finding, ...]:
     """Every finding in a snapshot, the most important first."""
     of_servers = run_diagnoses(Scope.SERVER, replace(snapshot, app_servers=_with_findings(snapshot)))
-    return in_order((*run_diagnoses(Scope.CLUSTER, snapshot), *of_servers))
+    findings = [*run_diagnoses(Scope.CLUSTER, snapshot), *of_servers]
+    if is_disturbed(snapshot):
+        findings = [finding for finding in findings if not DECLARATIONS[finding.code].from_silence]
+    return in_order(findings)
 
 
 def _with_findings(snapshot: Snapshot) -> tuple[AppServer, ...]:

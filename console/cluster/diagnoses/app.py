@@ -19,6 +19,7 @@ from console.cluster.finding import (
     warning,
 )
 from console.cluster.fresh import awaited, reason_of
+from console.cluster.service.sight import is_silent
 from console.cluster.serving import Entry, Where, pools_known, serves, serving_in, standby
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, Snapshot
 from console.cluster.text import count, form
@@ -51,6 +52,7 @@ def server_down(snapshot: Snapshot) -> Iterator[Finding]:
     preferred_steps=(start_subject,),
     advice="check `[health]` in the cluster file, and the network",
     scope=Scope.SERVER,
+    from_silence=True,
 )
 def server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """Its own health check gives no answer."""
@@ -58,6 +60,19 @@ def server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
         if server.health is Health.UNKNOWN and not awaited(server):
             says = f"The health of {server.name} is unknown: {reason_of(server)}."
             yield warning(server.name, says)
+
+
+@diagnosis(
+    "all-servers-unknown",
+    critical=Rank.OUTAGE + 69,
+    step="check the network to the application servers",
+    from_silence=True,
+)
+def all_servers_unknown(snapshot: Snapshot) -> Iterator[Finding]:
+    """No application server answers the health check of this console."""
+    servers = snapshot.app_servers
+    if servers and all(map(is_silent, servers)):
+        yield critical(snapshot.cluster, f"No application server can be read: {reason_of(servers[0])}.")
 
 
 @diagnosis(
@@ -190,6 +205,7 @@ def _may_be_served(entries: Sequence[Entry]) -> bool:
     step="repair another server before you change {subject}",
     preferred_steps=(restore_server,),
     advice="bring another one back before you change this one",
+    from_silence=True,
 )
 def last_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
     """Only one regular server of a backend is in service."""

@@ -7,6 +7,7 @@ from console.cluster.diagnoses.steps import (
 )
 from console.cluster.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.fresh import awaited, reason_of
+from console.cluster.service.probes import loses_clients
 from console.cluster.snapshot import Finding, Health, Snapshot
 
 SECTION = "Load balancers"
@@ -21,27 +22,30 @@ SECTION = "Load balancers"
     advice="start it",
 )
 def balancer_down(snapshot: Snapshot) -> Iterator[Finding]:
-    """It is down; critical if no other load balancer answers."""
+    """It is down; critical if no other load balancer answers, or if an address of the clients fails."""
     alone = not any(balancer.health is Health.UP for balancer in snapshot.balancers)
     for balancer in snapshot.balancers:
         if balancer.health is Health.DOWN:
             says = f"{balancer.name} is down: {reason_of(balancer)}."
-            yield (critical if alone else warning)(balancer.name, says)
+            yield (critical if alone or loses_clients(balancer.name, snapshot) else warning)(balancer.name, says)
 
 
 @diagnosis(
     "balancer-unknown",
+    critical=Rank.OUTAGE + 41,
     warning=Rank.REDUNDANCY + 100,
     step="test the connection to {subject}",
     preferred_steps=(start_subject,),
     advice="`watchkeeper config test`",
+    from_silence=True,
 )
 def balancer_unknown(snapshot: Snapshot) -> Iterator[Finding]:
-    """It does not answer this console; it may still serve clients."""
+    """It does not answer this console; it may still serve clients. Critical as for `balancer-down`."""
+    alone = not any(balancer.health is Health.UP or awaited(balancer) for balancer in snapshot.balancers)
     for balancer in snapshot.balancers:
         if balancer.health is Health.UNKNOWN and not awaited(balancer):
             says = f"The state of {balancer.name} is unknown: {reason_of(balancer)}."
-            yield warning(balancer.name, says)
+            yield (critical if alone or loses_clients(balancer.name, snapshot) else warning)(balancer.name, says)
 
 
 @diagnosis(

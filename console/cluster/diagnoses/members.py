@@ -46,6 +46,7 @@ def member_down(snapshot: Snapshot) -> Iterator[Finding]:
     warning=Rank.REDUNDANCY + 40,
     step="check the network from here to {subject}",
     advice="check the network and firewall from here",
+    from_silence=True,
 )
 def member_unreachable(snapshot: Snapshot) -> Iterator[Finding]:
     """This machine cannot reach it; other members can."""
@@ -62,6 +63,7 @@ def member_unreachable(snapshot: Snapshot) -> Iterator[Finding]:
     step="check the host of {subject}",
     preferred_steps=(correct_login, start_subject),
     advice="check the host",
+    from_silence=True,
 )
 def member_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """Neither this machine nor the members get an answer."""
@@ -136,6 +138,7 @@ def member_lagging(snapshot: Snapshot) -> Iterator[Finding]:
     warning=Rank.REDUNDANCY + 50,
     step="check the host of {subject}",
     advice="check the host; it may hang",
+    from_silence=True,
 )
 def member_silent(snapshot: Snapshot) -> Iterator[Finding]:
     """Other members report it as healthy, but its last heartbeat is more than 4 s old."""

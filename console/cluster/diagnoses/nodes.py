@@ -14,7 +14,13 @@ SECTION = "Nodes"
 DISK_LIMIT_PERCENT = 90
 
 
-@diagnosis("host-unknown", info=Rank.NOTICE + 100, step="test SSH to {subject}", advice="`watchkeeper hosts`")
+@diagnosis(
+    "host-unknown",
+    info=Rank.NOTICE + 100,
+    step="test SSH to {subject}",
+    advice="`watchkeeper hosts`",
+    from_silence=True,
+)
 def host_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """This console cannot read the host; its services may work."""
     for node in snapshot.nodes:

@@ -3,11 +3,37 @@
 from collections.abc import Iterator
 from pathlib import Path
 
+from console.cluster.duration import span
 from console.cluster.finding import Rank, Scope, critical, diagnosis, listed, warning
 from console.cluster.fresh import awaited
+from console.cluster.service.sight import is_cut_off, is_disturbed, is_silent
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, Snapshot
 
 SECTION = "This console"
+
+
+@diagnosis("console-suspended", warning=Rank.OUTAGE, step="wait until the cluster has been read again")
+def console_suspended(snapshot: Snapshot) -> Iterator[Finding]:
+    """This console did not run for some seconds: its process was stopped, or its machine slept."""
+    if gap_s := snapshot.console.suspended_s:
+        message = f"This console was suspended for {span(gap_s)}, and did not observe the cluster in that time."
+        yield warning(snapshot.cluster, message)
+
+
+@diagnosis("console-starved", warning=Rank.OUTAGE + 1, step="reduce the load on this machine")
+def console_starved(snapshot: Snapshot) -> Iterator[Finding]:
+    """This console misses answers while it gets too little CPU time. Findings on missing answers are left out."""
+    if snapshot.console.starved and is_disturbed(snapshot):
+        message = "This console gets too little CPU time to read the cluster: nodes shown as unknown may be working."
+        yield warning(snapshot.cluster, message)
+
+
+@diagnosis("console-cut-off", critical=Rank.OUTAGE, step="check the network of this machine", from_silence=True)
+def console_cut_off(snapshot: Snapshot) -> Iterator[Finding]:
+    """No load balancer, application server or member answers."""
+    if is_cut_off(snapshot):
+        message = "This console gets no answer from any node. It may be cut off from a cluster that still works."
+        yield critical(snapshot.cluster, message)
 
 
 @diagnosis(
@@ -21,7 +47,8 @@ def unread(snapshot: Snapshot) -> Iterator[Finding]:
     """Only in `check`: a part of the cluster could not be read in time."""
     replica_set = snapshot.replica_set
     rows: list[AppServer | Balancer | Member] = [*snapshot.app_servers, *snapshot.balancers, *replica_set.members]
-    names = [row.name for row in rows if awaited(row)]
+    disturbed = is_disturbed(snapshot)
+    names = [row.name for row in rows if awaited(row) or (disturbed and is_silent(row))]
     if not replica_set.known and any(member.health is Health.UP for member in replica_set.members):
         names.append(snapshot.replica_set.title)
     if not names:

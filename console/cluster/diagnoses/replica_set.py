@@ -54,6 +54,7 @@ def no_primary(snapshot: Snapshot) -> Iterator[Finding]:
     step="check the network to the members",
     preferred_steps=(correct_login, regain_majority),
     advice="check the network between this machine and the members; for a new set, run `rs.initiate()` on one member",
+    from_silence=True,
 )
 def primary_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """No Primary was found, and too few voting members answer to be sure; a warning if a member reports one."""
@@ -91,6 +92,7 @@ def two_primaries(snapshot: Snapshot) -> Iterator[Finding]:
     step="check the network to the members",
     preferred_steps=(correct_login, regain_majority),
     advice="start the missing members. If they are permanently lost: runbook `recover-majority`",
+    from_silence=True,
 )
 def quorum_lost(snapshot: Snapshot) -> Iterator[Finding]:
     """Fewer votes are up than an election needs: writes stop, or have stopped.
@@ -129,6 +131,7 @@ def _regain_spare(_: Finding, snapshot: Snapshot) -> NextStep | None:
     step="repair the lost member before you change another one",
     preferred_steps=(start_voter, _regain_spare),
     advice="bring a member back before you change anything",
+    from_silence=True,
 )
 def no_spare_vote(snapshot: Snapshot) -> Iterator[Finding]:
     """One more failure stops writes."""

@@ -20,8 +20,9 @@ from console.cluster.merging.pools import AppServers, Lost, PoolPlace, balancers
 from console.cluster.merging.spares import spare_members
 from console.cluster.observed import Latest, Observed, source
 from console.cluster.once import once
+from console.cluster.service.requests import judge_requests
 from console.cluster.service.writes import judge_writes
-from console.cluster.snapshot import Health, Service, Snapshot
+from console.cluster.snapshot import Answer, ConsoleState, Health, Probe, Service, Snapshot
 from console.cluster.stability import Stability
 from console.cluster.standing import tolerates
 from console.cluster.text import cleaned
@@ -60,6 +61,7 @@ class ObservationStore:
         self._lost: Lost = {}
         self._elections = Elections()
         self._stability = Stability()
+        self._console = ConsoleState()
 
     def put(self, view: View, at_s: float, every_s: float = 0.0) -> bool:
         """Keep a view seen at a second of the monotonic clock, unless there is a newer one of the same source.
@@ -90,6 +92,17 @@ class ObservationStore:
         self._history.look(at_s, lambda: self._recent(at_s))
         return before is None or kept != before.view
 
+    def note_console(self, state: ConsoleState) -> None:
+        """Note what disturbs this console. Errors counted while it was suspended may be old, so they are ignored."""
+        if state.suspended_s and state.suspended_s != self._console.suspended_s:
+            self._pool_reads.forget_counters()
+        self._console = state
+
+    @property
+    def balancers(self) -> dict[str, BalancerView]:
+        """The latest view of each load balancer, with rates and faults."""
+        return {name: observed.view for name, observed in self._latest.of(BalancerView).items()}
+
     @property
     def history(self) -> tuple[Sample, ...]:
         """The samples of the last minutes, the oldest first."""
@@ -111,7 +124,9 @@ class ObservationStore:
 
     def _merged(self, now_s: float, at: datetime) -> Snapshot:
         elections = self._elections.lately(now_s)
-        merged = merge(self.layout, self._latest, now_s, at, self._reloads, self._lost, elections, self._before)
+        merged = merge(
+            self.layout, self._latest, now_s, at, self._reloads, self._lost, elections, self._before, self._console
+        )
         primary = merged.replica_set.primary
         gap_s = self._handovers.gap_s(primary.term) if primary else None
         self._newest = now_s, replace(merged, replica_set=replace(merged.replica_set, gap_s=gap_s))
@@ -134,6 +149,7 @@ def merge(
     lost: Lost | None = None,
     elections: int = 0,
     before: Before | None = None,
+    console: ConsoleState | None = None,
 ) -> Snapshot:
     """One snapshot of all observations, with findings; old observations count as unknown."""
     seen, before = latest.of, before or Before()
@@ -160,6 +176,8 @@ def merge(
             nodes=tuple(replace(n, unclear=unclear[n.name]) if n.name in unclear else n for n in hosts),
             spare_servers=tuple(server for server in servers if server.name in unused),
             spare_members=spare_members(layout, seen(SpareView), member_nodes, now_s),
+            probes=tuple(_merge_probe(probe, now_s, layout.stale_after_s) for _, probe in sorted(seen(Probe).items())),
+            console=console or ConsoleState(),
             lease=kept.lease,
             lease_reason=kept.reason,
             holds=kept.holds,
@@ -182,8 +200,22 @@ def _nodes(layout: Layout, role: str, resolved: Resolved) -> Nodes:
 
 def judged(snapshot: Snapshot) -> Snapshot:
     """The same snapshot with both answers on service, its findings and tolerated losses."""
-    snapshot = replace(snapshot, service=Service(writes=judge_writes(snapshot)))
+    snapshot = replace(snapshot, service=_judge_service(snapshot))
     return replace(snapshot, tolerates=tolerates(snapshot), findings=diagnose(snapshot))
+
+
+def _judge_service(snapshot: Snapshot) -> Service:
+    if snapshot.console.suspended_s:
+        unobserved = Answer(evidence="this console was suspended", pending=True)
+        return Service(requests=unobserved, writes=unobserved)
+    return Service(requests=judge_requests(snapshot), writes=judge_writes(snapshot))
+
+
+def _merge_probe(observed: Observed[Probe], now_s: float, stale_after_s: float) -> Probe:
+    probe = observed.view
+    if observed.stale(now_s, stale_after_s):
+        probe = Probe(name=probe.name, balancer=probe.balancer, reason="its last result is too old")
+    return replace(probe, age_s=observed.age_s(now_s))
 
 
 def _carried(before: View, view: View) -> View:

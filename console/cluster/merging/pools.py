@@ -8,7 +8,8 @@ from msgspec.structs import replace
 from console.cluster.identity import Pools
 from console.cluster.layout import BalancerLine, Layout, NodeLine
 from console.cluster.observed import Known, Observed, known
-from console.cluster.snapshot import Admin, AppServer, Balancer, Health, PoolMember, renewed
+from console.cluster.service.meter import UNMEASURED
+from console.cluster.snapshot import Admin, AppServer, Balancer, BalancerFacts, Health, PoolMember, renewed
 from console.cluster.views import BalancerView, HealthView
 
 Looks = Mapping[str, Observed[BalancerView]]
@@ -96,8 +97,7 @@ def _entries(look: Observed[BalancerView], now_s: float, stale_after_s: float) -
     # The last known list of servers; their health is unknown.
     says = f"{look.view.balancer}: {now.reason or now.health}"
     return tuple(
-        replace(entry, check=Health.UNKNOWN, check_says=says, known=False, requests_s=None, errors_s=None)
-        for entry in look.view.servers
+        replace(entry, check=Health.UNKNOWN, check_says=says, known=False, **UNMEASURED) for entry in look.view.servers
     )
 
 
@@ -158,6 +158,7 @@ def _balancer(
         writable_reason=reason if up else "",
         backends=view.backends,
         pools=view.pools,
+        facts=view.facts if up else BalancerFacts(),
         age_s=now.age_s,
     )
 

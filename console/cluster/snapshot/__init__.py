@@ -20,7 +20,8 @@ from console.cluster.snapshot.replica_set import (
     SyncProgress,
     WriteConcern,
 )
-from console.cluster.snapshot.service import Answer, Result, Service
+from console.cluster.snapshot.service import Answer, ConsoleState, Result, Service
+from console.cluster.snapshot.traffic import BalancerFacts, Fault, Probe, ProbeFailure, Route, Traffic
 from console.cluster.snapshot.words import Admin, Health, MemberState, ServiceState, Severity
 
 __all__ = [
@@ -30,9 +31,12 @@ __all__ = [
     "Approval",
     "Backend",
     "Balancer",
+    "BalancerFacts",
     "Bar",
     "Connections",
+    "ConsoleState",
     "Entries",
+    "Fault",
     "Finding",
     "Health",
     "Hold",
@@ -44,9 +48,12 @@ __all__ = [
     "Node",
     "PeerView",
     "PoolMember",
+    "Probe",
+    "ProbeFailure",
     "ReplicaSet",
     "Result",
     "Rollback",
+    "Route",
     "ServerLoad",
     "Service",
     "ServiceState",
@@ -58,6 +65,7 @@ __all__ = [
     "SpareMember",
     "SyncProgress",
     "Tolerates",
+    "Traffic",
     "WriteConcern",
     "WrittenLine",
     "all_sessions",

@@ -9,7 +9,8 @@ from console.cluster.snapshot.load import Load
 from console.cluster.snapshot.node import Node
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer
 from console.cluster.snapshot.replica_set import Member, ReplicaSet, SpareMember
-from console.cluster.snapshot.service import Service
+from console.cluster.snapshot.service import ConsoleState, Service
+from console.cluster.snapshot.traffic import Probe
 from console.cluster.snapshot.words import Admin, Severity
 from console.cluster.text import count
 
@@ -30,11 +31,23 @@ class Tolerates(Immutable, kw_only=True):
 
     app_servers: int = 0
     members: int = 0
+    balancers: int = 0
 
     @property
     def says(self) -> str:
-        """Both numbers as text."""
-        return f"{count(self.app_servers, 'application server')}, {count(self.members, 'member')}"
+        """All numbers as text."""
+        return ", ".join(
+            (
+                count(self.app_servers, "application server"),
+                count(self.members, "member"),
+                count(self.balancers, "load balancer"),
+            )
+        )
+
+    @property
+    def abbreviated(self) -> str:
+        """The same where there is little room."""
+        return f"{self.balancers} lb, {self.app_servers} app, {self.members} db"
 
 
 class Lease(Immutable, kw_only=True):
@@ -121,6 +134,8 @@ class Snapshot(Immutable, kw_only=True):
     nodes: tuple[Node, ...] = ()
     tolerates: Tolerates = Tolerates()
     service: Service = Service()
+    probes: tuple[Probe, ...] = ()
+    console: ConsoleState = ConsoleState()
     findings: tuple[Finding, ...] = ()
     spare_servers: tuple[AppServer, ...] = ()
     """Application servers that are prepared and in no pool."""

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 
 from console.cluster.immutable import Immutable, Uncompared
+from console.cluster.snapshot.traffic import BalancerFacts, Fault, Traffic
 from console.cluster.snapshot.words import Admin, Health
 
 
@@ -41,6 +42,13 @@ class PoolMember(Immutable, kw_only=True):
     """Requests per second over the last seconds; None until there are two reads."""
     errors_s: Uncompared[float | None] = None
     """Errors per second over the last seconds."""
+    arrivals: Uncompared[int | None] = None
+    """Like `requests`, but counted before the answer; None where the two cannot be told apart."""
+    traffic: Uncompared[Traffic | None] = None
+    """Set by the console from successive reads, like the rates, `fault` and `saturated`."""
+    fault: Fault | None = None
+    saturated: bool = False
+    """It has been at its limit of sessions, or has had a queue, for some seconds."""
     dynamic: bool | None = None
     """Added at run time and not in the load balancer's configuration: gone after the next reload; None: unknown."""
     written_weight: int | None = None
@@ -71,11 +79,18 @@ class PoolMember(Immutable, kw_only=True):
         return self.known and self.admin is Admin.READY and usable
 
     @property
+    def impaired(self) -> bool:
+        """It fails real requests or cannot take more, whatever its health check reports."""
+        return self.fault is not None or self.saturated
+
+    @property
     def state(self) -> str:
         """Short text for a table: `ready/up`, `ready/stopping`, `drain/up (backup, agent check off)`."""
         check = "stopping" if self.stopping else str(self.check)
         agent = {True: "agent check", False: "agent check off", None: ""}[self.agent]
-        facts = ", ".join(filter(None, ("backup" if self.backup else "", agent)))
+        facts = ", ".join(
+            filter(None, ("backup" if self.backup else "", agent, self.fault, "saturated" * self.saturated))
+        )
         return f"{self.admin}/{check}" + (f" ({facts})" if facts else "")
 
 
@@ -164,8 +179,9 @@ class AppServer(Immutable, kw_only=True):
 
     @property
     def serving(self) -> bool:
-        """It passes its own health check and takes clients from at least one load balancer."""
-        return self.health is Health.UP and any(pool.serving for pool in self.pools)
+        """It passes its own health check, takes clients from at least one load balancer, and answers them."""
+        serving = [pool for pool in self.pools if pool.serving]
+        return self.health is Health.UP and bool(serving) and not any(pool.fault for pool in serving)
 
     @property
     def known_pools(self) -> list[PoolMember]:
@@ -205,6 +221,7 @@ class Balancer(Immutable, kw_only=True):
     backends: tuple[str, ...] = ()
     pools: tuple[Backend, ...] = ()
     """The same backends, and how servers join them."""
+    facts: BalancerFacts = BalancerFacts()
     age_s: Uncompared[float | None] = None
 
     def pool(self, backend: str) -> Backend | None:

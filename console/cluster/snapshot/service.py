@@ -32,6 +32,11 @@ class Answer(Immutable, kw_only=True):
         """Some or all operations fail."""
         return self.result in (Result.PARTLY, Result.NO)
 
+    def describe(self) -> str:
+        """The result with its evidence and age."""
+        age = "" if self.age_s is None else f"; {self.age_s:.1f} s ago"
+        return f"{self.result} ({self.evidence}{age})"
+
 
 class Service(Immutable, kw_only=True):
     """Both answers. The verdict, runs and runbooks read them, and do not decide again."""
@@ -40,6 +45,25 @@ class Service(Immutable, kw_only=True):
     writes: Answer = Answer()
 
     @property
+    def failing(self) -> bool:
+        """Some or all requests or writes fail."""
+        return self.requests.failing or self.writes.failing
+
+    @property
+    def pending(self) -> bool:
+        """Another reading may change an answer."""
+        return self.requests.pending or self.writes.pending
+
+    @property
     def answers(self) -> dict[str, Answer]:
         """Both answers, by the name that operators see."""
         return {"requests": self.requests, "writes": self.writes}
+
+
+class ConsoleState(Immutable, kw_only=True):
+    """What has just kept this console from observing the cluster."""
+
+    starved: bool = False
+    """It gets too little CPU time to keep its deadlines."""
+    suspended_s: float = 0.0
+    """For how long it did not run."""

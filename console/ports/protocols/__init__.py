@@ -21,6 +21,7 @@ from console.ports.protocols.journal import CopiedRecord, Forked, JournalCopy, N
 from console.ports.protocols.lease import Claim, Holder, KeepsLease, LeaseState, LeaseStore
 from console.ports.protocols.node import Closes, ServicePort, SizePort, Verb
 from console.ports.protocols.permissions import Permission, TellsPermissions, Use
+from console.ports.protocols.probe import ProbePort, ProbeReply
 from console.ports.protocols.replica_set import (
     Freezes,
     LooksAtSpares,
@@ -60,6 +61,8 @@ __all__ = [
     "NotKept",
     "Permission",
     "Persists",
+    "ProbePort",
+    "ProbeReply",
     "RawDocument",
     "ReadsBack",
     "Reconfigures",

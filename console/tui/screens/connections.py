@@ -18,6 +18,7 @@ from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.screens.dashboard.text import titled
 from console.tui.screens.text import TextScreen
+from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
 from console.tui.widgets.parts import KeyBar, TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
@@ -63,6 +64,7 @@ class ConnectionsScreen(View[None]):
     def compose(self) -> ComposeResult:
         """The progress, the rows, and the complete text of the selected one."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
         yield TextBlock(self._standing, id="standing", fixed=True)
         yield Table("records")
         yield TextBlock(self._whole, id="whole")
@@ -91,7 +93,9 @@ class ConnectionsScreen(View[None]):
         """Open the complete text of the selected row."""
         if one := self._selected:
             self.app.push_screen(
-                TextScreen(f"{one.subject}: {one.what}", lambda w: _result_lines(one, w), copied=self.copied)
+                TextScreen(
+                    f"{one.subject}: {one.what}", lambda w: _result_lines(one, w), self._feed, copied=self.copied
+                )
             )
 
     def action_again(self) -> None:

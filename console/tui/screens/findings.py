@@ -1,5 +1,6 @@
 """Findings and unmet requirements, worst first; Enter opens the next step of the selected one."""
 
+from itertools import groupby
 from typing import ClassVar
 
 from textual.app import ComposeResult
@@ -14,6 +15,7 @@ from console.cluster.text import count
 from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.screens.dashboard.text import titled
+from console.tui.screens.verdict import VerdictLine, evidence_lines
 from console.tui.view import View
 from console.tui.widgets.parts import KeyBar, TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
@@ -52,6 +54,8 @@ class FindingsScreen(View[None]):
     def compose(self) -> ComposeResult:
         """The list, and the complete message of the selected finding."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
+        yield TextBlock(self._evidence, id="evidence")
         yield Table(id="records")
         yield TextBlock(self._whole, id="whole")
         yield from self.foot()
@@ -94,7 +98,10 @@ class FindingsScreen(View[None]):
 
     def _show(self, snapshot: Snapshot) -> None:
         unmet = requirements(snapshot)
-        self._found = {f"{one.code} {one.subject} {one.says}": one for one in (*snapshot.findings, *unmet)}
+        # Not by message: its numbers change, and the cursor must stay on the finding.
+        groups = groupby((*snapshot.findings, *unmet), lambda found: f"{found.code} {found.severity} {found.subject}")
+        self._found = {f"{key} {index}": found for key, group in groups for index, found in enumerate(group)}
+        self.query_one("#evidence", TextBlock).draw_again()
         self._steps = {key: next_step(one, snapshot) for key, one in self._found.items()}
         rows = tuple(Row(key, _cells(one, self._steps[key])) for key, one in self._found.items())
         says = f"{count(len(snapshot.findings), 'finding')}, {count(len(unmet), 'unmet requirement')}"
@@ -104,6 +111,9 @@ class FindingsScreen(View[None]):
 
     def _title(self, width: int) -> list[Content]:
         return [titled("Findings, worst first", self._feed, width)]
+
+    def _evidence(self, width: int) -> list[Content]:
+        return evidence_lines(self._feed.snapshot.service, width) if self._feed.snapshot else []
 
     def _whole(self, width: int) -> list[Content]:
         key = self.query_one(Table).selected if self.is_mounted else None

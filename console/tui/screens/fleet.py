@@ -11,6 +11,7 @@ from console.cluster.text import clean, count
 from console.fleet import Fleet, Look
 from console.tui.commands import bindings
 from console.tui.screens.dashboard.text import environment
+from console.tui.screens.verdict import evidence_lines
 from console.tui.view import View
 from console.tui.widgets.parts import KeyBar, TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
@@ -111,6 +112,7 @@ class FleetScreen(View[None]):
             return [*lines, paragraph((Cell("  ■ ", DOWN),), clean(look.problem, limit=1000), width)]
         if look.snapshot is None:
             return [*lines, line(Cell("  loading…", CHANGING))]
+        lines += evidence_lines(look.snapshot.service, width)
         for one in look.snapshot.findings[:3]:
             word = SEVERITY[one.severity]
             lines.append(paragraph((Cell(f"  {word.text:<11} ", word.style),), one.says, width))
@@ -127,7 +129,7 @@ def _cells(look: Look, here: str) -> tuple[Cell, ...]:
         return name, none, word, none, none, seen, Cell(clean(look.problem), DOWN)
     left, primary = snapshot.tolerates, snapshot.replica_set.primary
     word = SEVERITY[look.worst.severity] if look.worst else Cell("● ok", UP)
-    lose = Cell(f"{left.app_servers} app, {left.members} db", UP if left.app_servers and left.members else DOWN)
+    lose = Cell(left.abbreviated, UP if left.app_servers and left.members else DOWN)
     says = Cell(look.worst.says if look.worst else "")
     missing = Cell("none", DOWN) if snapshot.replica_set.has_primary is False else Cell("unknown", UNKNOWN)
     leads = Cell(primary.name) if primary else missing

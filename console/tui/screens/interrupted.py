@@ -16,6 +16,7 @@ from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.dashboard.text import titled
+from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
 from console.tui.widgets.parts import TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
@@ -64,6 +65,7 @@ class InterruptedRunsScreen(View[Run | None]):
     def compose(self) -> ComposeResult:
         """The runs, and the current state of the selected one."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
         yield Table(id="records")
         yield TextBlock(self._seen, id="whole")
         yield from self.foot()

@@ -14,6 +14,7 @@ from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.screens.dashboard.text import titled
 from console.tui.screens.records import RecordsScreen, change_lines
+from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
 from console.tui.widgets.parts import KeyBar, TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
@@ -49,6 +50,7 @@ class JournalScreen(View[None]):
     def compose(self) -> ComposeResult:
         """Result of the verification, changes, and the selected one in full."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
         yield TextBlock(self._says, id="verdict")
         yield Table(id="records")
         yield TextBlock(self._whole, id="whole")
@@ -72,7 +74,7 @@ class JournalScreen(View[None]):
     def action_detail(self) -> None:
         """Open the records of the change."""
         if self._selected is not None:
-            self.app.push_screen(RecordsScreen(self._selected))
+            self.app.push_screen(RecordsScreen(self._feed, self._selected))
 
     @property
     def copied(self) -> str:

@@ -9,7 +9,9 @@ from textual.content import Content
 from console.change.journal import PastChange, Record
 from console.cluster.text import clean, count
 from console.tui.commands import bindings
+from console.tui.feed import Feed
 from console.tui.screens.text import TextScreen
+from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
 from console.tui.widgets.parts import TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
@@ -35,8 +37,9 @@ class RecordsScreen(View[None]):
     BINDINGS = bindings("records", "view")
     where: ClassVar[str] = "records"
 
-    def __init__(self, change: PastChange) -> None:
+    def __init__(self, feed: Feed, change: PastChange) -> None:
         super().__init__()
+        self._feed = feed
         self._change = change
         self._records = {str(record.seq): record for record in change.records}
 
@@ -45,6 +48,7 @@ class RecordsScreen(View[None]):
         yield TextBlock(
             lambda _: [line(Cell(f" {self._change.title or self._change.what}", "bold"))], id="title", fixed=True
         )
+        yield VerdictLine(self._feed)
         yield TextBlock(lambda width: change_lines(self._change, width), id="whole")
         yield Table(id="records")
         yield from self.foot()
@@ -60,7 +64,7 @@ class RecordsScreen(View[None]):
         if whole := self.copied:
             body = whole.splitlines()
             draw = lambda width: [paragraph((), row, width, indent=_indent(row)) for row in body]  # noqa: E731
-            self.app.push_screen(TextScreen(f"Record {self.query_one(Table).selected}", draw, copied=whole))
+            self.app.push_screen(TextScreen(f"Record {self.query_one(Table).selected}", draw, self._feed, copied=whole))
 
     def on_table_opened(self) -> None:
         """Open the record on a second click."""

@@ -13,6 +13,7 @@ from textual.widgets import Button
 from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.keymap import Keymap
+from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
 from console.tui.widgets.parts import Draw, KeyBar, TextBlock
 from console.tui.widgets.table import CHANGED, HERE, MARKED
@@ -65,6 +66,8 @@ class TextScreen(View[None]):
     def compose(self) -> ComposeResult:
         """Title, text, keys."""
         yield TextBlock(self._title, id="title", fixed=True)
+        if self._feed:
+            yield VerdictLine(self._feed)
         with VerticalScroll(id="page"):
             yield TextBlock(self._draw, id="text")
         yield from self.foot()

@@ -11,7 +11,9 @@ from textual.theme import Theme
 from console.cluster.snapshot import Admin, Health, Severity
 from console.cluster.text import count
 from console.tui.commands import bindings
+from console.tui.feed import Feed
 from console.tui.screens.dashboard.text import environment
+from console.tui.screens.verdict import VerdictLine
 from console.tui.themes import ThemeLibrary
 from console.tui.view import View
 from console.tui.widgets.parts import TextBlock
@@ -38,8 +40,9 @@ class ThemesScreen(View[None]):
             self.for_ever = for_ever
             """Save the theme for this cluster."""
 
-    def __init__(self, shelf: ThemeLibrary, cluster: str) -> None:
+    def __init__(self, feed: Feed, shelf: ThemeLibrary, cluster: str) -> None:
         super().__init__()
+        self._feed = feed
         self._shelf = shelf
         self._cluster = cluster
         self._before = ""
@@ -48,6 +51,7 @@ class ThemesScreen(View[None]):
     def compose(self) -> ComposeResult:
         """The list and the preview."""
         yield TextBlock(lambda _: [line(f" Themes   {self._cluster}")], id="title", fixed=True)
+        yield VerdictLine(self._feed)
         yield Table("records")
         yield TextBlock(self._sample, id="whole")
         yield from self.foot()

@@ -18,6 +18,7 @@ from console.tui.commands import bindings
 from console.tui.feed import KEPT, Feed
 from console.tui.screens.dashboard.text import titled
 from console.tui.screens.text import TextScreen
+from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
 from console.tui.widgets.parts import KeyBar, TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
@@ -55,6 +56,7 @@ class TimelineScreen(View[None]):
     def compose(self) -> ComposeResult:
         """The period that the list covers, and the list."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
         yield TextBlock(self._since, id="since")
         yield Table("records")
         yield TextBlock(self._whole, id="whole")
@@ -79,7 +81,9 @@ class TimelineScreen(View[None]):
         if incident := self._selected:
             lines = _whole(incident)
             draw = lambda width: [paragraph((Cell(" "),), one, width, indent=4) for one in lines]  # noqa: E731
-            self.app.push_screen(TextScreen(incident.title, draw, copied="\n".join([incident.title, *lines])))
+            self.app.push_screen(
+                TextScreen(incident.title, draw, self._feed, copied="\n".join([incident.title, *lines]))
+            )
 
     async def action_export(self) -> None:
         """Export the timeline as Markdown to the directory of the journal."""

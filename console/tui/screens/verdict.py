@@ -1,10 +1,13 @@
-"""The verdict in one line: the state of the cluster, since when, why, and what can still be lost."""
+"""The verdict in one line: the state of the cluster, since when, what clients get, why, and what can still be lost."""
 
 from textual.content import Content
 
-from console.cluster.verdict import Condition
+from console.cluster.snapshot import Answer, Result, Service, Tolerates
+from console.cluster.text import count
+from console.cluster.verdict import ALL_UP, Condition
 from console.tui.feed import Feed
-from console.tui.widgets.words import CHANGING, DOWN, QUIET, STRONG, UNKNOWN, UP, WARN, Cell, line, span
+from console.tui.widgets.parts import TextBlock
+from console.tui.widgets.words import CHANGING, DOWN, QUIET, STRONG, UNKNOWN, UP, WARN, Cell, line, paragraph, span
 
 WORDS = {
     Condition.READING: Cell("◎ READING", CHANGING),
@@ -32,17 +35,71 @@ def word(feed: Feed) -> Cell:
     return Cell(f"{found.text} for {over}", found.style)
 
 
+class VerdictLine(TextBlock):
+    """The second line of every screen of a cluster."""
+
+    def __init__(self, feed: Feed) -> None:
+        super().__init__(lambda width: [verdict_line(feed, width)], id="standing", fixed=True)
+        self._feed = feed
+
+    def on_mount(self) -> None:
+        """Follow the cluster."""
+        self._feed.changed.subscribe(self, lambda _: self.draw_again())
+
+
 def verdict_line(feed: Feed, width: int) -> Content:
-    """The state, why, and what can still be lost; the reason is cut where there is no room."""
-    if feed.verdict is None or feed.snapshot is None:
+    """The state and both answers; then why, and what can still be lost, as far as there is room."""
+    if feed.verdict is None or feed.newest is None:
         return line(Cell(" connecting…", CHANGING))
-    state = word(feed)
-    cells = [Cell(" "), state, Cell("  ")]
-    lose = f"can lose now: {feed.snapshot.tolerates.says}" if feed.verdict.condition is not Condition.READING else ""
-    room = width - sum(len(cell.text) for cell in cells) - 1
-    says = feed.verdict.says
-    if len(says) + 2 + len(lose) <= room:
-        return line(*cells, Cell(says), Cell("  "), Cell(lose, QUIET))
-    if feed.verdict.condition is Condition.HEALTHY:
-        return line(*cells, Cell(lose if len(lose) <= room else says))
-    return line(*cells, Cell(says if len(says) <= room else f"{says[: room - 1]}…", STRONG))
+    condition, reason = feed.verdict.condition, feed.verdict.says
+    if condition is Condition.READING:
+        return _join([word(feed), Cell(reason)])
+    detailed, brief = ([word(feed), *_describe_service(feed.newest.service, figures)] for figures in (True, False))
+    losses = [Cell(text, QUIET) for text in _describe_losses(feed.newest.tolerates)]
+    choices = [[*detailed, Cell(reason), losses[0]]]
+    if condition is Condition.HEALTHY:
+        choices += [[*brief, Cell(reason), loss] for loss in losses if reason != ALL_UP]
+        choices += [[*answers, loss] for loss in losses for answers in (detailed, brief)]
+    else:
+        room = width - _join(brief).cell_length - 3
+        choices += [[*brief, Cell(reason if len(reason) <= room else f"{reason[: max(0, room - 1)]}…", STRONG)]]
+    return next((content for content in map(_join, choices) if content.cell_length < width), _join(brief))
+
+
+def evidence_lines(service: Service, width: int) -> list[Content]:
+    """Both answers with their evidence and age."""
+    return [
+        paragraph(
+            (Cell(f"  {name + ' succeed:':<18}", QUIET),), answer.describe(), width, DOWN if answer.failing else ""
+        )
+        for name, answer in service.answers.items()
+    ]
+
+
+def _describe_answer(name: str, answer: Answer, figures: bool = False) -> Cell:
+    """`requests ok 238/s`, `66 % of requests fail`."""
+    match answer.result:
+        case Result.YES:
+            return Cell(f"{name} ok {answer.figure * figures}".rstrip(), UP)
+        case Result.PARTLY:
+            return Cell(f"{answer.figure} of {name} fail" if answer.figure else f"some {name} fail", DOWN)
+        case Result.NO:
+            return Cell(f"{name} fail", DOWN)
+        case Result.NOT_MEASURED:
+            return Cell(f"{name} not measured", QUIET)
+
+
+def _describe_service(service: Service, figures: bool) -> list[Cell]:
+    if service.requests.result is service.writes.result is Result.NOT_MEASURED:
+        return [_describe_answer("requests and writes", service.requests)]
+    return [_describe_answer(name, answer, figures) for name, answer in service.answers.items()]
+
+
+def _describe_losses(left: Tolerates) -> tuple[str, ...]:
+    """The longest form first."""
+    tiers = f"{count(left.balancers, 'balancer')}, {count(left.app_servers, 'server')}, {count(left.members, 'member')}"
+    return f"can lose now: {tiers}", f"can lose: {tiers}", f"can lose: {left.abbreviated}"
+
+
+def _join(cells: list[Cell]) -> Content:
+    return line(Cell(" "), cells[0], *(part for cell in cells[1:] for part in (Cell("  "), cell)))

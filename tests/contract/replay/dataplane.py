@@ -139,6 +139,7 @@ class DataPlane:
                     "qcur": 0,
                     "econ": 0,
                     "eresp": 0,
+                    "hrsp_2xx": 119,
                     "hrsp_5xx": 1,
                     "req_tot": 120,
                     "lastchg": 5,

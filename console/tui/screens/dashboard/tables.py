@@ -79,7 +79,7 @@ def balancers(snapshot: Snapshot) -> Sheet:
                 b.name,
                 (
                     Cell(b.name),
-                    HEALTH[b.health],
+                    balancer_state(b),
                     Cell(b.version or "-"),
                     Cell(span(b.uptime_s if b.health is Health.UP else None)),
                     *_age(b, aged=aged),
@@ -89,6 +89,12 @@ def balancers(snapshot: Snapshot) -> Sheet:
         ),
         "no balancers configured",
     )
+
+
+def balancer_state(balancer: Balancer) -> Cell:
+    """Its health, or why it takes no clients."""
+    blocked = next((frontend for frontend in balancer.facts.frontends if frontend.blocked), None)
+    return HEALTH[balancer.health] if blocked is None else Cell("■ closed" if blocked.closed else "■ full", DOWN)
 
 
 def members(snapshot: Snapshot) -> Sheet:
@@ -171,6 +177,8 @@ def opinion(pools: list[PoolMember]) -> Cell:
         return Cell("absent", QUIET)
     if not all(pool.known for pool in pools):
         return HEALTH[Health.UNKNOWN]
+    if impaired := [pool for pool in pools if pool.serving and pool.impaired]:
+        return Cell("■ failing", DOWN) if any(pool.fault for pool in impaired) else Cell("▲ full", WARN)
     opinions = {admin_and_check(pool.admin, pool.check) for pool in pools}
     return opinions.pop() if len(opinions) == 1 else Cell("differs", WARN)
 

@@ -11,7 +11,6 @@ from console.cluster.next_step import next_step
 from console.cluster.snapshot import Finding, Health, Snapshot
 from console.tui.feed import Feed
 from console.tui.runbook_driver import RunbookDriver
-from console.tui.screens.verdict import word
 from console.tui.widgets.panel import Part
 from console.tui.widgets.symbols import SEVERITY
 from console.tui.widgets.words import CHANGING, KEY, LOUD, QUIET, STRONG, UP, WARN, Cell, heading, line
@@ -72,18 +71,16 @@ def _running(feed: Feed, guide: RunbookDriver) -> list[Cell]:
 
 
 def titled(title: str, feed: Feed, width: int, run: str = "") -> Content:
-    """A title with cluster and environment, and the state of the cluster at the right."""
+    """A title with cluster and environment."""
     if not feed.connected:
-        return line(Cell(f" {title}  ", "bold"), Cell("connecting…", CHANGING))
-    session, state = feed.session, word(feed)
+        return line(Cell(f" {title}", "bold"))
+    session = feed.session
     place = environment(session.environment)
     about = f"   {session.cluster}  "
     tail = f"   run {run}" if run and width >= 100 else ""
-    room = max(10, width - len(about) - len(place.text) - len(tail) - len(state.text) - 4)
+    room = max(10, width - len(about) - len(place.text) - len(tail) - 2)
     shown = title if len(title) <= room else f"{title[: room - 1]}…"
-    used = len(f" {shown}{about}{place.text}{tail}")
-    gap = Cell(" " * max(2, width - used - len(state.text) - 1))
-    return line(Cell(f" {shown}{about}"), place, Cell(tail), gap, state)
+    return line(Cell(f" {shown}{about}"), place, Cell(tail))
 
 
 def _guided(guide: RunbookDriver) -> list[Cell]:

@@ -21,6 +21,7 @@ from console.tui.feed import Feed
 from console.tui.screens.dashboard.text import titled
 from console.tui.screens.node.log_text import log_lines, record_page
 from console.tui.screens.text import TextScreen
+from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
 from console.tui.widgets.log_pager import LogPager
 from console.tui.widgets.pager import LINE, Line, Pager
@@ -50,6 +51,7 @@ class NodeOutputScreen(View[None]):
     def compose(self) -> ComposeResult:
         """Title, status line, text and keys."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
         yield TextBlock(self._standing, id="standing", fixed=True)
         yield TextBlock(self._problem, id="problem")
         yield self.pager()

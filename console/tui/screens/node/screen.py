@@ -19,6 +19,7 @@ from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.screens.dashboard.text import event_lines, finding_lines, titled
 from console.tui.screens.node.text import detail
+from console.tui.screens.verdict import VerdictLine
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.view import View
 from console.tui.widgets.chart import LABEL, chart
@@ -57,6 +58,7 @@ class DetailScreen(View[None]):
     def compose(self) -> ComposeResult:
         """Charts are on the right of a wide screen, and between facts and events on a narrow one."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
         with VerticalScroll(id="page"), Container(id="sides"):
             with Container(id="side"):
                 yield TextBlock(self._facts, id="facts")

@@ -6,7 +6,18 @@ from typing import TypeVar
 from textual.content import Content
 
 from console.cluster.oplog import reach_s
-from console.cluster.snapshot import AppServer, Balancer, Hold, Member, Node, Size, Snapshot, SpareMember
+from console.cluster.snapshot import (
+    AppServer,
+    Balancer,
+    Hold,
+    Member,
+    Node,
+    PoolMember,
+    Route,
+    Size,
+    Snapshot,
+    SpareMember,
+)
 from console.cluster.text import count
 from console.tui.widgets.symbols import HEALTH, SPARE, STATE, admin_and_check, member_state
 from console.tui.widgets.words import QUIET, Cell, heading, line, padded, paragraph, span
@@ -61,6 +72,7 @@ def _server(server: AppServer, hold: Hold | None, width: int) -> list[Content]:
         sessions = (
             "sessions unknown" if pool.sessions is None else f"{count(pool.sessions, 'session')}, {pool.queue} queued"
         )
+        sessions = ", ".join((*_describe_traffic(pool), sessions))
         says = f"{sessions}, weight {pool.weight}{sticky}; check: {pool.check_says or 'no result'}{known}"
         lead = (
             Cell(padded(f"  {pool.balancer}/{pool.backend}", MARGIN)),
@@ -69,6 +81,20 @@ def _server(server: AppServer, hold: Hold | None, width: int) -> list[Content]:
         )
         lines.append(paragraph(lead, says, width))
     return lines if server.pools else [*lines, line(Cell("  in no backend: a spare, or not added yet", QUIET))]
+
+
+def _describe_traffic(part: PoolMember | Route) -> list[str]:
+    """What is wrong with its requests."""
+    problems = ["saturated"] if part.saturated else []
+    if part.fault and (traffic := part.traffic):
+        failed = f"{traffic.failed} of {traffic.failed + traffic.succeeded} requests failed in {traffic.over_s:.0f} s"
+        problems.append(failed if traffic.failed else f"{traffic.unanswered} requests without an answer")
+    return problems
+
+
+def _describe_frontend(route: Route) -> str:
+    used = [] if route.limit is None else [f"{route.sessions} of {route.limit} connections"]
+    return f"{route.name}: {', '.join(('closed' if route.closed else 'open', *used, *_describe_traffic(route)))}"
 
 
 def _why(hold: Hold) -> str:
@@ -90,6 +116,7 @@ def _balancer(balancer: Balancer, snapshot: Snapshot, width: int) -> list[Conten
         _fact("process ID", str(balancer.process_id or "unknown")),
         _fact("reloads seen", str(balancer.reloads)),
         _fact("allows changes", writable),
+        *(_long("frontend", _describe_frontend(route), width) for route in balancer.facts.frontends),
         _long("backends", ", ".join(balancer.backends) or "none", width),
         _long("servers", ", ".join(behind) or "none", width),
         _fact("last seen", _seen(balancer.age_s)),

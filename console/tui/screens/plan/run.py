@@ -8,7 +8,7 @@ from textual.containers import VerticalScroll
 from textual.content import Content
 from textual.screen import Screen
 
-from console.change.events import Event
+from console.change.events import Event, Outcome
 from console.change.plan import Plan
 from console.change.run import Run
 from console.tui.commands import Command, bindings
@@ -16,11 +16,13 @@ from console.tui.feed import Feed
 from console.tui.keymap import keymap_of
 from console.tui.screens.dashboard.text import titled
 from console.tui.screens.text import Question
+from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.parts import KeyBar, TextBlock
 from console.tui.widgets.symbols import EVENT, OUTCOME
 from console.tui.widgets.words import CHANGING, KEY, LOUD, QUIET, STRONG, Cell, heading, line, paragraph
 
 WAITING = Cell("· waiting", QUIET)
+ROLL_BACK_OR_RESUME = " ► to roll it back or resume it: Esc, then u"
 SURE = {
     "end-sessions": ("End the remaining sessions now? Their users are disconnected.", "End sessions"),
     "undo": ("Roll back this change now?", "Roll back"),
@@ -43,6 +45,7 @@ class RunScreen(Screen[None]):
     def compose(self) -> ComposeResult:
         """Steps, events, and the question."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
         with VerticalScroll(id="page"):
             yield TextBlock(self._steps, id="text")
         yield TextBlock(self._state, id="question")
@@ -110,6 +113,7 @@ class RunScreen(Screen[None]):
                 heading("RESULT", width),
                 line(Cell(f" {word.text}", word.style)),
                 paragraph((Cell("   "),), says, width),
+                *([line(Cell(ROLL_BACK_OR_RESUME, CHANGING))] if self._run.outcome is Outcome.PARTIAL else []),
             ]
         if not self._choices:
             says = "running: Esc closes this screen, R on the dashboard reopens it"

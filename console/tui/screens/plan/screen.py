@@ -27,6 +27,7 @@ from console.tui.screens.plan.override import missing_lease, override
 from console.tui.screens.plan.parameters import ParameterFields, field
 from console.tui.screens.plan.text import confirm_line, plan_lines
 from console.tui.screens.text import fits
+from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.parts import KeyBar, TextBlock
 from console.tui.widgets.text_field import TextField
 from console.tui.widgets.words import DOWN, LOUD, STRONG, WARN, Cell, line, paragraph
@@ -127,6 +128,7 @@ class PlanScreen(Form[Run | None]):
     def compose(self) -> ComposeResult:
         """The plan, its parameters, the reason, the confirmation."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
         with VerticalScroll(id="page", can_focus=True):
             yield TextBlock(self._page, id="text")
         with Vertical(id="form"):

@@ -37,6 +37,7 @@ from console.tui.screens.runbooks.lists import (
 )
 from console.tui.screens.runbooks.stages import does, purpose
 from console.tui.screens.text import Question
+from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
 from console.tui.widgets.parts import KeyBar, TextBlock
 from console.tui.widgets.sheet import Row, Sheet
@@ -73,6 +74,7 @@ class RunbooksScreen(View[None]):
     def compose(self) -> ComposeResult:
         """Approvals, unfinished runs, runbooks, and the description of the selected row."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
         yield Table(id="approvals")
         yield Table(id="left")
         yield Table(id="shelf")
@@ -191,7 +193,7 @@ class RunbooksScreen(View[None]):
         self._show_some("approvals", Sheet("WAITING FOR APPROVAL", summary, APPROVAL_COLUMNS, asked))
         shelf = self.query_one("#shelf", Table)
         others = sum(len(rows) + HEAD + 1 for rows in (runs, asked) if rows)
-        shelf.styles.height = max(HEAD + 2, min(shelf.lines, self.size.height - 2 - others - ABOUT_LEAST))
+        shelf.styles.height = max(HEAD + 2, min(shelf.lines, self.size.height - 3 - others - ABOUT_LEAST))
         self.query_one("#whole", TextBlock).show(self._about)
         self.query_one(KeyBar).redraw()
 

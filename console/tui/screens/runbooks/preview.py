@@ -24,6 +24,7 @@ from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput
 from console.tui.screens.runbooks.early_stop import EarlyStop
 from console.tui.screens.runbooks.preview_text import about, dry_lines, expected, note
 from console.tui.screens.text import fits
+from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.parts import Draw, KeyBar, TextBlock
 from console.tui.widgets.text_field import TextField
 from console.tui.widgets.words import DOWN, QUIET, WARN, Cell, heading, line, paragraph
@@ -66,6 +67,7 @@ class RunbookPreviewScreen(Form[None]):
     def compose(self) -> ComposeResult:
         """The description, then the form."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
         with VerticalScroll(id="page", can_focus=True):
             yield TextBlock(self._page, id="text")
         with Vertical(id="form"):

@@ -23,7 +23,7 @@ from console.tui.screens.runbooks.offer import Offered
 from console.tui.screens.runbooks.stages import progress_lines
 from console.tui.screens.runbooks.text import event_lines, now, stage_lines, state
 from console.tui.screens.text import Question, fits
-from console.tui.screens.verdict import verdict_line
+from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.parts import KeyBar, TextBlock
 from console.tui.widgets.table import Table
 from console.tui.widgets.words import WARN, Cell, heading, line
@@ -63,13 +63,13 @@ class RunbookRunScreen(Screen[None]):
     def compose(self) -> ComposeResult:
         """The runbook, the live cluster, and the answer."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
         with VerticalScroll(id="guided", can_focus=False):
             with Vertical(id="runbook"):
                 yield TextBlock(self._stages, id="stages")
                 with VerticalScroll(id="page", can_focus=True):
                     yield TextBlock(self._page, id="text")
             with Vertical(id="cluster"):
-                yield TextBlock(self._standing, id="standing", fixed=True)
                 for tier in TIERS:
                     table = Table(tier, tells_changes=True)
                     table.can_focus = False  # Tab goes to the form
@@ -191,7 +191,6 @@ class RunbookRunScreen(Screen[None]):
             ("title", self._title),
             ("stages", self._stages),
             ("text", self._page),
-            ("standing", self._standing),
             ("found", self._found),
             ("state", self._state),
         ):
@@ -244,9 +243,6 @@ class RunbookRunScreen(Screen[None]):
         if self._guide.run is not None and not self.has_class("wide"):
             lines += [heading("STAGES", width), *progress_lines(self._guide.run.progress, now(self._guide), width)[0]]
         return [*lines, *event_lines(self._guide, width)]
-
-    def _standing(self, width: int) -> list[Content]:
-        return [verdict_line(self._feed, width)] if self._feed.snapshot else []
 
     def _found(self, width: int) -> list[Content]:
         """The findings and the events."""

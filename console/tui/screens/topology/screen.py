@@ -15,6 +15,7 @@ from console.tui.screens.dashboard.text import titled
 from console.tui.screens.text import TextScreen
 from console.tui.screens.topology import tables as topology_tables
 from console.tui.screens.topology import text as topology_text
+from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.parts import KeyBar, TextBlock
 from console.tui.widgets.table import Table
 from console.tui.widgets.words import QUIET, Cell, paragraph
@@ -42,6 +43,7 @@ class TopologyScreen(NodesView):
     def compose(self) -> ComposeResult:
         """The path, the failure domains, and the selected node."""
         yield TextBlock(self._title, id="title", fixed=True)
+        yield VerdictLine(self._feed)
         with Container(id="path"):
             for tier in TIERS:
                 yield Table(tier, tells_changes=True)
@@ -122,7 +124,7 @@ class TopologyScreen(NodesView):
             self.set_class(wide, "wide")
             self._fill(self._feed.snapshot)
         wishes = {tier: self.query_one(f"#{tier}", Table).lines for tier in (*TIERS, "domain")}
-        room = self.size.height - 1 - self.query_one(KeyBar).rows - (ABOUT if self.size.height > 21 else 2)
+        room = self.size.height - 2 - self.query_one(KeyBar).rows - (ABOUT if self.size.height > 21 else 2)
         if wide:
             lost = min(wishes["domain"], room // 2)
             path = min(max(wishes[tier] for tier in TIERS), room - lost)

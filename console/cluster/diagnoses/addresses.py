@@ -1,0 +1,55 @@
+"""Findings on the addresses that clients use."""
+
+from collections.abc import Iterator
+from datetime import timedelta
+
+from console.cluster.finding import Rank, critical, diagnosis, warning
+from console.cluster.service.probes import is_blocked, list_failing_addresses, list_failing_probes
+from console.cluster.snapshot import Finding, ProbeFailure, Result, Snapshot
+
+SECTION = "Requests"
+RENEW_WITHIN = timedelta(days=14)
+"""Automatic renewal usually begins 30 days before the end, so it has failed by then."""
+RENEW = "renew the certificate, and reload the load balancers"
+
+
+@diagnosis(
+    "address-failing",
+    critical=Rank.OUTAGE + 68,
+    warning=Rank.REDUNDANCY + 105,
+    step="check what answers at {subject}",
+    advice="without an answer, check DNS, the virtual address and firewalls; after errors, read the servers' logs",
+)
+def address_failing(snapshot: Snapshot) -> Iterator[Finding]:
+    """A probe fails. A warning for the address of one load balancer while that of the site works."""
+    for probe in list_failing_probes(snapshot):
+        if probe.failure is not ProbeFailure.EXPIRED:
+            report = critical if probe in list_failing_addresses(snapshot) else warning
+            which = "Requests" if probe.result is Result.NO else "Some requests"
+            yield report(probe.name, f"{which} to {probe.name} fail: {probe.reason}.")
+
+
+@diagnosis("probe-blocked", warning=Rank.CONSOLE + 5, step="check the network from here to {subject}")
+def probe_blocked(snapshot: Snapshot) -> Iterator[Finding]:
+    """A probe gets no answer, but the load balancers count answers to clients at its address."""
+    for probe in snapshot.probes:
+        if is_blocked(probe, snapshot):
+            message = f"This console cannot reach {probe.name} ({probe.reason}), but the load balancers serve clients."
+            yield warning(probe.name, message)
+
+
+@diagnosis("frontend-certificate-expired", critical=Rank.OUTAGE + 46, warning=Rank.REDUNDANCY + 94, step=RENEW)
+def frontend_certificate_expired(snapshot: Snapshot) -> Iterator[Finding]:
+    """The certificate at the address of a probe has expired. The severity is as for `address-failing`."""
+    for probe in snapshot.probes:
+        if probe.failure is ProbeFailure.EXPIRED:
+            report = critical if probe in list_failing_addresses(snapshot) else warning
+            yield report(probe.name, f"The certificate of {probe.name} has expired: clients refuse to connect.")
+
+
+@diagnosis("frontend-certificate-expiring", warning=Rank.RISK + 4, step=RENEW)
+def frontend_certificate_expiring(snapshot: Snapshot) -> Iterator[Finding]:
+    """The certificate at the address of a probe expires within 14 days."""
+    for probe in snapshot.probes:
+        if (end := probe.certificate_expires_at) and end - snapshot.at < RENEW_WITHIN:
+            yield warning(probe.name, f"The certificate of {probe.name} expires on {end:%Y-%m-%d %H:%M} UTC.")

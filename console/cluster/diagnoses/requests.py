@@ -1,0 +1,148 @@
+"""Findings on the requests that the load balancers count."""
+
+from collections.abc import Iterator, Sequence
+
+from console.cluster.diagnoses.steps import add_spare_server, offer_action, restore_server, start_subject
+from console.cluster.finding import NextStep, Rank, critical, diagnosis, listed, warning
+from console.cluster.fresh import reason_of
+from console.cluster.service.probes import loses_clients
+from console.cluster.service.requests import accepts_clients, fails_clients
+from console.cluster.serving import alike, pools_known, serving_in
+from console.cluster.snapshot import Admin, Balancer, Fault, Finding, Health, PoolMember, Route, Snapshot, Traffic
+from console.cluster.text import count
+
+SECTION = "Requests"
+NEARLY_FULL_SHARE = 0.8
+RAISE_LIMIT = "Raise the limit of connections (`maxconn` of the frontend and in `global`), or find who holds them."
+
+
+def _take_out(finding: Finding, snapshot: Snapshot) -> NextStep | None:
+    """Take the server out of service, if another one can replace it everywhere."""
+    server = snapshot.app_server(finding.subject)
+    pools = server.known_pools if server else []
+    entries = [entry for entry in pools if entry.serving or (entry.sticky and entry.admin is Admin.DRAIN)]
+    if not entries or not all(serving_in(snapshot)[entry.balancer, entry.backend] for entry in entries):
+        return None
+    # A drain would leave pinned clients on it.
+    backends = [snapshot.backend(entry.balancer, entry.backend) for entry in entries]
+    needs_maint = any(entry.sticky for entry in entries) or any(
+        backend and backend.refuses_drain for backend in backends
+    )
+    return offer_action("maint" if needs_maint else "drain", finding.subject)
+
+
+@diagnosis(
+    "server-failing",
+    critical=Rank.OUTAGE + 64,
+    warning=Rank.REDUNDANCY + 125,
+    step="read the log of {subject}",
+    preferred_steps=(_take_out, start_subject, restore_server),
+    advice="`drain SERVER` (with sticky sessions `maint SERVER`), then read its log",
+)
+def server_failing(snapshot: Snapshot) -> Iterator[Finding]:
+    """It fails real requests, or does not answer them. A warning if other servers answer them instead."""
+    groups = (group for group in alike(snapshot.app_servers) if any(entry.fault for entry in group[0].pools))
+    for server in (server for group in groups for server in group):
+        entries = [entry for entry in server.pools if entry.fault]
+        harmful = any(fails_clients(entry, snapshot) for entry in entries)
+        if harmful or any(entry.serving for entry in entries):
+            healthy = server.health is Health.UP
+            check = ", but passes its health check" if healthy else f"; its health check: {reason_of(server)}"
+            yield (critical if harmful else warning)(server.name, f"{server.name} {_describe_fault(entries)}{check}.")
+
+
+@diagnosis(
+    "pool-saturated",
+    critical=Rank.OUTAGE + 62,
+    warning=Rank.REDUNDANCY + 126,
+    step="find the slow requests, or add a server",
+    preferred_steps=(restore_server, add_spare_server),
+    advice="put another server into service, find the slow requests, or raise the servers' limit of sessions",
+)
+def pool_saturated(snapshot: Snapshot) -> Iterator[Finding]:
+    """Requests have waited in a queue for 2 s, or all servers are at their limit. Critical if requests fail."""
+    for balancer in snapshot.balancers:
+        for backend in balancer.facts.backends:
+            if _is_saturated(snapshot, balancer, backend):
+                effect = f", and it {_describe_fault([backend])}" if backend.fault else ""
+                queue = f"{count(backend.queue, 'request')} in its queue"
+                message = f"Backend {backend.name} on {balancer.name} is saturated: {queue}{effect}."
+                yield (critical if backend.fault else warning)(f"{balancer.name}/{backend.name}", message)
+
+
+@diagnosis("requests-failing", critical=Rank.OUTAGE + 66, step="read the log and the rules of the load balancer")
+def requests_failing(snapshot: Snapshot) -> Iterator[Finding]:
+    """Requests fail in a backend or a frontend, and no single server explains it."""
+    for balancer in snapshot.balancers:
+        backends = [backend for backend in balancer.facts.backends if backend.fault]
+        for backend in backends:
+            entries = _list_entries(snapshot, balancer, backend)
+            explained = any(entry.fault for entry in entries) or not any(entry.serving for entry in entries)
+            if not explained and not _is_saturated(snapshot, balancer, backend):
+                message = f"Backend {backend.name} on {balancer.name} {_describe_fault([backend])}."
+                yield critical(f"{balancer.name}/{backend.name}", message)
+        for frontend in balancer.facts.frontends:
+            if frontend.fault and not backends:
+                message = f"Frontend {frontend.name} on {balancer.name} {_describe_fault([frontend])}"
+                reaches_servers = any(route.traffic and route.traffic.failed for route in balancer.facts.backends)
+                origin = "" if reaches_servers else ": the load balancer itself sends these errors"
+                yield critical(f"{balancer.name}/{frontend.name}", f"{message}{origin}.")
+
+
+@diagnosis(
+    "frontend-closed",
+    critical=Rank.OUTAGE + 42,
+    warning=Rank.REDUNDANCY + 92,
+    step="enable the frontend on {subject}",
+    advice="send `enable frontend NAME` to the stats socket; after `shutdown frontend`, reload the load balancer",
+)
+def frontend_closed(snapshot: Snapshot) -> Iterator[Finding]:
+    """A frontend does not listen. Critical if no other load balancer accepts clients, or if its address fails."""
+    for balancer in snapshot.balancers:
+        if names := [frontend.name for frontend in balancer.facts.frontends if frontend.closed]:
+            harmful = not any(map(accepts_clients, snapshot.balancers)) or loses_clients(balancer.name, snapshot)
+            message = (
+                f"{balancer.name} accepts no clients on the disabled frontend {listed(names)}. "
+                f"Send `enable frontend {names[0]}` to its stats socket, or reload it."
+            )
+            yield (critical if harmful else warning)(balancer.name, message)
+
+
+@diagnosis("frontend-full", critical=Rank.OUTAGE + 44, step="raise the limit of connections on {subject}")
+def frontend_full(snapshot: Snapshot) -> Iterator[Finding]:
+    """A frontend has been at its own limit of connections, or that of the process, for 2 s: new clients wait."""
+    for balancer in snapshot.balancers:
+        if full := [frontend for frontend in balancer.facts.frontends if frontend.saturated]:
+            names, sessions = listed(route.name for route in full), sum(route.sessions or 0 for route in full)
+            message = f"Frontend {names} on {balancer.name} is full with {count(sessions, 'connection')}"
+            yield critical(balancer.name, f"{message}: new clients wait. {RAISE_LIMIT}")
+
+
+@diagnosis("frontend-nearly-full", warning=Rank.RISK + 5, step="raise the limit of connections on {subject}")
+def frontend_nearly_full(snapshot: Snapshot) -> Iterator[Finding]:
+    """A frontend uses 80 % of the connections that it can have."""
+    for balancer in snapshot.balancers:
+        for route in balancer.facts.frontends:
+            if route.limit and not route.blocked and (route.sessions or 0) >= NEARLY_FULL_SHARE * route.limit:
+                message = f"Frontend {route.name} on {balancer.name} uses {route.sessions} of {route.limit} connections"
+                yield warning(balancer.name, f"{message}. {RAISE_LIMIT}")
+
+
+def _list_entries(snapshot: Snapshot, balancer: Balancer, backend: Route) -> list[PoolMember]:
+    return [entry for _, entry in pools_known(snapshot).get((balancer.name, backend.name), ())]
+
+
+def _is_saturated(snapshot: Snapshot, balancer: Balancer, backend: Route) -> bool:
+    if backend.saturated or serving_in(snapshot).get((balancer.name, backend.name)):
+        return backend.saturated
+    serving = [entry for entry in _list_entries(snapshot, balancer, backend) if entry.serving and not entry.backup]
+    return bool(serving) and all(entry.saturated for entry in serving)
+
+
+def _describe_fault(parts: Sequence[PoolMember | Route]) -> str:
+    """`fails 66 % of its requests`."""
+    traffic = [part.traffic for part in parts if part.traffic]
+    if all(part.fault is Fault.STALLED for part in parts):
+        return f"has not answered its last {sum(part.unanswered for part in traffic)} requests"
+    total = Traffic(succeeded=sum(part.succeeded for part in traffic), failed=sum(part.failed for part in traffic))
+    return f"fails {100 * total.failed_share:.0f} % of its requests"

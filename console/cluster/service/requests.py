@@ -1,0 +1,134 @@
+"""Whether requests succeed: from the states and counters of the load balancers, and from probes."""
+
+from collections.abc import Iterable, Iterator
+
+from msgspec.structs import replace
+
+from console.cluster.finding import listed
+from console.cluster.fresh import NOT_LOOKED_AT, awaited
+from console.cluster.service.probes import list_failing_addresses
+from console.cluster.serving import alike, pools_known, serving_in
+from console.cluster.snapshot import Answer, Balancer, Fault, Health, PoolMember, Probe, Result, Route, Snapshot
+from console.cluster.text import count
+
+
+def judge_requests(snapshot: Snapshot) -> Answer:
+    """The worst that any evidence shows: a failure in one kind is not cancelled by success in another."""
+    failures = [*_judge_states(snapshot), *_judge_counters(snapshot), *_judge_probes(snapshot)]
+    answer = max(failures, key=lambda failure: failure.result is Result.NO) if failures else _find_success(snapshot)
+    pending = any(b.facts.pending for b in snapshot.balancers) or any(p.traffic.pending for p in snapshot.probes)
+    return replace(answer, pending=pending)
+
+
+def accepts_clients(balancer: Balancer) -> bool:
+    """It is not known to be down, or to have a closed or full frontend."""
+    return balancer.health is not Health.DOWN and not any(route.blocked for route in balancer.facts.frontends)
+
+
+def fails_clients(entry: PoolMember, snapshot: Snapshot) -> bool:
+    """The fault of a server reaches clients now: its requests are not repeated on another server."""
+    balancer = snapshot.balancer(entry.balancer) if entry.fault else None
+    backend = balancer.facts.find_backend(entry.backend) if balancer else None
+    if backend is None or backend.traffic is None:
+        return False
+    return bool(backend.fault or (entry.serving and (backend.traffic.failed or entry.fault is Fault.STALLED)))
+
+
+def count_errors_per_s(balancer: Balancer) -> float | None:
+    """The errors that clients get from a load balancer, which frontends and backends both count; None if unknown."""
+    sides = balancer.facts.frontends, balancer.facts.backends
+    rates = [[route.errors_s for route in side if route.errors_s is not None] for side in sides]
+    return max((sum(side) for side in rates if side), default=None)
+
+
+def _judge_states(snapshot: Snapshot) -> Iterator[Answer]:
+    balancers = snapshot.balancers
+    if balancers and all(balancer.health is Health.DOWN for balancer in balancers):
+        yield _make_answer(Result.NO, "every load balancer is down", balancers)
+    elif balancers and not any(map(accepts_clients, balancers)):
+        result = Result.PARTLY if _has_current_success(balancers) else Result.NO
+        yield _make_answer(result, "no load balancer accepts new clients on all its frontends", balancers)
+    elif full := [b.name for b in balancers if any(route.saturated for route in b.facts.frontends)]:
+        yield _make_answer(Result.PARTLY, f"new clients wait at {listed(full)}", balancers)
+    counts = serving_in(snapshot)
+    if empty := [where for where, serving in counts.items() if not serving and _has_no_server(snapshot, *where)]:
+        everywhere = len(empty) == len(counts) and all(b.health is not Health.UNKNOWN for b in balancers)
+        evidence = f"no server of {listed(backend for _, backend in empty)} is in service"
+        yield _make_answer(Result.NO if everywhere else Result.PARTLY, evidence, balancers)
+
+
+def _has_no_server(snapshot: Snapshot, balancer: str, backend: str) -> bool:
+    """No server gets requests, or only ones that fail their own health check and answer nobody."""
+    return not any(
+        entry.serving and (server.health is not Health.DOWN or (entry.traffic and entry.traffic.succeeded))
+        for server, entry in pools_known(snapshot)[balancer, backend]
+    )
+
+
+def _judge_counters(snapshot: Snapshot) -> Iterator[Answer]:
+    balancers = snapshot.balancers
+    routes = [route for route in _list_routes(balancers) if route.fault]
+    entries = [
+        entry for group in alike(snapshot.app_servers) for entry in group[0].pools if fails_clients(entry, snapshot)
+    ]
+    faulty: list[Route | PoolMember] = [*routes, *entries]
+    if not faulty:
+        return
+    successes_s = _count_successes_per_s(route for balancer in balancers for route in balancer.facts.backends)
+    answering = any(route.fault is Fault.ERRORS and route.traffic and route.traffic.succeeded for route in routes)
+    result = Result.PARTLY if successes_s or answering or not routes else Result.NO
+    if all(part.fault is Fault.STALLED for part in faulty):
+        yield _make_answer(result, "the load balancers count requests that get no answer", balancers)
+        return
+    errors_s = sum(count_errors_per_s(balancer) or 0.0 for balancer in balancers)
+    figure = f"{100 * errors_s / (errors_s + successes_s):.0f} %" if errors_s and successes_s else ""
+    share = figure or ("all" if result is Result.NO else "some")
+    yield _make_answer(result, f"the load balancers count errors for {share} of the requests", balancers, figure)
+
+
+def _judge_probes(snapshot: Snapshot) -> Iterator[Answer]:
+    if failing := list_failing_addresses(snapshot):
+        needed = [probe for probe in snapshot.probes if not probe.balancer] or snapshot.probes
+        everywhere = all(probe in failing and probe.result is Result.NO for probe in needed)
+        result = Result.NO if everywhere else Result.PARTLY
+        yield _make_answer(result, f"the probe of {failing[0].name} fails: {failing[0].reason}", failing)
+
+
+def _find_success(snapshot: Snapshot) -> Answer:
+    """Yes with the strongest evidence, or why there is none."""
+    balancers = [balancer for balancer in snapshot.balancers if balancer.health is Health.UP]
+    backends = [route for balancer in balancers for route in balancer.facts.backends if route.counts_answers]
+    traffic = [route.traffic for route in backends if route.traffic and route.requests_s is not None]
+    succeeded, failed = sum(part.succeeded for part in traffic), sum(part.failed for part in traffic)
+    if succeeded > failed:
+        over_s, rate = max(part.over_s for part in traffic), _count_successes_per_s(backends)
+        evidence = (
+            f"the load balancers counted {count(succeeded + failed, 'answer')} in {over_s:.0f} s, {failed} failed"
+        )
+        return _make_answer(Result.YES, evidence, balancers, f"{rate:.0f}/s" if rate >= 1 else "")
+    if probes := [probe for probe in snapshot.probes if probe.result is Result.YES]:
+        figure = f"{max(probe.latency_ms or 0.0 for probe in probes):.0f} ms"
+        return _make_answer(Result.YES, f"probes get answers from {listed(p.name for p in probes)}", probes, figure)
+    if any(map(awaited, snapshot.balancers)):
+        return Answer(evidence=NOT_LOOKED_AT)
+    reason = "too few requests were counted" if backends else "the load balancers do not count answers"
+    if not balancers:
+        reason = "no load balancer can be read" if snapshot.balancers else "the cluster file has no load balancer"
+    return Answer(evidence=reason if snapshot.probes else f"{reason}; add [[probes]] to the cluster file")
+
+
+def _list_routes(balancers: Iterable[Balancer]) -> list[Route]:
+    return [route for balancer in balancers for route in (*balancer.facts.frontends, *balancer.facts.backends)]
+
+
+def _count_successes_per_s(backends: Iterable[Route]) -> float:
+    return sum(max(0.0, (route.requests_s or 0.0) - (route.errors_s or 0.0)) for route in backends)
+
+
+def _has_current_success(balancers: Iterable[Balancer]) -> bool:
+    return any(route.traffic and route.traffic.succeeded_per_s for b in balancers for route in b.facts.backends)
+
+
+def _make_answer(result: Result, evidence: str, sources: Iterable[Balancer | Probe], figure: str = "") -> Answer:
+    age_s = max((source.age_s for source in sources if source.age_s is not None), default=None)
+    return Answer(result=result, evidence=evidence, figure=figure, age_s=age_s)

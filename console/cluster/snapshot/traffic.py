@@ -1,0 +1,108 @@
+"""The evidence on requests: what the load balancers count, and what probes get."""
+
+from datetime import datetime
+from enum import StrEnum
+
+from console.cluster.immutable import Immutable, Uncompared
+from console.cluster.snapshot.service import Result
+
+
+class Fault(StrEnum):
+    """What is wrong with the requests of a server, backend or frontend."""
+
+    ERRORS = "errors"
+    STALLED = "no answers"
+    """Requests keep arriving, and none is answered."""
+
+
+class Traffic(Immutable, kw_only=True):
+    """The newest requests that have ended."""
+
+    succeeded: int = 0
+    failed: int = 0
+    over_s: float = 0.0
+    unanswered: int = 0
+    """Requests that arrived since the last answer."""
+    succeeded_per_s: float = 0.0
+    """Between the last two reads only."""
+    pending: bool = False
+    """There are too few reads, or first signs of a fault."""
+
+    @property
+    def failed_share(self) -> float:
+        """From 0 to 1."""
+        return self.failed / max(1, self.failed + self.succeeded)
+
+
+class Route(Immutable, kw_only=True):
+    """One frontend, or one backend as a whole. Its counters include the answers of the load balancer itself."""
+
+    name: str
+    closed: bool = False
+    """It does not listen for clients."""
+    counts_answers: bool = True
+    """False if only connections are counted: errors inside them cannot be seen."""
+    sessions: Uncompared[int | None] = None
+    limit: Uncompared[int | None] = None
+    """The most sessions that it can have now."""
+    queue: Uncompared[int] = 0
+    requests: Uncompared[int | None] = None
+    """This field and the following ones are as in `PoolMember`."""
+    errors: Uncompared[int | None] = None
+    arrivals: Uncompared[int | None] = None
+    requests_s: Uncompared[float | None] = None
+    errors_s: Uncompared[float | None] = None
+    traffic: Uncompared[Traffic | None] = None
+    fault: Fault | None = None
+    saturated: bool = False
+
+    @property
+    def blocked(self) -> bool:
+        """New clients are refused, or have to wait."""
+        return self.closed or self.saturated
+
+
+class BalancerFacts(Immutable, kw_only=True):
+    """What a plugin reports about a load balancer as a whole; a new field reaches the snapshot by itself."""
+
+    frontends: tuple[Route, ...] = ()
+    """Those that lead to the backends of this cluster."""
+    backends: tuple[Route, ...] = ()
+    """If a plugin reports none, they are the sums of their servers."""
+    pending: bool = False
+    """Set by the console: the next reads may show a fault of a frontend, backend or server."""
+
+    @property
+    def counts_answers(self) -> bool:
+        """Whether every failed answer would be counted."""
+        return bool(self.backends) and all(backend.counts_answers for backend in self.backends)
+
+    def find_backend(self, name: str) -> Route | None:
+        """The backend of that name, or None."""
+        return next((backend for backend in self.backends if backend.name == name), None)
+
+
+class ProbeFailure(StrEnum):
+    """Why a request of a probe failed."""
+
+    UNREACHED = "unreached"
+    """There was no answer, which may be a problem of this machine only."""
+    ERROR = "error"
+    """The answer was a server error."""
+    EXPIRED = "expired"
+    """The certificate has expired."""
+
+
+class Probe(Immutable, kw_only=True):
+    """What this console gets at an address that clients use."""
+
+    name: str
+    balancer: str = ""
+    """The load balancer whose own address it is; empty for an address of the whole site."""
+    result: Result = Result.NOT_MEASURED
+    failure: ProbeFailure | None = None
+    reason: Uncompared[str] = ""
+    certificate_expires_at: datetime | None = None
+    latency_ms: Uncompared[float | None] = None
+    traffic: Uncompared[Traffic] = Traffic()
+    age_s: Uncompared[float | None] = None

@@ -1,0 +1,67 @@
+"""Requests an address in rounds, with enough requests to tell a fault from a single failure."""
+
+import asyncio
+from collections import deque
+
+from msgspec.structs import replace
+
+from console.cluster.service.meter import MIN_REQUESTS, has_too_many_failures
+from console.cluster.snapshot import Probe, ProbeFailure, Result, Traffic
+from console.ports.protocols import ProbePort, ProbeReply
+
+WITHOUT_COUNTERS = 4
+"""Requests of a round if nothing else would show that one server of several fails."""
+AFTER_ERROR, AFTER_SILENCE = 8, 2
+"""Further requests after a server error, and when an answer is missing or slow."""
+SLOW_S = 1.0
+ROUNDS_JUDGED = 2
+
+
+class Prober:
+    """The last rounds of one probe."""
+
+    def __init__(self, name: str, balancer: str, port: ProbePort) -> None:
+        self.port = port
+        self.unmeasured = Probe(name=name, balancer=balancer)
+        self._rounds: deque[list[ProbeReply]] = deque(maxlen=ROUNDS_JUDGED)
+        self._sent = 0
+
+    async def measure(self, *, counted: bool) -> Probe:
+        """Make one round, and judge it; `counted`: the load balancers count failed answers themselves."""
+        replies = await self._make_round(1 if counted else WITHOUT_COUNTERS)
+        self._sent += len(replies)
+        successes = [reply for reply in replies if not reply.failure]
+        # A complete failure that begins or ends says more than the round before it.
+        if self._rounds and bool(successes) != any(not reply.failure for reply in self._rounds[-1]):
+            self._rounds.clear()
+        self._rounds.append(replies)
+        failures = self._list_failures()
+        traffic = Traffic(
+            succeeded=sum(map(len, self._rounds)) - len(failures),
+            failed=len(failures),
+            succeeded_per_s=len(successes),  # at most, because rounds are a second or more apart
+        )
+        ends = [reply.certificate_expires_at for reply in replies if reply.certificate_expires_at]
+        probe = replace(self.unmeasured, traffic=traffic, certificate_expires_at=min(ends, default=None))
+        if has_too_many_failures(traffic):
+            result = Result.PARTLY if successes else Result.NO
+            return replace(probe, result=result, failure=failures[-1].failure, reason=failures[-1].reason)
+        pending = bool(failures) or (not counted and self._sent < MIN_REQUESTS)
+        return replace(
+            probe, result=Result.YES, latency_ms=successes[0].latency_ms, traffic=replace(traffic, pending=pending)
+        )
+
+    async def _make_round(self, size: int) -> list[ProbeReply]:
+        requests = [asyncio.create_task(self.port.look()) for _ in range(size)]
+        try:
+            done, slow = await asyncio.wait(requests, timeout=SLOW_S)
+            failures = {reply.failure for reply in (*(request.result() for request in done), *self._list_failures())}
+            more = AFTER_ERROR if ProbeFailure.ERROR in failures else AFTER_SILENCE if slow or any(failures) else 0
+            requests += [asyncio.create_task(self.port.look()) for _ in range(more)]
+            return await asyncio.gather(*requests)
+        finally:
+            for request in requests:
+                request.cancel()
+
+    def _list_failures(self) -> list[ProbeReply]:
+        return [reply for replies in self._rounds for reply in replies if reply.failure]

@@ -1,0 +1,95 @@
+"""The counters of frontends, backends and servers in `show stat`."""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import TypedDict
+
+from console.cluster.snapshot import BalancerFacts, Route
+
+from .answers import BACKEND, FRONTEND, SERVER, Row, number
+from .facts import BackendFacts
+
+ANSWERS = ("hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "hrsp_other")
+CLOSED = ("STOP", "PAUSED")
+
+
+class Counters(TypedDict, total=False):
+    """As in `PoolMember`."""
+
+    requests: int
+    errors: int
+    arrivals: int
+
+
+def read_counters(row: Row) -> Counters:
+    """Requests in HTTP mode, connections in TCP mode. Raises ParseError."""
+
+    def add(*columns: str) -> int:
+        return sum(number(row, column) or 0 for column in columns)
+
+    is_server = row["type"] == SERVER
+    # A server counts each new attempt to connect as a session.
+    arrivals = add("stot") - (add("wretr", "wredis") if is_server else 0)
+    if not _counts_answers(row):
+        return {"requests": add("stot"), "errors": add("econ", "eresp")}
+    if row["type"] == FRONTEND:
+        return {"requests": add(*ANSWERS), "errors": add("hrsp_5xx")}
+    # A backend counts the 502, 503 or 504 that HAProxy sends for these; a server counts no answer.
+    unanswered = add("econ", "eresp") if is_server else 0
+    return {"requests": add(*ANSWERS) + unanswered, "errors": add("hrsp_5xx") + unanswered, "arrivals": arrivals}
+
+
+def read_facts(
+    rows: Sequence[Row], managed: Collection[str], config: Mapping[str, BackendFacts], free_connections: int | None
+) -> BalancerFacts:
+    """The managed backends, and the frontends that lead to them. Raises ParseError."""
+    backends = {row["pxname"]: row for row in rows if row["type"] == BACKEND}
+    foreign = {row["pxname"] for row in rows if row["type"] == SERVER} - set(managed)
+    frontends, uncertain = [], []
+    for row in (row for row in rows if row["type"] == FRONTEND):
+        name = row["pxname"]
+        targets = {backend for backend, facts in config.items() if name in facts.frontends} | ({name} & set(backends))
+        if targets.intersection(managed):
+            frontends.append(_read_frontend(row, free_connections, shared=bool(targets & foreign)))
+        elif not targets and not any(facts.frontends for facts in config.values()):
+            uncertain.append(_read_frontend(row, free_connections, shared=bool(foreign)))
+    # Without haproxy.cfg, a frontend may belong to another application; that does not matter if none takes clients.
+    if not foreign or (not frontends and (len(uncertain) == 1 or all(map(_is_blocked, uncertain)))):
+        frontends += uncertain
+    return BalancerFacts(
+        frontends=tuple(frontends),
+        backends=tuple(_read_backend(backends[name]) for name in managed if name in backends),
+    )
+
+
+def _read_frontend(row: Row, free_connections: int | None, *, shared: bool) -> Route:
+    """The errors of a shared frontend may be those of another application, so they are not counted."""
+    sessions, limit = number(row, "scur") or 0, number(row, "slim") or None
+    if limit and free_connections is not None:
+        limit = min(limit, sessions + free_connections)
+    counters: Counters = {} if shared else read_counters(row)
+    return Route(
+        name=row["pxname"],
+        closed=row["status"] in CLOSED,
+        counts_answers=_counts_answers(row),
+        sessions=sessions,
+        limit=limit,
+        **counters,
+    )
+
+
+def _read_backend(row: Row) -> Route:
+    return Route(
+        name=row["pxname"],
+        counts_answers=_counts_answers(row),
+        sessions=number(row, "scur"),
+        queue=number(row, "qcur") or 0,
+        **read_counters(row),
+    )
+
+
+def _counts_answers(row: Row) -> bool:
+    return bool(row.get("hrsp_5xx"))
+
+
+def _is_blocked(frontend: Route) -> bool:
+    return frontend.closed or frontend.sessions == frontend.limit

@@ -1,0 +1,63 @@
+"""Requests a URL as a client does: on a new connection, with TLS checked."""
+
+import ssl
+import time
+from urllib.parse import urlsplit
+
+from console.cluster.snapshot import ProbeFailure
+from console.ports.plugins import Context
+from console.ports.protocols import ProbeReply
+from plugins._http import Endpoint, Unfit
+from plugins.http import Requests, Where
+
+FIRST_SERVER_ERROR = 500
+CERTIFICATE_HAS_EXPIRED = 10
+"""OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED."""
+
+
+class URLProbe:
+    """Every answer but a server error is a success; redirects are not followed."""
+
+    class Settings(Endpoint, kw_only=True, forbid_unknown_fields=True):
+        """One `[[probes]]` table."""
+
+        host: str = ""
+        """The host name for the request and the certificate, if it differs from that in the URL."""
+        deadline_s: float = 3.0
+
+    def __init__(self, settings: Settings, context: Context) -> None:
+        url = urlsplit(settings.url)
+        try:
+            self._host, self._port, self._query = url.hostname or "", url.port, url.query
+        except ValueError:
+            raise ValueError("url: expected a port from 1 to 65535") from None
+        where = Where(
+            scheme="https" if url.scheme == "https" else "http",
+            path=url.path or "/",
+            host=settings.host,
+            ca_file=settings.ca_file,
+            deadline_s=settings.deadline_s,
+        )
+        self._requests = Requests(where)
+
+    async def look(self) -> ProbeReply:
+        """Send one GET request."""
+        began_s = time.monotonic()
+        try:
+            answer = await self._requests.answer(
+                "GET", self._host, self._port, accept="*/*", query=self._query, read=False
+            )
+        except Unfit as problem:
+            cause = problem.__context__
+            expired = isinstance(cause, ssl.SSLCertVerificationError) and cause.verify_code == CERTIFICATE_HAS_EXPIRED
+            return ProbeReply(failure=ProbeFailure.EXPIRED if expired else ProbeFailure.UNREACHED, reason=str(problem))
+        failed = answer.status >= FIRST_SERVER_ERROR
+        return ProbeReply(
+            failure=ProbeFailure.ERROR if failed else None,
+            reason=answer.unexpected() if failed else "",
+            latency_ms=(time.monotonic() - began_s) * 1000,
+            certificate_expires_at=answer.certificate_expires_at,
+        )
+
+
+PROVIDES = {"probe": URLProbe}
