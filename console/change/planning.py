@@ -7,12 +7,18 @@ from msgspec.structs import replace
 from console.change.action import Value
 from console.change.plan import Check, Plan, PlanError
 from console.change.registry import TARGETLESS, action_named
+from console.cluster.finding import listed
+from console.cluster.identity import find_neighbours
 from console.cluster.snapshot import Snapshot
+from console.cluster.text import count, form
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Refused
 
 ELECTIONS_MOST = 2
 """Elections in the last minute above which no further election is caused."""
+TAKING_OUT = frozenset({"drain", "maint", "remove-server", "stop", "restart", "resize"})
+"""Actions after or during which an operator expects that a machine gets no requests."""
+NEIGHBOURS_NAMED = 5
 
 
 def make_plan(
@@ -26,12 +32,38 @@ def make_plan(
     plan = replace(
         plan, checks=(*plan.checks, *_common_checks(snapshot, plan)), notes=(*_hold_notes(snapshot, plan), *plan.notes)
     )
+    plan = _name_neighbours(snapshot, plan)
     try:
         steps = tuple(replace(step, command=step.op.command(reach)) for step in plan.steps)
     except Refused as refusal:
         can_be_sent = Check(says="commands for all steps", ok=False, value=str(refusal), limit="supported")
         return replace(plan, checks=(*plan.checks, can_be_sent))
     return replace(plan, steps=steps)
+
+
+def _name_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
+    """Add the other nodes with the target's address that keep serving: a warning if they do so in other backends."""
+    server = snapshot.app_server(plan.target)
+    if server is None or plan.action not in TAKING_OUT:
+        return plan
+    serving = {
+        other.name: backends
+        for other in find_neighbours(server, snapshot.app_servers)
+        if (backends := {entry.backend for entry in other.pools if entry.serving})
+    }
+    if not serving:
+        return plan
+    names = [f"{name} ({', '.join(sorted(backends))})" for name, backends in serving.items()]
+    if len(names) > NEIGHBOURS_NAMED:
+        names[NEIGHBOURS_NAMED:] = [count(len(names) - NEIGHBOURS_NAMED, "other node")]
+    fact = f"{listed(names)} {form(len(serving), 'keeps', 'keep')} serving"
+    own = {entry.backend for entry in server.pools}
+    if all(backends & own for backends in serving.values()):  # several instances of one application
+        return replace(plan, notes=(*plan.notes, f"{fact} at the address of {server.name}."))
+    fix = "take them out too, or give the machine one node without `port` in the cluster file"
+    says = f"other nodes with the address of {server.name}"
+    check = Check(says=says, ok=False, value=fact, limit=f"none in service; {fix}", warns=True)
+    return replace(plan, checks=(*plan.checks, check))
 
 
 def _hold_notes(snapshot: Snapshot, plan: Plan) -> Iterator[str]:

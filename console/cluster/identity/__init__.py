@@ -7,6 +7,18 @@ can also mean two machines, in two backends. What could mean several nodes is no
 from console.cluster.identity.address import Resolved, canonical, is_ip, split
 from console.cluster.identity.members import Roster, roster
 from console.cluster.identity.nodes import Nodes
-from console.cluster.identity.servers import TWIN, Pools, pools
+from console.cluster.identity.servers import TWIN, Pools, find_neighbours, pools
 
-__all__ = ["TWIN", "Nodes", "Pools", "Resolved", "Roster", "canonical", "is_ip", "pools", "roster", "split"]
+__all__ = [
+    "TWIN",
+    "Nodes",
+    "Pools",
+    "Resolved",
+    "Roster",
+    "canonical",
+    "find_neighbours",
+    "is_ip",
+    "pools",
+    "roster",
+    "split",
+]

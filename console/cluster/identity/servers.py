@@ -3,10 +3,10 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
-from console.cluster.identity.address import to_add
+from console.cluster.identity.address import LOCAL, canonical, split, to_add
 from console.cluster.identity.nodes import Nodes
 from console.cluster.immutable import Immutable
-from console.cluster.snapshot import PoolMember
+from console.cluster.snapshot import AppServer, PoolMember
 from console.cluster.text import count
 
 NAMED = 5
@@ -62,6 +62,18 @@ def pools(nodes: Nodes, entries: Iterable[PoolMember]) -> Pools:
     }
     unclear |= {node.name: TWIN.format(node.twin) for node in nodes if node.twin}
     return Pools(entries={**by_node, **others}, unclear=unclear)
+
+
+def find_neighbours(server: AppServer, servers: Iterable[AppServer]) -> list[AppServer]:
+    """The other application servers on the machine of this one."""
+    hosts = _hosts(server)
+    return [other for other in servers if other.name != server.name and not hosts.isdisjoint(_hosts(other))]
+
+
+def _hosts(server: AppServer) -> set[str]:
+    """Its host in the cluster file and in the pools, where a loopback address differs for each load balancer."""
+    in_pools = {canonical(split(address)[0]) for address in {entry.address for entry in server.pools}}
+    return ({canonical(split(server.address)[0])} | (in_pools - LOCAL["localhost"])) - {""}
 
 
 def _one_machine(nodes: Nodes, machines: set[str], matched: Iterable[PoolMember]) -> bool:
