@@ -14,6 +14,8 @@ from console.cluster.text import clean, whole
 from console.cluster.views import HealthView
 from console.ports.plugins import Context
 from console.ports.protocols import RawDocument
+from console.ports.query_secrets import find_query_secrets, mask_query
+from console.ports.secrets import Secret
 from plugins._http import BODY_LIMIT_BYTES, Answer, Connection, Unfit, transport_problem, trust
 from plugins._http_stream import Request, answer_to
 from plugins._raw import asked, http_text
@@ -21,6 +23,8 @@ from plugins._raw import asked, http_text
 __all__ = ["HTTP", "Answer", "Requests", "Unfit", "Where", "raw_answer", "transport_problem", "trust", "unfit_view"]
 
 STATUS_END = 1000
+SHORTEST_TOKEN = 4
+"""To hide a shorter one in every answer would also hide status codes."""
 URL_CHARACTERS = "/?&=%:;,@!$'()*+~[]"
 """Characters that stay as they are in the path of a request; `%` begins one that is encoded already."""
 
@@ -39,7 +43,7 @@ class Where(Connection, kw_only=True, forbid_unknown_fields=True):
         """Raises ValueError for an invalid path or deadline."""
         super().__post_init__()
         if not self.path.startswith("/"):
-            raise ValueError(f"path {self.path!r} must begin with '/'")
+            raise ValueError(f"path {mask_query(self.path)!r} must begin with '/'")
 
 
 class Requests:
@@ -109,6 +113,8 @@ class HTTP:
         """Status codes, and ranges such as `200-399`."""
         expect: str = ""
         """A text that the body must contain; empty: the body is not read."""
+        secret_query: dict[str, Secret] = msgspec.field(default_factory=dict)
+        """Parameters that are added to the query of `path`, with their values as they are written in a URL."""
 
         def __post_init__(self) -> None:
             """Raises ValueError for an invalid setting."""
@@ -120,27 +126,32 @@ class HTTP:
         self._accepted = accepted(settings.expect_status)
         self._lines = context.lines
         self._requests = Requests(settings)
+        secrets = {name: secret.reveal() for name, secret in settings.secret_query.items()}
+        self._query = "&".join(f"{name}={value}" for name, value in secrets.items())
+        self._hidden = (*find_query_secrets(f"{settings.path}&{self._query}", SHORTEST_TOKEN), *secrets.values())
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
         """The raw answer."""
 
         async def ask(address: str, port: int | None) -> Answer:
-            return await self._requests.answer("GET", address, port, accept="*/*")
+            return await self._requests.answer("GET", address, port, accept="*/*", query=self._query)
 
-        return (await raw_answer(self._lines, node, f"GET {self._settings.path}", ask),)
+        return (await raw_answer(self._lines, node, f"GET {self._settings.path}", ask, self._hidden),)
 
     async def look(self, server: str, address: str, port: int | None) -> HealthView:
         """The health from one answer within the deadline."""
         wanted = self._settings.expect
         began_s = time.monotonic()
         try:
-            answer = await self._requests.answer("GET", address, port, accept="*/*", read=bool(wanted))
+            answer = await self._requests.answer(
+                "GET", address, port, accept="*/*", query=self._query, read=bool(wanted)
+            )
             if answer.status not in self._accepted:
                 raise Unfit(answer.unexpected())
             if wanted and wanted.encode() not in (body := answer.body()):
                 raise Unfit(f"the answer does not contain '{wanted}'" if body else "empty answer")
         except Unfit as problem:
-            return unfit_view(server, problem)
+            return unfit_view(server, problem, hide=self._hidden)
         return HealthView(server=server, health=Health.UP, latency_ms=(time.monotonic() - began_s) * 1000)
 
     async def close(self) -> None:
@@ -169,7 +180,8 @@ async def raw_answer(
     ask: Callable[[str, int | None], Awaitable[Answer]],
     hide: Collection[str] = (),
 ) -> RawDocument:
-    """The raw answer of a node; `request` is the method and path without secrets."""
+    """The raw answer of a node; `request` is the method and path, whose query is not shown."""
+    request = request.partition("?")[0]
     line = next((line for line in lines if line.name == node), None)
     if line is None:
         return RawDocument(title=f"{request} on {node}", problem="not a node of the cluster file")
@@ -181,7 +193,7 @@ async def raw_answer(
             text = text.replace(secret, "***")
         return text
 
-    return await asked(f"{request.partition('?')[0]} on {node} ({line.address})", answered, (Unfit,))
+    return await asked(f"{request} on {node} ({line.address})", answered, (Unfit,))
 
 
 def unfit_view(server: str, problem: Unfit, *, hide: Collection[str] = ()) -> HealthView:

@@ -15,6 +15,7 @@ from console.ports.decode import Mistake, convert
 from console.ports.error import OperatorError
 from console.ports.permissions import changeable_by_anyone
 from console.ports.plugins import Context, PluginError, Plugins
+from console.ports.query_secrets import find_query_secrets
 from console.ports.secrets import Secret, resolve
 from console.ports.textfile import SIZE_LIMIT_BYTES, decoded, parsed
 
@@ -206,6 +207,7 @@ class ClusterFile:
         from console.ports.interface import checked  # here, to show the first frame earlier
 
         settings = {key: value for key, value in table.items() if key not in ("plugin", "name")}
+        self.secrets += map(Secret, find_query_secrets(settings))
         plugin = table.get("plugin")
         if not isinstance(plugin, str):
             raise ClusterFileError(f"{self.path}: {at}.plugin: expected the name of a plugin")

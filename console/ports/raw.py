@@ -14,6 +14,7 @@ from console.cluster.text import meant
 from console.ports.error import OperatorError
 from console.ports.instances import PluginInstances
 from console.ports.protocols import RawDocument, TellsRaw
+from console.ports.query_secrets import mask_query
 
 DEADLINE_S = 10.0
 """The longest that one port may take, whatever its own deadlines are."""
@@ -60,10 +61,10 @@ def hidden(document: RawDocument, secrets: Collection[str]) -> RawDocument:
 
 
 def without(secrets: Collection[str], text: str) -> str:
-    """The text with each secret hidden; the longest first, because one may contain another."""
+    """The text with these secrets and those in URLs hidden; the longest first, because one may contain another."""
     for secret in sorted(filter(None, secrets), key=len, reverse=True):
         text = text.replace(secret, HIDDEN)
-    return text
+    return mask_query(text)
 
 
 def bounded(document: RawDocument) -> RawDocument:
