@@ -4,24 +4,30 @@ import os
 import shlex
 import sys
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TypeVar
+from urllib.parse import urlsplit
 
 import click
 
 from console.cli.configuration_sources import SHELL, ConfigurationSource, Read, joined_sources, read_sources
 from console.cli.connections import tested
 from console.cli.echo import echo
+from console.cli.init_secrets import store_token
 from console.cli.settings import Mistake, settings, shared
 from console.cli.status import waited
 from console.cluster.text import clean, count
 from console.ports.clusterfile import ClusterFile
 from console.ports.init_template import InitTemplate, text_of
 from console.ports.protocols.written import ReadsSet, WrittenSet
+from console.ports.query_secrets import mask_query
 from console.ports.textfile import SIZE_LIMIT_BYTES
 
 T = TypeVar("T")
 FILE = "[NAME=]FILE|[NAME=]ssh://[USER@]HOST[:PORT]/FILE"
+WRITE_PROBE_QUESTION = "Test writes regularly, with one small document in the database `watchkeeper`"
+TOKEN_PLUGINS = {"/api/v1/app/health-check": "passwork"}
 
 
 @click.command()
@@ -52,6 +58,14 @@ FILE = "[NAME=]FILE|[NAME=]ssh://[USER@]HOST[:PORT]/FILE"
 )
 @click.option("--health-path", default="", metavar="PATH", help="Path of the application servers' health check.")
 @click.option(
+    "--probe",
+    "urls",
+    multiple=True,
+    metavar="URL",
+    help="A URL that clients use, such as the public one; the console requests it regularly. Can be repeated.",
+)
+@click.option("--write-probe", is_flag=True, help="Test writes regularly, with one document in the console's database.")
+@click.option(
     "--out",
     type=click.Path(dir_okay=False, path_type=Path),
     help="File to write (default: NAME.toml in the configuration directory).",
@@ -71,6 +85,8 @@ def init(
     nginxes: tuple[str, ...],
     uri: str | None,
     health_path: str,
+    urls: tuple[str, ...],
+    write_probe: bool,
     out: Path | None,
     force: bool,
     test: bool | None,
@@ -79,7 +95,9 @@ def init(
 
     Without options, it asks for the files. Exit code 3 if a connection test fails.
     """
-    if not (haproxies or nginxes or uri):
+    probes = [_check_url(url) for url in dict.fromkeys(urls)]
+    has_sources = bool(haproxies or nginxes or uri)
+    if not has_sources:
         if not sys.stdin.isatty():
             raise Mistake("Give --haproxy FILE, --nginx FILE or --mongodb URI (there is no terminal to ask on)")
         found, replica_set = _interview()
@@ -89,6 +107,11 @@ def init(
         replica_set = _set(uri) if uri else None
     name = name or _asked("name of the cluster", "--name", "cluster")
     environment = environment or _asked("environment (production, test, …)", "--environment", "test")
+    if write_probe and not replica_set:
+        raise Mistake("--write-probe needs a replica set: give --mongodb URI")
+    if sys.stdin.isatty() and (test is None or not has_sources):  # a command with all options asks nothing
+        probes = probes or (_ask_for_probes() if found else [])
+        write_probe = write_probe or bool(replica_set and click.confirm(WRITE_PROBE_QUESTION, err=True))
     begun = InitTemplate(
         name=name,
         environment=environment,
@@ -97,12 +120,15 @@ def init(
         hosts={source.name: host for source, _, host in found if host},
         shell=SHELL,
         health_path=health_path,
+        token_plugins=TOKEN_PLUGINS,
+        probes=probes,
+        write_probe=write_probe,
     )
     path = out or settings().config_dir / "clusters" / f"{name.replace('/', '-')}.toml"
-    _write(path, text_of(begun), force)
+    _write(path, begun, force)
     counts = (
         count(len(found), "load balancer"),
-        count(len(begun.servers), "application server"),
+        count(len(begun.machines), "application server"),
         count(len(replica_set.members) if replica_set else 0, "member"),
     )
     echo(f"wrote {path}: {', '.join(counts)}", err=True)
@@ -132,6 +158,25 @@ def _interview() -> tuple[list[Read], WrittenSet | None]:
     if not (found or replica_set):
         raise Mistake("Nothing to read: give a haproxy.cfg, an nginx.conf or a MongoDB URI")
     return found, replica_set
+
+
+def _ask_for_probes() -> list[str]:
+    url = _answered("public URL that clients use (Enter: none)", _check_url)
+    return [url] if url else []
+
+
+def _check_url(url: str) -> str:
+    """Raises Mistake; its message does not repeat the URL, which may contain a password."""
+    try:
+        parts = urlsplit(url)
+        valid = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0 and " " not in url
+    except ValueError:
+        valid = False
+    if not valid:
+        raise Mistake("--probe: expected a URL such as https://shop.example.com/")
+    if "@" in parts.netloc or mask_query(url) != url:
+        raise Mistake("--probe: remove the password or token from the URL; a refused login counts as an answer")
+    return url
 
 
 def _answered(asks: str, reads: Callable[[str], T]) -> T | None:
@@ -167,8 +212,9 @@ def _set(uri: str) -> WrittenSet:
         raise Mistake(f"--mongodb: {clean(str(mistake).replace(uri, '…'), limit=1000)}") from None
 
 
-def _write(path: Path, text: str, force: bool) -> None:
+def _write(path: Path, template: InitTemplate, force: bool) -> None:
     """Write a file that only its owner can read. Raises Mistake or ClusterFileError."""
+    text = text_of(template)
     if len(text.encode()) > SIZE_LIMIT_BYTES:
         limit = f"{SIZE_LIMIT_BYTES // 1024} KiB, the limit of a cluster file"
         raise Mistake(f"The servers need more than {limit}: write one for each part of the load balancers")
@@ -179,6 +225,10 @@ def _write(path: Path, text: str, force: bool) -> None:
         and not (sys.stdin.isatty() and click.confirm(f"{path} exists; replace it", default=False, err=True))
     ):
         raise Mistake(f"{path} exists; give --force to replace it, or --out with another file")
+    if tokens := template.tokens:
+        folder = settings().config_dir / "secrets"
+        references = {token: store_token(token, number, folder, path.stem) for number, token in enumerate(tokens, 1)}
+        text = text_of(replace(template, references=references))
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:

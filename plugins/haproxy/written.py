@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 import msgspec
+from msgspec.structs import replace
 
 from console.cluster.finding import listed
 from console.ports.protocols.written import Files, WrittenBalancer, WrittenCheck, WrittenServer
@@ -15,6 +16,7 @@ from plugins.haproxy.facts import BackendFacts
 from plugins.haproxy.sections import SECTIONS, Line, lines_of
 from plugins.haproxy.sockets import Socket, best_socket
 from plugins.haproxy.words import Variables
+from plugins.haproxy.written_frontends import find_frontends
 
 VARIABLE = re.compile(r"\$\{?\.?\w+(?:\[\*\])?\}?")
 UNIX = ("unix@", "abns@", "abnsz@", "/")
@@ -32,6 +34,7 @@ class Found(msgspec.Struct):
     facts: Mapping[str, BackendFacts]
     sockets: list[Socket] = msgspec.field(default_factory=list)
     servers: dict[Key, WrittenServer] = msgspec.field(default_factory=dict)
+    pools: dict[Key, list[str]] = msgspec.field(default_factory=dict)
     checked_in: dict[Key, str] = msgspec.field(default_factory=dict)
     """The backend whose health check a server has."""
     backends: dict[str, None] = msgspec.field(default_factory=dict)
@@ -97,7 +100,8 @@ def _written(lines: Sequence[Line], parts: Sequence[str], files: Files) -> Writt
     socket, notes = best_socket(found.sockets, files)
     return WrittenBalancer(
         settings={"socket": socket, **_config(socket, parts), "backends": tuple(found.backends)},
-        servers=tuple(found.servers.values()),
+        servers=tuple(replace(server, backends=tuple(found.pools[key])) for key, server in found.servers.items()),
+        frontends=tuple(find_frontends(line for line in lines if not line.condition)),
         notes=(*notes, *found.notes, *_needs([server.check for server in found.servers.values()])),
     )
 
@@ -165,6 +169,7 @@ def _server(found: Found, line: Line, backend: str) -> None:
 def _add(found: Found, name: str, host: str, port: int | None, backend: str) -> None:
     check = check_of(found.facts, backend, name)
     key = host, port
+    found.pools.setdefault(key, []).append(backend)
     server = WrittenServer(name=name, address=host, port=port, check=check.found)
     if port is None and check.found.port is None:
         found.note(f"{name} in {backend} has no port of its own: add `port` to its node")

@@ -6,6 +6,7 @@ from pathlib import PurePosixPath
 from console.cluster.text import whole
 from console.ports.protocols.written import Files, WrittenBalancer, WrittenServer
 from plugins.nginx.upstreams import INCLUDES_DEEP, ParseError, ServerLine, statements, upstreams_of
+from plugins.nginx.written_frontends import find_frontends
 
 LIMIT_BYTES = 4 * 2**20
 """Of all files together."""
@@ -36,7 +37,8 @@ class WrittenConfig:
                     continue
                 host, _, port = line.address.rpartition(":")
                 name = host.strip("[]")
-                servers[line.address] = WrittenServer(name=name, address=name, port=whole(port))
+                pools = (*servers[line.address].backends, pool) if line.address in servers else (pool,)
+                servers[line.address] = WrittenServer(name=name, address=name, port=whole(port), backends=pools)
         notes |= dict.fromkeys(_skipped(texts, upstreams))
         here: dict[str, str] = {} if files.host else {"host": "local"}
         if here:
@@ -45,6 +47,7 @@ class WrittenConfig:
             settings={**here, "upstreams": tuple(upstreams)},
             servers=tuple(servers.values()),
             notes=tuple(notes),
+            frontends=tuple(find_frontends(texts)),
         )
 
 

@@ -223,6 +223,7 @@ def test_an_invalid_answer_is_reported_and_asked_for_again(tmp_path: Path, monke
         "",
         "x",
         "",
+        "",
         "n",
     )
     done = begun(folder=tmp_path, typed="\n".join(answers) + "\n")
@@ -232,7 +233,7 @@ def test_an_invalid_answer_is_reported_and_asked_for_again(tmp_path: Path, monke
     assert "1 load balancer, 4 application servers, 0 members" in done.stderr
 
 
-@pytest.mark.parametrize(("typed", "code"), [("\n", 3), ("n\n", 0)])
+@pytest.mark.parametrize(("typed", "code"), [("\n\n", 3), ("\nn\n", 0)])
 def test_at_a_terminal_enter_starts_the_connection_test(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, typed: str, code: int
 ) -> None:

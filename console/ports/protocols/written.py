@@ -30,6 +30,19 @@ class WrittenServer(Immutable, kw_only=True):
     """Without its port."""
     port: int | None
     check: WrittenCheck = WrittenCheck()
+    backends: tuple[str, ...] = ()
+    """The pools that have this address and port."""
+
+
+class WrittenFrontend(Immutable, kw_only=True):
+    """One address at which a load balancer accepts HTTP requests."""
+
+    address: str
+    """Without its port; empty or a wildcard such as `0.0.0.0`: every address of its host."""
+    port: int
+    tls: bool = False
+    host: str = ""
+    """The name that clients ask for, if the configuration has one."""
 
 
 class WrittenBalancer(Immutable, kw_only=True):
@@ -42,6 +55,7 @@ class WrittenBalancer(Immutable, kw_only=True):
     """The path of its health check, for servers whose own check has none."""
     notes: tuple[str, ...] = ()
     """What the operator has to do before it can be read or changed."""
+    frontends: tuple[WrittenFrontend, ...] = ()
 
 
 class WrittenSet(Immutable, kw_only=True):
