@@ -191,13 +191,16 @@ def _probes(begun: InitTemplate) -> Iterator[str]:
     for url in begun.probes:
         yield "\n[[probes]]"
         yield from _pairs({"url": url})
-    proposals = dict.fromkeys(tuple(_pairs(table)) for table in _propose_probes(begun))
+    proposals = dict.fromkeys(tuple(table.items()) for table in _propose_probes(begun))
     if proposals:
         yield "\n# Probes request the addresses that clients use. Remove the `#` before those that this machine can"
         yield "# reach, then run `watchkeeper config test`. For https, `host` is the name in the certificate."
-    for lines in proposals:
+    taken = dict.fromkeys(begun.probes, 1)
+    for table in map(dict, proposals):
+        if _unique(table["url"], taken) != table["url"]:  # the URL is the default of the name
+            table["name"] = _unique(table.get("host") or table.get("balancer", "site"), taken)
         yield "\n# [[probes]]"
-        yield from (f"# {line}" for line in lines)
+        yield from (f"# {line}" for line in _pairs(table))
 
 
 def _propose_probes(begun: InitTemplate) -> Iterator[dict[str, str]]:

@@ -43,6 +43,7 @@ http {
     server { listen 81; return 301 https://shop.example; }
     server { listen 443 ssl; listen [::]:443 ssl; listen 444 quic; server_name *.x shop.example; include pass.inc; }
     server { server_name _; include pass.inc; }
+    server { server_name wiki.example; include pass.inc; }
 }
 stream { server { listen 3306; proxy_pass shop; } }
 """
@@ -78,6 +79,7 @@ def test_the_forwarding_servers_of_nginx_are_proposed(tmp_path: Path) -> None:
     assert activate((tmp_path / CLUSTER_FILE).read_text()) == [
         {"url": "https://127.0.0.1:443/", "balancer": "lb1", "host": "shop.example"},
         {"url": "http://127.0.0.1:80/", "balancer": "lb1"},
+        {"url": "http://127.0.0.1:80/", "balancer": "lb1", "host": "wiki.example", "name": "wiki.example"},
     ]
 
 

@@ -285,3 +285,15 @@ def test_each_kind_of_problem_has_its_own_fix(why: str, does: str) -> None:
 
 def test_every_fix_is_selected_by_some_error_text() -> None:
     assert len({says for _, says in MENDS}) == len(MENDS)
+
+
+async def test_each_probe_has_a_row(tmp_path: Path) -> None:
+    async with serving(answer(b"", "404 Not Found")) as working, serving(answer(b"", "503 Unavailable")) as failing:
+        async with serving(answer(b"")) as closed:
+            ports = {"working": working, "failing": failing, "closed": closed}
+        tables = (f'[[probes]]\nname = "{name}"\nurl = "http://127.0.0.1:{port}/"\n' for name, port in ports.items())
+        found = await rows(tmp_path, 'name = "c"\n' + "".join(tables))
+    assert found["working", "probe"].verdict is TrialResult.OK
+    assert {row.subject for row in failed(found)} == {"failing", "closed"}
+    assert found["failing", "probe"].says == "HTTP 503"
+    assert "`url`" in found["closed", "probe"].mend

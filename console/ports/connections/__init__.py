@@ -8,6 +8,7 @@ from pathlib import Path
 from console.ports.connections.balancers import servers_and_balancers
 from console.ports.connections.file import Found, JournalCheck, named_secrets, resolved, try_journal, writable
 from console.ports.connections.hosts import hosts
+from console.ports.connections.probes import try_probes
 from console.ports.connections.replica_set import replica_set
 from console.ports.connections.row import Row, Trial, TrialResult
 from console.ports.plugins import Plugins
@@ -67,6 +68,7 @@ async def _go_through(trial: Trial, found: Found, state_dir: Path, check_journal
         at_once = [
             *await hosts(trial, reach),
             *servers_and_balancers(trial, found.file, reach),
+            *try_probes(trial, reach),
             *replica_set(trial, found.file, reach),
         ]
         async with asyncio.TaskGroup() as group:
