@@ -141,7 +141,7 @@ def _candidate(member: Member, replica_set: ReplicaSet) -> Candidate:
             _predicate("priority", member.priority > 0, f"{member.priority:g}", "above 0"),
             _full(member),
             *([_predicate("backup lock", False, "held", "none")] if member.backup_lock else ()),
-            *([_predicate("network", False, f"cut off from {listed(cut_off)}", "all members")] if cut_off else ()),
+            *([_predicate("link", False, f"to {listed(cut_off)} broken", "to work")] if cut_off else ()),
             _within("lag", member.lag_s, LAG_LIMIT_S),
             _within("heartbeat", heartbeat_age_s(member, primary), HEARTBEAT_LIMIT_S),
         ),

@@ -131,6 +131,11 @@ def _members(snapshot: Snapshot, now: Standing, less: Standing) -> Iterator[Head
     yield _count("members that can become Primary", now.electable, less.electable, less.electable > 0, there)
     enough = less.copies_up >= less.write_majority > 0
     yield _count(f"data-bearing members up, {now.write_majority} needed", now.copies_up, less.copies_up, enough, there)
+    concern = snapshot.replica_set.write_concern
+    if concern and concern.w not in ("majority", 1) and now.default_spare is not None:
+        spare = max(0, now.default_spare)
+        what = f"spare members for the default write concern (w: {concern.w})"
+        yield _count(what, spare, max(0, spare - 1), spare > 0, there)
 
 
 def _count(

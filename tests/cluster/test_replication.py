@@ -5,11 +5,12 @@ from typing import Any
 
 import pytest
 
+from console.cluster.headroom import headroom
 from console.cluster.snapshot import Health, MemberState, SetFacts, Severity, Snapshot
 from console.cluster.standing import quorum
 from console.cluster.topology import domains
 from console.cluster.whatif import Grade, impact, successor, without_member
-from tests.cluster.pictures import calm, with_member
+from tests.cluster.pictures import calm, primary_lost, with_member
 from tests.cluster.replica_sets import FAILED, build_set, with_cut, with_default, with_locks, with_lost, with_view
 
 
@@ -121,3 +122,13 @@ def test_a_member_that_has_just_returned_is_not_cut_off(heard_s: float, reverse:
     snapshot = with_view(build_set(3), "db2", "db3", **FAILED, heartbeat_age_s=heard_s)
     snapshot = with_view(snapshot, "db3", "db2", **reverse)
     assert (snapshot.findings, snapshot.tolerates.members) == ((), 1)
+
+
+def test_no_election_is_promised_between_members_that_are_cut_off() -> None:
+    snapshot = with_cut(primary_lost(), "db2", "db3")
+    assert "No election can succeed: db2 and db3 cannot reach each other" in messages(snapshot, "no-primary")[0]
+
+
+@pytest.mark.parametrize(("w", "holds"), [(2, [True]), (3, [False]), ("majority", [])])
+def test_the_headroom_includes_another_default_than_majority(w: int | str, holds: list[bool]) -> None:
+    assert [row.holds for row in headroom(with_default(calm(), w)) if "write concern" in row.what] == holds

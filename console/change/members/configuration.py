@@ -13,7 +13,7 @@ from console.cluster.configuration import Lines, configuration, moved
 from console.cluster.finding import listed
 from console.cluster.fresh import FRESH_S, fresh, seen
 from console.cluster.primary import why_unknown
-from console.cluster.reachability import applies_writes, describe_broken_links, reaches_voters
+from console.cluster.reachability import applies_writes, describe_split
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 from console.cluster.standing import quorum
 from console.cluster.text import count, meant
@@ -155,13 +155,11 @@ def check_default_without(member: Member, after: ReplicaSet) -> tuple[Check, ...
 
 def check_election(after: ReplicaSet) -> tuple[Check, ...]:
     """A failed check if broken links keep every member of a new configuration from being elected."""
-    links = describe_broken_links(after)
-    if not links or any(member.electable and reaches_voters(after, member) for member in after.members):
+    split = describe_split(after)
+    if not split:
         return ()
     limit = "an electable member reaches a majority; repair the network first"
-    return (
-        Check(says="network between the remaining members", ok=False, value="; ".join(links.values()), limit=limit),
-    )
+    return (Check(says="network between the remaining members", ok=False, value=split, limit=limit),)
 
 
 def check_backup_lock(member: Member | None) -> tuple[Check, ...]:

@@ -20,7 +20,7 @@ from console.cluster.finding import (
     warning,
 )
 from console.cluster.primary import votes_up, why_unknown
-from console.cluster.reachability import find_broken_links
+from console.cluster.reachability import describe_split, find_broken_links
 from console.cluster.snapshot import Finding, Health, Member, ReplicaSet, Snapshot
 from console.cluster.standing import Quorum, quorum
 from console.cluster.text import are, count
@@ -30,20 +30,28 @@ VOTING_S = 2.0
 """How long an election takes after its timeout."""
 
 
+def _repair_links(finding: Finding, snapshot: Snapshot) -> NextStep | None:
+    """If members are cut off, start a stopped one that may connect them, or repair the network."""
+    if not find_broken_links(snapshot.replica_set):
+        return None
+    return start_voter(finding, snapshot) or NextStep(says="check the network and the firewall between the members")
+
+
 @diagnosis(
     "no-primary",
     critical=Rank.OUTAGE + 20,
     step="wait 10 s for the election, then read the members' logs",
+    preferred_steps=(_repair_links,),
     advice="wait for the election (about 10 s); then look at the members' logs",
 )
 def no_primary(snapshot: Snapshot) -> Iterator[Finding]:
     """A majority of the voting members answers, and none reports a Primary."""
     replica_set = snapshot.replica_set
     if replica_set.has_primary is False and replica_set.voters_up >= replica_set.majority:
-        says = (
-            f"There is no Primary: no member accepts writes. {_votes(replica_set)}. "
-            f"The members elect a new one, usually within {replica_set.election_timeout_s + VOTING_S:g} s."
-        )
+        outlook = f"The members elect a new one, usually within {replica_set.election_timeout_s + VOTING_S:g} s"
+        if obstacle := describe_split(replica_set):
+            outlook = f"No election can succeed: {obstacle}"
+        says = f"There is no Primary: no member accepts writes. {_votes(replica_set)}. {outlook}."
         yield critical(snapshot.replica_set.title, says)
 
 
@@ -116,8 +124,6 @@ def _regain_spare(_: Finding, snapshot: Snapshot) -> NextStep | None:
     """The step if no member is lost."""
     replica_set = snapshot.replica_set
     members, state = [member for member in replica_set.members if member.configured], quorum(replica_set)
-    if find_broken_links(replica_set):
-        return NextStep(says="check the network and the firewall between the members")
     if any(member.backup_lock for member in members):
         return NextStep(says="wait for the end of the backup before you change a member")
     if all(member.up for member in members) and state.default_spare == 0 and state.copies_up > state.write_majority:
@@ -129,7 +135,7 @@ def _regain_spare(_: Finding, snapshot: Snapshot) -> NextStep | None:
     "no-spare-vote",
     warning=Rank.REDUNDANCY + 160,
     step="repair the lost member before you change another one",
-    preferred_steps=(start_voter, _regain_spare),
+    preferred_steps=(start_voter, _repair_links, _regain_spare),
     advice="bring a member back before you change anything",
     from_silence=True,
 )

@@ -89,7 +89,7 @@ def test_an_index_build_is_a_warning(action: str, builder: str) -> None:
 def test_the_primary_stays_while_the_secondaries_are_cut_off() -> None:
     snapshot = with_cut(calm(), "db2", "db3")
     assert "db2 and db3 cannot reach each other" in refusal(plan(snapshot, "stop", "db1"))
-    assert "cut off from db3" in refusal(plan(snapshot, "step-down", "db1"))
+    assert "link to db3 broken" in refusal(plan(snapshot, "step-down", "db1"))
     assert plan(snapshot, "restart", "db3").refusals == ()
 
 
