@@ -22,7 +22,7 @@ from console.ports import logs, raw
 from console.ports.clusterfile import ClusterFile, WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.logs import Log
-from console.ports.protocols import KeepsLease, LeaseStore, TellsSizing
+from console.ports.protocols import KeepsLease, LeaseStore, ProbesWrites, TellsSizing
 from console.ports.raw import Raw
 from console.ports.resolver import Resolver
 from console.ports.watch import Watch
@@ -88,6 +88,8 @@ class Session:
             paces = ONCE if once else file.table.watch
             async with Watch(reach, ObservationStore(file.layout), paces, observes=once) as watch:
                 session = Session(file, reach, watch, journal, problem, state_dir)
+                if not session.read_only:
+                    session.start_write_probe()
                 async with session._copying(), session._watching_file(), session._finishing_run():
                     yield session
         finally:
@@ -140,6 +142,11 @@ class Session:
     def sizing(self) -> Sizing | None:
         """The application vendor's sizing table, if the plugin has one."""
         return self.reach.health.sizing() if isinstance(self.reach.health, TellsSizing) else None
+
+    def start_write_probe(self) -> None:
+        """Start the write probe if the cluster file has one; a session that may make changes does so by itself."""
+        if isinstance(self.reach.replica_set, ProbesWrites):
+            self.reach.replica_set.start_write_probe()
 
     async def look(self, *nodes: str) -> Snapshot:
         """Read every source again, within the deadlines; also services and sizes of these nodes."""

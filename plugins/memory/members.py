@@ -60,6 +60,8 @@ class Members:
     """Members too stale for any oplog: they vote, but never catch up."""
     locked: set[str] = field(default_factory=set)
     """Members that are locked for a backup."""
+    commit_wait_s: float = 0.0
+    """How long the oldest write has waited for a majority."""
     index_builds: tuple[str, ...] = ()
     """The collections on which all members are building an index."""
     write_concern: int | str = ""

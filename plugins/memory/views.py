@@ -10,6 +10,7 @@ from console.cluster.snapshot import (
     MemberState,
     PeerView,
     PoolMember,
+    SetFacts,
     SyncProgress,
     WriteConcern,
     WrittenLine,
@@ -97,6 +98,7 @@ def member_view(world: World, name: str) -> MemberView:
         config_version=world.config_version,
         operable=True,
         access_control=True,
+        facts=SetFacts(commit_wait_s=world.commit_wait_s if leads else None),
         write_concern=WriteConcern(w=world.write_concern or "majority", explicit=bool(world.write_concern)),
     )
 

@@ -24,11 +24,12 @@ from .member import MemberWatch
 from .raw import documents
 from .reconfigure import Reconfiguring
 from .rights import Allowed
-from .roles import permissions
+from .roles import permissions, writing_grant
 from .settings import SetSettings
 from .spare import Spares, address_of
 from .uri import SetUri
 from .users import Users
+from .write_probe import SOCKET_TIMEOUT_S, WriteProber
 from .written import WrittenAddress
 
 OPERABLE_EVERY_S = 30.0
@@ -54,6 +55,7 @@ class MongoDB(Reconfiguring):
         self._users = Users(settings, self._uri.options, self._addresses, self._watches)
         self._allowed: Allowed | None = None
         """The changes that the operator's user may make, as last read."""
+        self._prober: WriteProber | None = None
         self._spares = Spares(context, self._watches, self._users.monitor, self._uri.port, settings.deadline_s)
         operator = settings.operator.login if settings.operator else Login()
         self.lease = MongoLease(
@@ -84,7 +86,24 @@ class MongoDB(Reconfiguring):
         while found := [watch for address, watch in self._watches.items() if address not in views]:
             # The configuration that these members return may contain spare members that have joined.
             views |= {view.address: view for view in await asyncio.gather(*(watch.look() for watch in found))}
+        if self._prober:
+            await self._prober.wait_for_first_result()
         return tuple(self._watches[address].view for address in views)  # the answers of others may explain a failure
+
+    def start_write_probe(self) -> None:
+        """Write from now on, if the cluster file has `write_probe = true`."""
+        settings = self._settings
+        if settings.write_probe and self._prober is None:
+            timeout_ms = int(SOCKET_TIMEOUT_S * 1000)
+            self._prober = WriteProber(
+                self._find_writable,
+                partial(self._users.operator_client, reach_s=LEASE_DEADLINE_S, socketTimeoutMS=timeout_ms),
+                partial(writing_grant, settings.operator.login if settings.operator else None, self._uri.options),
+            )
+
+    def _find_writable(self) -> MemberWatch | None:
+        primaries = (watch for watch in self._watches.values() if watch.writable_term is not None)
+        return max(primaries, key=lambda watch: watch.writable_term or 0, default=None)
 
     @property
     def spares(self) -> tuple[str, ...]:
@@ -142,6 +161,8 @@ class MongoDB(Reconfiguring):
     async def close(self) -> None:
         """Stop all tasks and close all clients."""
         self._closing.set()
+        if self._prober:
+            await self._prober.close()
         for watch in self._watches.values():
             watch.stop()
         if self._tasks:

@@ -11,6 +11,7 @@ from console.cluster.snapshot import Health, Member, MemberState, PeerView, SetF
 from console.cluster.views import MemberView
 
 from .configuration import Document, lines
+from .lifecycle import end_of_life
 from .peers import peers, state_named
 
 OUTSIDE = {
@@ -170,6 +171,7 @@ def _itself(facts: Facts, status: Document, members: tuple[PeerView, ...]) -> Me
         term=max(terms, default=None),
         config_version=_whole(hello.get("setVersion")),
         version=facts.version,
+        end_of_life=end_of_life(facts.version),
         ping_ms=facts.ping_ms,
         sync_source=own.get("syncSourceHost") or own.get("syncingTo") or None,
         progress=_progress(status.get("initialSyncStatus")),

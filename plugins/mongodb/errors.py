@@ -26,6 +26,8 @@ NOT_PRIMARY = (10107, 13435, 10058)
 CALL_ERRORS = (PyMongoError, OSError, RuntimeError)
 """The errors of a call; RuntimeError: PyMongo's pool timed out on an overloaded machine."""
 CLOSED = "connection closed"
+REJECTED = "TLS: the certificate of the member was rejected"
+EXPIRED = f"{REJECTED}: certificate has expired"
 NO_SUCH_NAME = ("[errno -", "nodename nor servname", "name resolution")
 """Parts of getaddrinfo's messages; its error numbers are negative on Linux."""
 UNRESOLVED = "the host name cannot be resolved from this machine"
@@ -65,7 +67,7 @@ def _tls_problem(text: str) -> str:
     """The message of OpenSSL, without its source locations."""
     _, failed, why = text.partition("certificate verify failed: ")
     if failed:
-        return f"TLS: the certificate of the member was rejected: {why.partition(' (_ssl')[0]}"
+        return f"{REJECTED}: {why.partition(' (_ssl')[0]}"
     if "alert" in text:
         return f"TLS: the member rejected the client certificate: {text.partition('alert ')[2].partition(' (_ssl')[0]}"
     return "TLS: the handshake failed; the member may not use TLS"

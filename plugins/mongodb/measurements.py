@@ -3,6 +3,7 @@
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime, timedelta
 
+from bson import Timestamp
 from msgspec.structs import replace
 
 from console.cluster.snapshot import Connections, MemberState, Rollback
@@ -20,6 +21,7 @@ NATURAL, REVERSED = 1, -1
 SECONDARY = 2
 NORMAL_WAIT_S = 1.0
 """A shorter wait for a majority is reported as none."""
+MOVED_WITHIN = timedelta(seconds=2.5)
 NOT_NEEDED = dict.fromkeys(("locks", "opLatencies", "tcmalloc", "network", "opcounters", "transactions", "queues"), 0)
 LARGE_METRICS = dict.fromkeys(("commands", "aggStageCounters", "operatorCounters", "query"), False)
 LIMIT_SECTIONS = ("connections", "security", "defaultRWConcern", "$clusterTime")
@@ -66,37 +68,6 @@ async def read_backup_lock(client: Client, results: Results) -> None:
     results.update(backup_lock=bool(answer.get("fsyncLock")))
 
 
-@measurement("commit point", complete_s=0.0, urgent=lambda results: writable(results.hello), urgent_s=0.0)
-async def read_commit_point(client: Client, results: Results) -> None:
-    """How long the oldest write has waited for a majority, by the Primary's clock and within its term."""
-    status = results.status
-    term_start = status.get("electionCandidateMetrics", {}).get("newTermStartDate")
-    if not writable(results.hello) or term_start is None:
-        return
-    optimes = status["optimes"]
-    committed = optimes["lastCommittedOpTime"]
-
-    def age_s(at: datetime) -> float:
-        return float((status["date"] - max(at, term_start)).total_seconds())
-
-    def note(wait_s: float) -> None:
-        waits = wait_s >= NORMAL_WAIT_S
-        advances = not waits or _optime(results.previous_status, "lastCommittedOpTime") not in (None, committed)
-        results.replica_set = replace(
-            results.replica_set, commit_wait_s=wait_s if waits else 0.0, commit_advances=advances
-        )
-
-    if committed["ts"] >= optimes["appliedOpTime"]["ts"] or age_s(optimes["lastCommittedWallTime"]) < NORMAL_WAIT_S:
-        note(0.0)
-        return
-    # The age of the commit point proves nothing: the set may have been idle until a moment ago.
-    oldest = None
-    try:
-        oldest = await client["local"]["oplog.rs"].find_one({"ts": {"$gt": committed["ts"]}}, {"wall": 1})
-    finally:
-        note(age_s(oldest["wall"] if oldest else optimes["lastAppliedWallTime"]))
-
-
 @measurement("cache size")
 async def read_server_status(client: Client, results: Results) -> None:
     """The large answer, parts of which later measurements use."""
@@ -118,14 +89,50 @@ async def read_limits(client: Client, results: Results) -> None:
     unwanted = {name: 0 for name in sections if name not in LIMIT_SECTIONS}
     status = await client.admin.command({"serverStatus": 1, **NOT_NEEDED, **unwanted})
     used, available = int(status["connections"]["current"]), int(status["connections"]["available"])
+    rejected = status["connections"].get("rejected", 0)
+    rejects, results.previous["rejected"] = rejected > results.previous.get("rejected", rejected), rejected
     expiry = status.get("security", {}).get("SSLServerCertificateExpirationDate")
     results.update(
-        connections=Connections.of(used, used + available),
+        connections=Connections.of(used, used + available, rejects=rejects),
         certificate_expires_at=expiry and expiry.replace(tzinfo=UTC),
         certificate_expired=expiry is not None and expiry <= status["localTime"],
     )
     if default := status.get("defaultRWConcern"):
         results.write_concern = write_concern(default)
+
+
+def _acknowledged_point(results: Results) -> tuple[Timestamp, datetime, float]:
+    """The newest write that enough members have, its time, and the wait in seconds that is normal for the next one."""
+    status, w = results.status, results.write_concern and results.write_concern.w
+    copies = sorted((m["optime"]["ts"], m["optimeDate"]) for m in status["members"] if "optime" in m and m["health"])
+    if isinstance(w, int) and status["writeMajorityCount"] < w <= len(copies):
+        return *copies[-w], NORMAL_WAIT_S + status["heartbeatIntervalMillis"] / 1000  # known only from heartbeats
+    return status["optimes"]["lastCommittedOpTime"]["ts"], status["optimes"]["lastCommittedWallTime"], NORMAL_WAIT_S
+
+
+@measurement("commit point", complete_s=0.0, urgent=lambda results: writable(results.hello), urgent_s=0.0)
+async def read_commit_point(client: Client, results: Results) -> None:
+    """How long the oldest write has waited for other members, by the Primary's clock and within its term."""
+    status = results.status
+    term_start = status.get("electionCandidateMetrics", {}).get("newTermStartDate")
+    if not writable(results.hello) or term_start is None:
+        return
+    now, optimes = status["date"], status["optimes"]
+    point, point_at, normal_s = _acknowledged_point(results)
+    if point != results.previous.setdefault("point", point):
+        results.previous |= {"point": point, "point moved": now}
+    waits_since = now
+    try:
+        if point < optimes["appliedOpTime"]["ts"] and (now - point_at).total_seconds() >= normal_s:
+            # The age of the point itself proves nothing: the set may have been idle until a moment ago.
+            waits_since = optimes["lastAppliedWallTime"]
+            if oldest := await client["local"]["oplog.rs"].find_one({"ts": {"$gt": point}}, {"wall": 1}):
+                waits_since = oldest["wall"]
+    finally:
+        wait_s = (now - max(waits_since, term_start)).total_seconds()
+        wait_s = wait_s if wait_s >= normal_s else 0.0
+        advances = not wait_s or now - results.previous.get("point moved", term_start) < MOVED_WITHIN
+        results.replica_set = replace(results.replica_set, commit_wait_s=wait_s, commit_advances=advances)
 
 
 @measurement("index builds", complete_s=1.0, urgent=lambda results: bool(results.member.index_builds))
@@ -141,10 +148,10 @@ async def read_index_builds(client: Client, results: Results) -> None:
 async def read_rollback(client: Client, results: Results) -> None:
     """The rollback ID also rises after a crash, so the evidence is the last change of state, and the log."""
     status = results.server_status
-    before, current = results.rollback_id, status["repl"]["rbid"]
+    before, current = results.previous.get("rbid"), status["repl"]["rbid"]
     if before == current or not (writable(results.hello) or results.status["myState"] == SECONDARY):
         return
-    results.rollback_id = current
+    results.previous["rbid"] = current
     proved = status["metrics"]["repl"]["stateTransition"]["lastStateTransition"] == "rollback"
     if proved:
         now = status["localTime"].replace(tzinfo=UTC)

@@ -36,7 +36,8 @@ class Results:
         self.status: Document = {}
         self.previous_status: Document = {}
         self.server_status: Document = {}
-        self.rollback_id: int | None = None
+        self.previous: dict[str, Any] = {}
+        """Raw values that a measurement compares with those of its next run."""
 
     def update(self, **fields: Any) -> None:
         """Set fields of the member."""

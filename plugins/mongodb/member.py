@@ -15,7 +15,7 @@ from pymongo.monitoring import (
     ServerHeartbeatSucceededEvent,
 )
 
-from console.cluster.snapshot import Health
+from console.cluster.snapshot import Health, WriteProbe
 from console.cluster.views import MemberView
 from console.ports.pace import Pace, state_of
 from console.ports.protocols import MALFORMED
@@ -24,10 +24,11 @@ from .answers import MemberAnswers
 from .calls import Calls
 from .client import Login, Options, measured_ping_ms
 from .configuration import Document
-from .documents import Facts, member_view, process_id, unseen, with_problem
+from .documents import Facts, member_view, process_id, term, unseen, with_problem, writable
 from .errors import (
     CALL_ERRORS,
     CLOSED,
+    EXPIRED,
     command_problem,
     connection_problem,
     is_connection_problem,
@@ -73,6 +74,29 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
         """The first read has an answer."""
         self._first: asyncio.Task[MemberView] | None = None
         """The first read, which everyone who asks meanwhile waits for."""
+        self._closing_since_s: float | None = None
+        """Since when it has closed every connection."""
+        self._probed: tuple[int | None, float, WriteProbe] | None = None
+        """Term, time and result of the latest write probe."""
+
+    @property
+    def writable_term(self) -> int | None:
+        """Its term while it is a Primary that answers, and is not known to be locked."""
+        hello, locked = self._hello or {}, self._measuring.results.member.backup_lock
+        return term(hello) if writable(hello) and not (self._unreachable or self._untold or locked) else None
+
+    @property
+    def write_probe(self) -> WriteProbe | None:
+        """The latest result in its present term as Primary."""
+        if self._probed is None or self._probed[0] != self.writable_term:
+            return None
+        return replace(self._probed[2], age_s=time.monotonic() - self._probed[1])
+
+    def note_write_probe(self, result: WriteProbe) -> None:
+        """Keep a result; one that differs only in its latency is published with the next read."""
+        before, self._probed = self.write_probe, (self.writable_term, time.monotonic(), result)
+        if result != before:
+            self._publish(self.view)
 
     @property
     def has_answered(self) -> bool:
@@ -89,7 +113,7 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
 
     def _view(self) -> MemberView:
         if self._hello is None:
-            return unseen(self.address, *self._never_answered())
+            return self._with_cause(unseen(self.address, *self._never_answered()))
         results = self._measuring.results
         facts = Facts(
             address=self.address,
@@ -99,7 +123,7 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
             ping_ms=self._ping_ms,
             version=self._version or "",
             measured=results.member,
-            replica_set=results.replica_set,
+            replica_set=replace(results.replica_set, write_probe=self.write_probe),
             write_concern=results.write_concern,
             operable=self.allowed.changes if self.allowed else None,
             configurable=self.allowed is None or self.allowed.configures,
@@ -107,9 +131,18 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
             awaits_config=self._awaits_config,
         )
         if self._unreachable:
-            return unseen(self.address, *self._unreachable, facts)
+            return self._with_cause(unseen(self.address, *self._unreachable, facts))
         view = member_view(facts)
         return with_problem(view, self._untold) if self._untold else view
+
+    def _with_cause(self, view: MemberView) -> MemberView:
+        """The view of a member that cannot be read, with what keeps other clients out as well."""
+        connections, since_s = self._measuring.results.member.connections, self._closing_since_s
+        # The limit closes no open connection, so it does not explain the loss of a member that was far from it.
+        may_be_full = connections is None or connections.nearly_used
+        closing_s = time.monotonic() - since_s if since_s is not None and may_be_full else None
+        expired = view.itself.reason == EXPIRED
+        return replace(view, itself=replace(view.itself, certificate_expired=expired, closing_s=closing_s))
 
     def started(self, event: ServerHeartbeatStartedEvent) -> None:
         """A new heartbeat carries no information."""
@@ -117,6 +150,7 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
     def succeeded(self, event: ServerHeartbeatSucceededEvent) -> None:
         """Called on every change: the server answers an awaitable hello as soon as its topology changes."""
         before, self._hello = self._hello or {}, event.reply.document
+        self._closing_since_s = None
         topology = self._hello.get("topologyVersion")
         if self._unreachable or "topologyVersion" not in before or before["topologyVersion"] != topology:
             self._unreachable = None
@@ -126,6 +160,8 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
     def failed(self, event: ServerHeartbeatFailedEvent) -> None:
         """Called as soon as a connection is closed."""
         self._unreachable = connection_problem(event.reply, self._deadline_s)
+        closed = self._unreachable[1] == CLOSED
+        self._closing_since_s = (self._closing_since_s or time.monotonic()) if closed else None
         self._publish(self.view)
 
     async def poll(self) -> None:

@@ -132,6 +132,12 @@ def monitoring_grant(login: Login, options: Options) -> str:
     return grant_command(user.name, user.database, "clusterMonitor", "admin")
 
 
+def writing_grant(login: Login | None, options: Options) -> str:
+    """One command that lets the operator's user write to the console's database."""
+    user = User.of(login, options, OPERATOR)
+    return grant_command(user.name, user.database, "readWrite", DATABASE)
+
+
 def copying(login: Login, options: Options, database: str, collection: str) -> Permission:
     """The role and user for a copy of the journal."""
     role = Role("watchkeeperJournal", (_on(database, collection, "find", "insert"),))

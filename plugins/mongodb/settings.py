@@ -32,6 +32,8 @@ class SetSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     operator: Operator | None = None
     deadline_s: float = 1.5
     status_every_s: float = 1.0
+    write_probe: bool = False
+    """Test writes with one small document in the console's own database, as the operator's user."""
 
     def __post_init__(self) -> None:
         """Raises ValueError for an invalid URI or login."""

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from console.cluster.finding import Rank, diagnosis, warning
+from console.cluster.finding import Rank, diagnosis, info, listed, warning
 from console.cluster.snapshot import Finding, Snapshot
 
 SECTION = "Replica set"
@@ -26,3 +26,23 @@ def no_access_control(snapshot: Snapshot) -> Iterator[Finding]:
             "`security.keyFile` and `security.transitionToAuth`, and again without `security.transitionToAuth`."
         )
         yield warning(name, says)
+
+
+@diagnosis(
+    "not-measured",
+    info=Rank.NOTICE + 110,
+    step="grant the missing privilege",
+    advice="run the command that the finding shows, or those that `watchkeeper config roles` prints",
+)
+def not_measured(snapshot: Snapshot) -> Iterator[Finding]:
+    """A database user lacks a privilege, so something is not measured; everything else works."""
+    replica_set, messages = snapshot.replica_set, []
+    if missing := [entry for member in replica_set.members for entry in member.missing_privileges]:
+        messages.append(
+            f"Not measured, because the monitoring user lacks a privilege: {listed(e.subject for e in missing)}. "
+            f"On the Primary, run {listed(f'`{entry.grant}`' for entry in missing)}."
+        )
+    if (probe := replica_set.facts.write_probe) and probe.refusal:
+        messages.append(f"The write probe cannot run: {probe.refusal}.")
+    if messages:
+        yield info(replica_set.title, " ".join(messages))

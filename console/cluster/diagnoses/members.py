@@ -10,6 +10,7 @@ from console.cluster.diagnoses.steps import (
 )
 from console.cluster.finding import Rank, diagnosis, grouped, info, warning
 from console.cluster.progress import progress_words
+from console.cluster.service.writes import refuses_connections
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
 
 SECTION = "Members"
@@ -34,7 +35,7 @@ RESYNC = (
     advice="start it",
 )
 def member_down(snapshot: Snapshot) -> Iterator[Finding]:
-    """It refuses connections, and no other member reaches it."""
+    """No other member reaches it; and it refuses connections, or a majority reports it as down."""
     for member in _judged(snapshot):
         outside = snapshot.replica_set.known and not member.configured
         if member.health is Health.DOWN and not outside and not seen_up_by(snapshot, member):
@@ -51,6 +52,8 @@ def member_down(snapshot: Snapshot) -> Iterator[Finding]:
 def member_unreachable(snapshot: Snapshot) -> Iterator[Finding]:
     """This machine cannot reach it; other members can."""
     for member in _judged(snapshot):
+        if member.certificate_expired or refuses_connections(snapshot.replica_set, member):
+            continue  # the network is not the cause
         if member.health is not Health.UP and (seen := seen_up_by(snapshot, member)):
             still = grouped({name: f"still see it as {state}" for name, state in seen.items()})
             says = f"{member.name} is unreachable from here{_because(member)}; {_verb(still, len(seen))}."
@@ -68,7 +71,7 @@ def member_unreachable(snapshot: Snapshot) -> Iterator[Finding]:
 def member_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """Neither this machine nor the members get an answer."""
     for member in _judged(snapshot):
-        if member.health is Health.UNKNOWN and not seen_up_by(snapshot, member):
+        if member.health is Health.UNKNOWN and not seen_up_by(snapshot, member) and not member.certificate_expired:
             says = f"The state of {member.name} is unknown{_because(member)}."
             yield warning(member.name, says)
 
@@ -128,7 +131,7 @@ def member_lagging(snapshot: Snapshot) -> Iterator[Finding]:
     for member in _judged(snapshot):
         limit_s = LAG_LIMIT_S + member.delay_s
         behind = member.health is Health.UP and member.lag_s is not None and member.lag_s > limit_s
-        if behind and not member.too_stale:
+        if behind and not member.too_stale and not member.backup_lock:
             says = f"{member.name} is {member.lag_s:.0f} s behind the Primary (limit {limit_s:.0f} s)."
             yield warning(member.name, says)
 

@@ -2,13 +2,14 @@
 
 from collections.abc import Iterator
 
+from console.cluster.bytesize import amount
 from console.cluster.diagnoses.steps import (
     resize_subject,
 )
 from console.cluster.finding import Rank, diagnosis, info, warning
 from console.cluster.fresh import awaited, reason_of
 from console.cluster.sizing import GIB, MIB, cache_for, held
-from console.cluster.snapshot import Finding, Health, Member, Snapshot
+from console.cluster.snapshot import Finding, Health, Member, Node, Snapshot
 
 SECTION = "Nodes"
 DISK_LIMIT_PERCENT = 90
@@ -37,20 +38,22 @@ def host_down(snapshot: Snapshot) -> Iterator[Finding]:
             yield warning(node.name, f"The host of {node.name} is down: {reason_of(node)}.")
 
 
-@diagnosis("disk-nearly-full", warning=Rank.DATA + 10, step="free disk space on {subject}", advice="free space")
+@diagnosis("disk-nearly-full", warning=Rank.RISK + 1, step="free disk space on {subject}", advice="free space")
 def disk_nearly_full(snapshot: Snapshot) -> Iterator[Finding]:
-    """More than 90 % of the root disk is used."""
-    for node in snapshot.nodes:
-        if not node.disk_bytes or node.disk_used_bytes is None:
+    """More than 90 % of the root disk is used, or of the file system of a member's data directory."""
+    # A node has the fuller one of its disks; a member need not be a node.
+    owners: dict[str, Member | Node] = {member.name: member for member in snapshot.replica_set.members}
+    owners |= {node.name: node for node in snapshot.nodes if not node.data_disk}
+    for name, owner in owners.items():
+        used, total = owner.disk_used_bytes, owner.disk_bytes
+        if not used or not total or (percent := 100 * used / total) <= DISK_LIMIT_PERCENT:
             continue
-        percent = 100 * node.disk_used_bytes / node.disk_bytes
-        if percent > DISK_LIMIT_PERCENT:
-            used, whole = node.disk_used_bytes / GIB, node.disk_bytes / GIB
-            says = (
-                f"The disk of {node.name} is {percent:.0f} % full: {used:.0f} of {whole:.0f} GiB "
-                f"(limit {DISK_LIMIT_PERCENT} %)."
-            )
-            yield warning(node.name, says)
+        usage = f"{percent:.0f} % full: {amount(used)} of {amount(total)} (limit {DISK_LIMIT_PERCENT} %)"
+        if isinstance(owner, Member):
+            fix = "mongod stops when it is full. Enlarge it, or delete other files; deleting documents frees no space."
+            yield warning(name, f"The data disk of {name} is {usage}. {fix}")
+        else:
+            yield warning(name, f"The disk of {name} is {usage}.")
 
 
 @diagnosis(

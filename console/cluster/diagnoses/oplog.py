@@ -17,8 +17,8 @@ OPLOG_INFO_S = 86_400.0
     warning=Rank.RISK + 20,
     info=Rank.NOTICE + 40,
     step="enlarge the oplog",
-    advice="on the member that the finding names, run `db.adminCommand({replSetResizeOplog: 1, minRetentionHours: "
-    "24})`",
+    advice="on each member, run `db.adminCommand({replSetResizeOplog: 1, minRetentionHours: "
+    "24})`, and set `storage.oplogMinRetentionHours: 24` in mongod.conf",
 )
 def oplog_window_short(snapshot: Snapshot) -> Iterator[Finding]:
     """A member that is down for longer than the oplog window needs a full resync.
@@ -31,7 +31,8 @@ def oplog_window_short(snapshot: Snapshot) -> Iterator[Finding]:
         return
     says = (
         f"The oplog of {name} covers only {span(window_s)}: a member that is down for longer needs a full resync. "
-        f"On {name}, run `db.adminCommand({{replSetResizeOplog: 1, minRetentionHours: 24}})`."
+        f"On {name}, run `db.adminCommand({{replSetResizeOplog: 1, minRetentionHours: 24}})`. To keep that after a "
+        "restart, also set `storage.oplogMinRetentionHours: 24` in its mongod.conf. The oplog then needs more disk."
     )
     # The subject is the set, because the member with the shortest oplog changes by chance.
     yield (warning if window_s < LEAST_S else info)(snapshot.replica_set.title, says)

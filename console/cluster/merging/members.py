@@ -73,6 +73,7 @@ def replica_set(
     reports = _Reports(members, witnesses)
     found = (*(_member(line, members, reports) for line in config), *others)
     votes = sum(member.voting for member in found)
+    found = tuple(_judge_by_peers(member, found, reports) for member in found)
     whole = ReplicaSet(
         name=next((w.view.set_name for w in (*trusted, *witnesses) if w.view.set_name), ""),
         known=_known(config, members, witnesses),
@@ -90,6 +91,23 @@ def replica_set(
         facts=_merge_facts([w.view.facts for w in trusted]),
     )
     return whole, members
+
+
+def _judge_by_peers(member: Member, members: Sequence[Member], reports: _Reports) -> Member:
+    """A silent member is down if all its peers that answer report that, and they have a majority of the votes.
+
+    A minority may be cut off together with this console, while the other members have a Primary.
+    """
+    if member.health is not Health.UNKNOWN or member.age_s is None:
+        return member
+    own_reports = (witness.view.itself for witness in reports.own[member.address])
+    if any(own.health is Health.UNKNOWN and (own.process_id or own.certificate_expired) for own in own_reports):
+        return member  # its process answers, although not with its status
+    voters = {other.name for other in members if other.voting}
+    majority = 2 * len(voters & {name for name, _ in member.seen_by}) > len(voters)
+    if majority and all(peer.health is Health.DOWN for _, peer in member.seen_by):
+        return replace(member, health=Health.DOWN, state=MemberState.DOWN)
+    return member
 
 
 def _merge_facts(reports: Sequence[SetFacts]) -> SetFacts:
@@ -212,7 +230,14 @@ def _itself(address: str, own: _Witness | None) -> Member:
         return replace(itself, health=Health.UP, age_s=own.now.age_s, config_version=version)
     state = MemberState.DOWN if own.now.health is Health.DOWN else MemberState.UNKNOWN
     return Member(
-        name="", address=address, state=state, health=own.now.health, reason=own.now.reason, age_s=own.now.age_s
+        name="",
+        address=address,
+        state=state,
+        health=own.now.health,
+        reason=own.now.reason,
+        age_s=own.now.age_s,
+        certificate_expired=own.view.itself.certificate_expired,
+        closing_s=own.view.itself.closing_s,
     )
 
 

@@ -10,7 +10,7 @@ from console.cluster.finding import listed
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.observed import Observed, known, split
 from console.cluster.once import once
-from console.cluster.snapshot import Health, Node, ServiceState
+from console.cluster.snapshot import Health, Member, Node, ServiceState
 from console.cluster.views import HostView, ServiceView, SizeView
 
 HOST_STALE_AFTER_S = 60.0
@@ -49,6 +49,21 @@ class Nodes:
                     self._before[line.name] = seen, before
             found.append(_aged(before, seen, now_s))
         return tuple(found)
+
+
+def with_data_disks(nodes: Sequence[Node], members: Sequence[Member]) -> tuple[Node, ...]:
+    """The nodes, each with the fuller one of its root disk and the disk of its member's data."""
+    measured = {member.name: member for member in members if member.disk_bytes}
+    return tuple(
+        replace(node, disk_bytes=member.disk_bytes, disk_used_bytes=member.disk_used_bytes, data_disk=True)
+        if (member := measured.get(node.name)) and _used_share(member) >= _used_share(node)
+        else node
+        for node in nodes
+    )
+
+
+def _used_share(owner: Node | Member) -> float:
+    return (owner.disk_used_bytes or 0) / owner.disk_bytes if owner.disk_bytes else 0.0
 
 
 @once

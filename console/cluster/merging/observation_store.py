@@ -15,6 +15,7 @@ from console.cluster.layout import Layout
 from console.cluster.merging.lease import lease_of
 from console.cluster.merging.members import explained, replica_set
 from console.cluster.merging.nodes import Nodes as MergedNodes
+from console.cluster.merging.nodes import with_data_disks
 from console.cluster.merging.pool_reads import PoolReads
 from console.cluster.merging.pools import AppServers, Lost, PoolPlace, balancers, entries, kept_lost
 from console.cluster.merging.spares import spare_members
@@ -162,6 +163,7 @@ def merge(
     # Spare servers in no pool are not counted; one that is in a pool is a normal server.
     unused = {server.name for server in servers if not server.pools} & {n.name for n in layout.nodes if n.spare}
     hosts = before.nodes.merged(layout, seen(HostView), seen(ServiceView), seen(SizeView), now_s)
+    hosts = with_data_disks(hosts, members_now.members)
     unclear = {**member_nodes.unclear, **found.unclear}
     return judged(
         Snapshot(

@@ -1,10 +1,103 @@
-"""Whether writes succeed."""
+"""Whether writes succeed. A failure in one kind of evidence is not cancelled by success in another."""
 
-from console.cluster.snapshot import Answer, Result, Snapshot
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from console.cluster.duration import span
+from console.cluster.snapshot import Answer, Health, Member, MemberState, ReplicaSet, Result, Snapshot
+from console.cluster.standing import quorum
+from console.cluster.write_concern import unmet_reason
+
+STALLED_S = 5.0
+"""A write that waits this long for other members counts as failed; after an election, 2 to 4 s are normal."""
 
 
 def judge_writes(snapshot: Snapshot) -> Answer:
-    """The answer from the states of the members."""
-    if snapshot.replica_set.has_primary is False:
-        return Answer(result=Result.NO, evidence="there is no Primary")
-    return Answer(evidence="no write was observed")
+    """The answer for clients that use the default write concern."""
+    replica_set = snapshot.replica_set
+    if not replica_set.members:
+        return Answer(evidence="no replica set is configured") if snapshot.looked_at else Answer()
+    primary, probe = replica_set.primary, replica_set.facts.write_probe
+    answer = next(_failures(replica_set), None) or _without_failure(replica_set)
+    ages = [m.age_s for m in ((primary,) if primary else replica_set.members) if m.age_s is not None]
+    suspected = (
+        0 < (replica_set.facts.commit_wait_s or 0) < STALLED_S
+        or bool(probe and probe.error)
+        or any(member.closing_s is not None for member in replica_set.members)
+    )
+    age_s = min(ages) + (answer.age_s or 0.0) if ages else None
+    return replace(answer, age_s=age_s, pending=suspected and not answer.failing)
+
+
+def stalled_s(replica_set: ReplicaSet) -> float:
+    """How long writes have waited for other members, if that is too long; otherwise 0."""
+    wait_s = replica_set.facts.commit_wait_s or 0.0
+    return wait_s if replica_set.primary and wait_s >= STALLED_S else 0.0
+
+
+def needs_majority(replica_set: ReplicaSet) -> bool:
+    """Whether the default write concern is known to need a majority of the voting members."""
+    w = replica_set.write_concern.w if replica_set.write_concern else None
+    without_vote = sum(member.configured and not member.voting for member in replica_set.members)
+    return w - without_vote >= replica_set.majority if isinstance(w, int) else w == "majority"
+
+
+def may_be_primary(replica_set: ReplicaSet, member: Member) -> bool:
+    """It is Primary, by its own report or by that of a peer; or no member can be asked, all for the same reason."""
+    if primary := replica_set.primary:
+        return member.name == primary.name
+    seen = any(peer.state is MemberState.PRIMARY for _, peer in member.seen_by)
+    return seen or all(other.certificate_expired or other.health is Health.DOWN for other in replica_set.members)
+
+
+def refuses_connections(replica_set: ReplicaSet, member: Member) -> bool:
+    """Its connections are used up; or it closes every new one, and has sent a heartbeat since that began."""
+    if member.closing_s is None:
+        return member.connections is not None and member.connections.used_up
+    ages = {other.name: other.age_s or 0.0 for other in replica_set.members}
+    return any(
+        peer.heartbeat_age_s + ages.get(name, 0.0) < member.closing_s
+        for name, peer in member.seen_by
+        if peer.health is Health.UP and peer.heartbeat_age_s is not None
+    )
+
+
+def _failures(replica_set: ReplicaSet) -> Iterator[Answer]:
+    """Causes before their symptoms."""
+    primary, facts = replica_set.primary, replica_set.facts
+    if replica_set.has_primary is False:
+        yield Answer(result=Result.NO, evidence="there is no Primary")
+    if primary and primary.backup_lock:
+        yield Answer(result=Result.NO, evidence=f"{primary.name} is locked for a backup")
+    if quorum(replica_set).default_acknowledged is False:
+        yield Answer(result=Result.NO, evidence=unmet_reason(replica_set))
+    if (wait_s := stalled_s(replica_set)) and needs_majority(replica_set):
+        result = Result.PARTLY if facts.commit_advances else Result.NO
+        yield Answer(result=result, evidence=f"writes have waited {span(wait_s)} for the secondaries")
+    for member in replica_set.members:
+        if member.certificate_expired and may_be_primary(replica_set, member):
+            yield Answer(result=Result.PARTLY, evidence=f"the certificate of {member.name} has expired")
+        if refuses_connections(replica_set, member) and may_be_primary(replica_set, member):
+            yield Answer(result=Result.PARTLY, evidence=f"{member.name} accepts no new connections")
+    if primary and (probe := facts.write_probe) and probe.repeated:
+        yield Answer(result=Result.NO, evidence=f"the write probe fails: {probe.error}", age_s=probe.age_s)
+
+
+def _without_failure(replica_set: ReplicaSet) -> Answer:
+    primary, facts = replica_set.primary, replica_set.facts
+    if primary is None:
+        asked = all(member.age_s is not None for member in replica_set.members)
+        return Answer(evidence="no Primary can be read from here") if asked else Answer()
+    if (probe := facts.write_probe) and probe.latency_ms is not None:
+        latency = f"{max(1.0, probe.latency_ms):.0f} ms"
+        evidence = f"{primary.name} acknowledged the write probe in {latency}"
+        return Answer(result=Result.YES, evidence=evidence, figure=latency, age_s=probe.age_s)
+    if facts.commit_wait_s is None:
+        return Answer(evidence=f"the majority commit point of {primary.name} has not been read")
+    if not facts.commit_wait_s:
+        return Answer(result=Result.YES, evidence=f"the majority commit point of {primary.name} is up to date")
+    behind = f"replication is {span(facts.commit_wait_s)} behind"
+    if replica_set.write_concern and replica_set.write_concern.w == 1:
+        return Answer(result=Result.YES, evidence=f"{primary.name} acknowledges writes alone (w: 1); {behind}")
+    return Answer(result=Result.NOT_MEASURED if stalled_s(replica_set) else Result.YES, evidence=behind)

@@ -19,6 +19,7 @@ from console.cluster.snapshot.replica_set import (
     SpareMember,
     SyncProgress,
     WriteConcern,
+    WriteProbe,
 )
 from console.cluster.snapshot.service import Answer, ConsoleState, Result, Service
 from console.cluster.snapshot.traffic import BalancerFacts, Fault, Probe, ProbeFailure, Route, Traffic
@@ -67,6 +68,7 @@ __all__ = [
     "Tolerates",
     "Traffic",
     "WriteConcern",
+    "WriteProbe",
     "WrittenLine",
     "all_sessions",
     "renewed",

@@ -38,6 +38,8 @@ class Node(Immutable, kw_only=True):
     memory_used_bytes: Uncompared[int | None] = None
     disk_bytes: int | None = None
     disk_used_bytes: Uncompared[int | None] = None
+    data_disk: Uncompared[bool] = False
+    """The disk is that of its member's data directory, because the root disk is less full or unknown."""
     load1: Uncompared[float | None] = None
     cpus_used: Uncompared[float | None] = None
     """CPUs that this node itself keeps busy: its service where that is measured, else its host; None while unknown."""

@@ -1,6 +1,6 @@
 """The replica set and its members."""
 
-from datetime import datetime
+from datetime import date, datetime
 
 from console.cluster.immutable import Immutable, Uncompared
 from console.cluster.snapshot.words import Health, MemberState
@@ -42,9 +42,12 @@ class Connections(Immutable, kw_only=True):
     used_up: bool
 
     @classmethod
-    def of(cls, used: int, limit: int) -> "Connections":
+    def of(cls, used: int, limit: int, *, rejects: bool = False) -> "Connections":
         """With its level; a client needs two connections, one of them to monitor the member."""
-        return cls(used=used, limit=limit, nearly_used=used >= NEARLY_USED * limit, used_up=limit - used < 2)
+        nearly_used = used >= NEARLY_USED * limit
+        return cls(
+            used=used, limit=limit, nearly_used=nearly_used, used_up=nearly_used and (rejects or limit - used < 2)
+        )
 
 
 class Rollback(Immutable, kw_only=True):
@@ -136,8 +139,10 @@ class Member(Immutable, kw_only=True):
     index_builds: tuple[str, ...] | None = None
     """The collections on which it is building an index; None if not measured."""
     connections: Connections | None = None
-    closes_connections: bool = False
-    """It accepts new connections and closes them without an answer."""
+    closing_s: Uncompared[float | None] = None
+    """For how long it has closed each new connection without an answer, as it does at its connection limit."""
+    end_of_life: date | None = None
+    """When the series of its version gets its last fixes, if known."""
     certificate_expires_at: datetime | None = None
     certificate_expired: bool = False
     """By its own clock, or as the TLS handshake shows."""
@@ -225,15 +230,33 @@ class WriteConcern(Immutable, kw_only=True):
     """For a custom mode, from getLastErrorModes: (tag, how many different values of it must acknowledge)."""
 
 
+class WriteProbe(Immutable, kw_only=True):
+    """The result of the latest write of this console's probe."""
+
+    latency_ms: Uncompared[float | None] = None
+    """None unless it was acknowledged."""
+    error: str = ""
+    repeated: bool = False
+    """The write before it failed too."""
+    refusal: str = ""
+    """Why this console may not write; that says nothing about clients."""
+    age_s: Uncompared[float] = 0.0
+    """Its age when the member was read."""
+
+
 class SetFacts(Immutable, kw_only=True):
     """Facts about the whole set. Each is None, or the value from the most authoritative member that reports one."""
 
     chaining: bool | None = None
     """Whether a secondary may copy from another secondary."""
     commit_wait_s: float | None = None
-    """How long the oldest write on the Primary has waited for a majority; 0 if that is no longer than usual."""
+    """How long the oldest write on the Primary has waited for a majority; 0 if that is no longer than usual.
+
+    If the default write concern is a larger number, it is the wait for that many members.
+    """
     commit_advances: bool | None = None
     """False if writes wait, and the majority commit point was not seen to move."""
+    write_probe: WriteProbe | None = None
 
 
 class ReplicaSet(Immutable, kw_only=True):

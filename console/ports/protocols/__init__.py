@@ -25,6 +25,7 @@ from console.ports.protocols.probe import ProbePort, ProbeReply
 from console.ports.protocols.replica_set import (
     Freezes,
     LooksAtSpares,
+    ProbesWrites,
     Reconfigures,
     ReplicaSetPort,
     Right,
@@ -63,6 +64,7 @@ __all__ = [
     "Persists",
     "ProbePort",
     "ProbeReply",
+    "ProbesWrites",
     "RawDocument",
     "ReadsBack",
     "Reconfigures",

@@ -46,6 +46,15 @@ class StepsDown(Protocol):
 
 
 @runtime_checkable
+class ProbesWrites(Protocol):
+    """A replica set plugin that can test writes; it reports the results in `MemberView.facts`."""
+
+    def start_write_probe(self) -> None:
+        """Write until the plugin is closed, if its settings ask for that. A read-only console never calls this."""
+        ...
+
+
+@runtime_checkable
 class LooksAtSpares(Protocol):
     """A replica set plugin that can read prepared members."""
 

@@ -1,0 +1,87 @@
+"""Findings on what keeps new clients from connecting to a member: its connection limit and its certificate."""
+
+from collections.abc import Iterator
+from datetime import timedelta
+
+from console.cluster.finding import Rank, critical, diagnosis, warning
+from console.cluster.service.writes import may_be_primary, refuses_connections
+from console.cluster.snapshot import Finding, Snapshot
+
+SECTION = "Members"
+EXPIRES_WITHIN = timedelta(days=14)
+FREE_CONNECTIONS = (
+    "Restart the client that holds too many (`ss -tn` on the host lists them), or raise `net.maxIncomingConnections` "
+    "and the limit of open files, and restart mongod."
+)
+ROTATE = "Replace the file in `net.tls.certificateKeyFile`, then run `db.adminCommand({rotateCertificates: 1})`"
+
+
+@diagnosis(
+    "connections-used-up",
+    critical=Rank.OUTAGE + 3,
+    warning=Rank.REDUNDANCY + 16,
+    step="find the client with the most connections to {subject}",
+)
+def connections_used_up(snapshot: Snapshot) -> Iterator[Finding]:
+    """It has reached its connection limit, or closes every new connection. Critical on the Primary."""
+    replica_set = snapshot.replica_set
+    for member in replica_set.members:
+        if not refuses_connections(replica_set, member):
+            continue
+        if member.connections:
+            problem = f"has reached its limit of {member.connections.limit} connections: new clients fail"
+        else:
+            problem = (
+                "is running but closes every new connection: it has reached its connection limit, unless a proxy or "
+                "different TLS settings are the cause"
+            )
+        make = critical if may_be_primary(replica_set, member) else warning
+        yield make(member.name, f"{member.name} {problem}. {FREE_CONNECTIONS}")
+
+
+@diagnosis(
+    "connections-nearly-used", warning=Rank.RISK + 2, step="find the client with the most connections to {subject}"
+)
+def connections_nearly_used(snapshot: Snapshot) -> Iterator[Finding]:
+    """80 % of its connection limit is used."""
+    for member in snapshot.replica_set.members:
+        if (connections := member.connections) and connections.nearly_used and not connections.used_up:
+            used = f"{member.name} uses {connections.used} of {connections.limit} connections"
+            yield warning(member.name, f"{used}: at the limit, new clients fail. {FREE_CONNECTIONS}")
+
+
+@diagnosis(
+    "certificate-expired",
+    critical=Rank.OUTAGE + 2,
+    step="replace the certificate of {subject}",
+    advice="replace the file, then run `rotateCertificates` or restart the member",
+)
+def certificate_expired(snapshot: Snapshot) -> Iterator[Finding]:
+    """Its TLS certificate has expired: open connections continue, new ones fail."""
+    for member in snapshot.replica_set.members:
+        if member.certificate_expired:
+            expiry = member.certificate_expires_at
+            expired = f"expired at {expiry:%Y-%m-%d %H:%M} UTC" if expiry else "has expired"
+            message = (
+                f"The certificate of {member.name} {expired}: new connections fail. {ROTATE} on its host (mongosh "
+                "needs `--tlsAllowInvalidCertificates` for this), or restart it."
+            )
+            yield critical(member.name, message)
+
+
+@diagnosis(
+    "certificate-expiring",
+    warning=Rank.RISK + 3,
+    step="replace the certificate of {subject}",
+    advice="replace the file, then run `rotateCertificates`",
+)
+def certificate_expiring(snapshot: Snapshot) -> Iterator[Finding]:
+    """Its TLS certificate expires within 14 days."""
+    for member in snapshot.replica_set.members:
+        expiry = member.certificate_expires_at
+        if expiry and not member.certificate_expired and expiry - snapshot.at < EXPIRES_WITHIN:
+            message = (
+                f"The certificate of {member.name} expires at {expiry:%Y-%m-%d %H:%M} UTC: then new connections fail. "
+                f"{ROTATE} on {member.name}, and test a new connection."
+            )
+            yield warning(member.name, message)

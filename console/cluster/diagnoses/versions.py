@@ -1,0 +1,56 @@
+"""Findings on the version of the database."""
+
+from collections.abc import Iterator
+
+from console.cluster.finding import Rank, diagnosis, listed, warning
+from console.cluster.snapshot import Finding, Snapshot
+from console.cluster.text import form, whole
+
+SECTION = "Replica set"
+CONFIRM_SINCE = (7, 0)
+"""From this series on, setFeatureCompatibilityVersion needs `confirm`; older ones refuse it."""
+
+
+@diagnosis(
+    "compatibility-version-behind",
+    warning=Rank.RISK + 85,
+    step="finish the upgrade with setFeatureCompatibilityVersion",
+    advice="once you no longer need a downgrade, run the command that the finding shows",
+)
+def compatibility_version_behind(snapshot: Snapshot) -> Iterator[Finding]:
+    """All members run a newer series than the feature compatibility version: the next series will not start."""
+    members = [member for member in snapshot.replica_set.members if member.configured]
+    compatibility = max(filter(None, (_series(m.compatibility) for m in members if m.acknowledges)), default=None)
+    programs = min(filter(None, (_series(member.version) for member in members)), default=None)
+    if compatibility is None or programs is None or programs <= compatibility:
+        return
+    old, new = (f"{major}.{minor}" for major, minor in (compatibility, programs))
+    confirm = ", confirm: true" if programs >= CONFIRM_SINCE else ""
+    message = (
+        f"The feature compatibility version is {old}, but the members run {new}: a newer MongoDB will not start on "
+        "this data. Once you no longer need a downgrade, run "
+        f'`db.adminCommand({{setFeatureCompatibilityVersion: "{new}"{confirm}}})` on the Primary.'
+    )
+    if unknown := [member.name for member in members if not member.version]:
+        message += f" First check the version of {listed(unknown)}: the command cuts off older members."
+    yield warning(snapshot.replica_set.title, message)
+
+
+@diagnosis("version-end-of-life", warning=Rank.RISK + 90, step="upgrade MongoDB, one series at a time")
+def version_end_of_life(snapshot: Snapshot) -> Iterator[Finding]:
+    """Members run a series that no longer gets security fixes."""
+    members = snapshot.replica_set.members
+    ended = min((member.end_of_life for member in members if member.end_of_life), default=None)
+    if ended and ended < snapshot.at.date():
+        old = [member for member in members if member.end_of_life == ended]
+        message = (
+            f"{listed(m.name for m in old)} {form(len(old), 'runs', 'run')} MongoDB {listed(m.version for m in old)}, "
+            f"whose series reached its end of life on {ended}: it gets no regular security fixes. Upgrade one series "
+            "at a time, and raise the feature compatibility version after each."
+        )
+        yield warning(snapshot.replica_set.title, message)
+
+
+def _series(version: str) -> tuple[int, int] | None:
+    major, minor = map(whole, f"{version}.".split(".")[:2])
+    return None if major is None or minor is None else (major, minor)

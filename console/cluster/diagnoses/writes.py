@@ -1,0 +1,112 @@
+"""Findings on writes that are blocked or lost."""
+
+from collections.abc import Iterator
+from datetime import timedelta
+
+from console.cluster.duration import span
+from console.cluster.finding import Rank, critical, diagnosis, info, listed, warning
+from console.cluster.service.writes import needs_majority, stalled_s
+from console.cluster.snapshot import Finding, Rollback, Snapshot
+from console.cluster.standing import quorum
+from console.cluster.text import count
+
+SECTION = "Replica set"
+ROLLBACK_WARNS_FOR, ROLLBACK_SHOWN_FOR = timedelta(hours=1), timedelta(days=7)
+
+
+@diagnosis(
+    "backup-lock",
+    critical=Rank.OUTAGE + 1,
+    warning=Rank.REDUNDANCY + 15,
+    info=Rank.WAITING + 45,
+    step="after the backup, run `db.fsyncUnlock()` on {subject}",
+)
+def backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
+    """A member is locked with `db.fsyncLock()`. Critical if writes wait for it; info for a member without a vote."""
+    replica_set = snapshot.replica_set
+    for member in replica_set.members:
+        if not member.backup_lock:
+            continue
+        locked = f"{member.name} is locked for a backup"
+        fix = f"When the backup has ended, run `db.fsyncUnlock()` on {member.name} until its lockCount is 0."
+        default = replica_set.write_concern
+        needed = member.voting or (default is not None and default.w != "majority")
+        if member.writable:
+            yield critical(member.name, f"{locked}: it is Primary, so all writes are blocked. {fix}")
+        elif needed and quorum(replica_set).default_acknowledged is False:
+            yield critical(member.name, f"{locked}: too few members are left to acknowledge writes. {fix}")
+        else:
+            yield (warning if member.voting else info)(member.name, f"{locked}: it copies no writes. {fix}")
+
+
+@diagnosis(
+    "writes-stalled",
+    critical=Rank.OUTAGE + 36,
+    warning=Rank.REDUNDANCY + 170,
+    step="check the disks, the network and the logs of the secondaries",
+)
+def writes_stalled(snapshot: Snapshot) -> Iterator[Finding]:
+    """A write has waited 5 s for the secondaries. A warning if the default write concern needs no majority."""
+    replica_set = snapshot.replica_set
+    if not (wait_s := stalled_s(replica_set)):
+        return
+    behind = [m.name for m in replica_set.members if m.configured and m.data_bearing and m.lag_s != 0 and not m.delay_s]
+    members = f" Not up to date: {listed(behind)}." if behind else ""
+    if needs_majority(replica_set):
+        message = f"Writes are not acknowledged: they have waited {span(wait_s)} for the secondaries."
+        yield critical(replica_set.title, message + members)
+    else:
+        message = (
+            f"The majority commit point is {span(wait_s)} behind: newer writes are lost if the Primary fails, and "
+            'clients that ask for w: "majority" wait.'
+        )
+        yield warning(replica_set.title, message + members)
+
+
+@diagnosis("write-probe-failing", critical=Rank.OUTAGE + 37, step="read the log of {subject}", advice="read its log")
+def write_probe_failing(snapshot: Snapshot) -> Iterator[Finding]:
+    """The write probe has failed at least twice in a row on the Primary."""
+    primary, probe = snapshot.replica_set.primary, snapshot.replica_set.facts.write_probe
+    if primary and probe and probe.repeated:
+        yield critical(primary.name, f"The write probe fails on {primary.name}: {probe.error.rstrip('.')}.")
+
+
+@diagnosis(
+    "writes-rolled-back",
+    warning=Rank.DATA + 5,
+    info=Rank.NOTICE + 5,
+    step="read the rollback files on {subject}",
+    advice='read the saved documents with `bsondump`, and use the write concern `w: "majority"`',
+)
+def writes_rolled_back(snapshot: Snapshot) -> Iterator[Finding]:
+    """A member has discarded writes after an election.
+
+    A warning for one hour if the default write concern needs no majority; otherwise info, for a week or until the
+    member restarts.
+    """
+    for member in snapshot.replica_set.members:
+        rollback = member.rollback
+        if rollback is None or rollback.writes == 0:
+            continue
+        age = snapshot.at - rollback.at
+        if rollback.time_known and age > ROLLBACK_SHOWN_FOR:
+            continue
+        protected = needs_majority(snapshot.replica_set)
+        loss = (
+            "Acknowledged writes are lost only if their client chose a write concern below the default."
+            if protected
+            else f"Acknowledged writes {'are' if rollback.writes else 'may be'} lost: the default write concern "
+            "needs no majority."
+        )
+        directory = rollback.directory or "the folder `rollback` of its data directory"
+        message = (
+            f"{member.name} {_describe(rollback)}. {loss} Read the saved documents with `bsondump` in {directory}."
+        )
+        yield (info if protected or age > ROLLBACK_WARNS_FOR else warning)(member.name, message)
+
+
+def _describe(rollback: Rollback) -> str:
+    writes = "writes" if rollback.writes is None else count(rollback.writes, "write operation")
+    collections = f" on {listed(rollback.collections)}" if rollback.collections else ""
+    when = "at" if rollback.time_known else "since its start at"
+    return f"rolled back {writes}{collections} {when} {rollback.at:%Y-%m-%d %H:%M} UTC"

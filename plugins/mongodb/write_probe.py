@@ -1,0 +1,145 @@
+"""Updates one small document on the Primary, with the default write concern of the set."""
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+
+from bson.errors import BSONError
+from msgspec.structs import replace
+from pymongo.errors import NotPrimaryError, OperationFailure
+
+from console.cluster.snapshot import WriteProbe
+from console.ports.protocols import MALFORMED, Refused
+
+from .client import Client
+from .errors import AUTHENTICATION_FAILED, CALL_ERRORS, UNAUTHORIZED, error_code, error_message
+from .lease import DATABASE
+from .member import MemberWatch
+
+EVERY_S, RETRY_S, REFUSED_S = 3.5, 1.0, 30.0
+"""The time from one write to the next: after a success, after a failure, and if the user may not write."""
+LIMIT_S = 2.5
+"""The server ends a write after this time, so that blocked writes do not pile up."""
+SOCKET_TIMEOUT_S = 60.0
+"""If the server does not, no other write is sent for this time."""
+MAX_TIME_EXPIRED = 50
+NOT_ACKNOWLEDGED = f"not acknowledged within {LIMIT_S:g} s"
+
+UPDATE = {
+    "update": "lease",  # every released operator role may write to this collection
+    "updates": [
+        {
+            "q": {"_id": "write-probe"},
+            "u": {"$set": {"format": 1}, "$currentDate": {"at": {"$type": "timestamp"}}},
+            "upsert": True,
+        }
+    ],
+    "maxTimeMS": int(LIMIT_S * 1000),
+}
+
+
+class WriteProber:
+    """Sends one write at a time, and gives each result to the watch of the Primary."""
+
+    def __init__(
+        self,
+        find_primary: Callable[[], MemberWatch | None],
+        connect: Callable[[str], Awaitable[Client]],
+        grant: Callable[[], str],
+    ) -> None:
+        self._find_primary = find_primary
+        self._connect = connect
+        self._grant = grant
+        self._client: tuple[str, Client] | None = None
+        self._writing: asyncio.Task[WriteProbe | None] | None = None
+        self._woken = asyncio.Event()
+        self._decided = asyncio.Event()
+        self._task = asyncio.get_running_loop().create_task(self._run())
+
+    async def wait_for_first_result(self) -> None:
+        """For commands that read the cluster once; later calls return at once."""
+        if not self._decided.is_set() and self._find_primary():
+            self._woken.set()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(2 * LIMIT_S + RETRY_S):
+                    await self._decided.wait()
+        self._decided.set()
+
+    async def close(self) -> None:
+        """Send no further write, and close the connection."""
+        tasks = [task for task in (self._task, self._writing) if task]
+        for task in tasks:
+            task.cancel()
+        await asyncio.wait(tasks, timeout=LIMIT_S)
+        await self._disconnect()
+
+    async def _run(self) -> None:
+        while True:
+            began_s = time.monotonic()
+            if primary := self._find_primary():
+                interval_s = await self._probe(primary)
+                await asyncio.sleep(began_s + interval_s - time.monotonic())
+            else:
+                self._woken.clear()
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(RETRY_S):
+                        await self._woken.wait()
+
+    async def _probe(self, primary: MemberWatch) -> float:
+        """Write, or keep waiting for the previous write; returns the time until the next one."""
+        if self._writing and self._client and self._client[0] != primary.address:
+            self._writing.cancel()  # a former Primary may never answer
+            self._writing = None
+        if self._writing is None or self._writing.done():
+            self._writing = asyncio.create_task(self._write(primary.address))
+        term = primary.writable_term
+        await asyncio.wait({self._writing}, timeout=LIMIT_S + 0.2)
+        result = self._writing.result() if self._writing.done() else WriteProbe(error=NOT_ACKNOWLEDGED)
+        if result is None or primary.writable_term != term:
+            return RETRY_S
+        before = primary.write_probe
+        result = replace(result, repeated=bool(result.error and before and before.error))
+        primary.note_write_probe(result)
+        if result.repeated or not result.error:
+            self._decided.set()
+        return REFUSED_S if result.refusal else RETRY_S if result.error else EVERY_S
+
+    async def _write(self, address: str) -> WriteProbe | None:
+        """The result of one write; None if the member is no longer Primary."""
+        try:
+            database = (await self._client_for(address))[DATABASE]
+            began_s = time.monotonic()
+            answer = await database.command(UPDATE)  # as a command, it gets no write concern from the URI
+            if failure := next(iter(answer.get("writeErrors", ())), answer.get("writeConcernError")):
+                raise OperationFailure(failure["errmsg"], failure["code"])
+        except NotPrimaryError:
+            return None
+        except Refused as refusal:
+            return WriteProbe(refusal=str(refusal))
+        except (BSONError, *CALL_ERRORS, *MALFORMED) as error:
+            return await self._explain(error)
+        return WriteProbe(latency_ms=1000 * (time.monotonic() - began_s))
+
+    async def _explain(self, error: Exception) -> WriteProbe:
+        code = error_code(error)
+        if code not in (UNAUTHORIZED, AUTHENTICATION_FAILED):
+            message = error_message(error).partition(" (configured timeouts")[0]
+            return WriteProbe(error=NOT_ACKNOWLEDGED if code == MAX_TIME_EXPIRED else message)
+        await self._disconnect()  # a restart may have changed whether the member needs a login
+        if code == AUTHENTICATION_FAILED:
+            return WriteProbe(refusal="MongoDB refused the login in [replica_set.operator]; check its password")
+        return WriteProbe(refusal=f"the operator's user may not write. On the Primary, run `{self._grant()}`")
+
+    async def _client_for(self, address: str) -> Client:
+        if self._client is None or self._client[0] != address:
+            await self._disconnect()
+            self._client = address, (client := await self._connect(address))
+            await client.admin.command("ping")  # the login is no part of the latency
+            return client
+        return self._client[1]
+
+    async def _disconnect(self) -> None:
+        connected, self._client = self._client, None
+        if connected:
+            await connected[1].close()
