@@ -118,6 +118,8 @@ async def look(file: ClusterFile, *nodes: str, faults: bool = False) -> Snapshot
     With `faults`, the services of nodes with a warning are read as well: they may be stopped. Raises ClusterFileError.
     """
     async with open_session(file, once=True) as session:
+        if faults:
+            _start_write_probe(session)
         ends_s = time.monotonic() + READ_WITHIN_S
         while True:
             snapshot = await session.look(*nodes)
@@ -141,8 +143,15 @@ async def changing(session: Session, seconds: float | None) -> AsyncIterator[tup
                 before = after
 
 
+def _start_write_probe(session: Session) -> None:
+    """`status` and `check` open no journal, but write unless --read-only; the plain prompt has decided already."""
+    if not settings().read_only and session is not settings().session:
+        session.start_write_probe()
+
+
 async def _watch_status(file: ClusterFile, as_json: bool) -> None:
     async with open_session(file) as session:
+        _start_write_probe(session)
         await session.look()
         async for snapshot in session.follow():
             if as_json:

@@ -194,7 +194,9 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
             "warning",
             "rs0",
             "The oplog of db2 covers only 30 min: a member that is down for longer needs a full resync. "
-            "On db2, run `db.adminCommand({replSetResizeOplog: 1, minRetentionHours: 24})`.",
+            "On db2, run `db.adminCommand({replSetResizeOplog: 1, minRetentionHours: 24})`. "
+            "To keep that after a restart, also set `storage.oplogMinRetentionHours: 24` in its mongod.conf. "
+            "The oplog then needs more disk.",
         ),
     ),
     (
@@ -450,7 +452,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
     ),
     (
         with_node(calm(), "db1", disk_used_bytes=186 * 2**30),
-        ("disk-nearly-full", "warning", "db1", "The disk of db1 is 93 % full: 186 of 200 GiB (limit 90 %)."),
+        ("disk-nearly-full", "warning", "db1", "The disk of db1 is 93 % full: 186 GiB of 200 GiB (limit 90 %)."),
     ),
     (
         judged(replace(with_pools(calm(), "app2", "lb1", admin=Admin.DRAIN), holds=(replace(HOLD, until=None),))),

@@ -1,10 +1,12 @@
 from dataclasses import replace
 from typing import Any
 
+import pytest
+
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
-from console.cluster.snapshot import Health, Member, MemberState, PeerView, ReplicaSet, ServiceState
-from console.cluster.views import MemberConfig, MemberView, ServiceView
+from console.cluster.snapshot import Health, Member, MemberState, PeerView, ReplicaSet, ServiceState, SetFacts
+from console.cluster.views import HostView, MemberConfig, MemberView, ServiceView
 from tests.cluster.pictures import AT
 
 NODES = tuple(NodeLine(name=f"db{n}", address=f"10.0.2.1{n}", domain=f"rack-{n}", roles=("member",)) for n in (1, 2, 3))
@@ -156,3 +158,38 @@ def test_a_member_reached_by_an_alias_is_one_member() -> None:
 
 def test_without_members_there_is_no_set() -> None:
     assert merged(nodes=()) == ReplicaSet()
+
+
+def lost(*numbers: int) -> tuple[PeerView, ...]:
+    return tuple(peer(n, MemberState.DOWN, None, Health.DOWN) if n in numbers else PEERS[n - 1] for n in (1, 2, 3))
+
+
+def test_a_silent_member_is_down_once_all_its_peers_report_that() -> None:
+    frozen = silent(3, Health.UNKNOWN, "no answer")
+    assert merged(view(1, peers=lost(3)), view(2), frozen).members[2].health is Health.UNKNOWN
+    down = merged(view(1, peers=lost(3)), view(2, peers=lost(3)), frozen).members[2]
+    assert (down.health, down.state) == (Health.DOWN, MemberState.DOWN)
+
+
+def test_a_minority_does_not_prove_that_the_other_members_are_down() -> None:
+    found = merged(*(silent(n, Health.UNKNOWN, "no answer") for n in (1, 2)), view(3, None, peers=lost(1, 2)))
+    assert [member.health for member in found.members] == [Health.UNKNOWN, Health.UNKNOWN, Health.UP]
+    assert found.has_primary is None
+
+
+def test_each_fact_comes_from_the_primary_if_it_has_it() -> None:
+    secondary = view(2, facts=SetFacts(commit_wait_s=9.0, chaining=False))
+    found = merged(secondary, view(1, facts=SetFacts(commit_wait_s=0.0)), view(3))
+    assert found.facts == SetFacts(commit_wait_s=0.0, chaining=False)
+
+
+@pytest.mark.parametrize(("root", "data", "disk"), [(13, 99, "data disk"), (None, 99, "data disk"), (99, 13, "disk")])
+def test_a_node_shows_the_fuller_one_of_its_disks(root: int | None, data: int, disk: str) -> None:
+    store = ObservationStore(Layout(cluster="small", nodes=NODES))
+    store.put(view(1, itself=replace(view(1).itself, disk_bytes=100, disk_used_bytes=data)), 0.0)
+    if root:
+        store.put(HostView(node="db1", health=Health.UP, disk_bytes=100, disk_used_bytes=root), 0.0)
+    snapshot = store.snapshot(0.0, AT)
+    assert snapshot.nodes[0].disk_used_bytes == 99
+    [finding] = [finding for finding in snapshot.findings if finding.code == "disk-nearly-full"]
+    assert finding.says.startswith(f"The {disk} of db1 is 99 % full")
