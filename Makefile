@@ -8,7 +8,7 @@ PROGRAMS := .programs
 
 export PATH := $(PATH):$(CURDIR)/$(PROGRAMS)/bin
 
-.PHONY: demo programs test test-screens test-live test-hosts test-faults check format lint types contracts contract changes bench model race kill kill-runbooks snapshots documents lock install-locked sbom audit clean
+.PHONY: demo programs test test-screens test-live test-hosts test-faults test-outages check format lint types contracts contract changes bench model race kill kill-runbooks snapshots documents lock install-locked sbom audit clean
 
 $(READY): pyproject.toml constraints.txt
 	$(PYTHON) -m venv $(VENV)
@@ -71,6 +71,10 @@ kill-runbooks: $(READY)  ## every bundled runbook killed at each boundary and in
 
 test-faults: $(READY)  ## damaged input for every parser, and other faults, as one table; PARTS="parsers" SEED=7
 	$(BIN)/python -m tests.faults $(if $(SEED),--seed $(SEED)) $(PARTS)
+
+test-outages: $(READY)  ## what real clients get during faults and plans, compared with what the console shows; PARTS="writes" NAMES="fill-queue"
+	$(BIN)/python -m tests.outages $(if $(JOBS),--jobs $(JOBS)) $(if $(MINUTES),--minutes $(MINUTES)) \
+		$(if $(STARTS),--starts $(STARTS)) $(PARTS) $(NAMES)
 
 snapshots: $(READY)  ## approve the screens as they are now; look at each of them first
 	$(BIN)/pytest tests/screens --snapshot-update

@@ -15,14 +15,14 @@ CALM_S, LASTS_S = (20.0, 60.0), (2.0, 8.0)
 """The shortest and longest time between two full disks, and of one."""
 
 
-def mount(folder: Path) -> str:
+def mount(folder: Path, options: bytes = SIZE) -> str:
     """Mount it in a mount namespace of this process, so that it disappears with it; else return why not."""
     libc = ctypes.CDLL(None, use_errno=True)
     folder.mkdir(mode=0o700)
     done = (
         libc.unshare(CLONE_NEWNS) == 0
         and libc.mount(b"none", b"/", None, MS_REC | MS_PRIVATE, None) == 0
-        and libc.mount(b"tmpfs", bytes(folder), b"tmpfs", 0, SIZE) == 0
+        and libc.mount(b"tmpfs", bytes(folder), b"tmpfs", 0, options) == 0
     )
     return "" if done else f"a full disk: cannot mount one: {os.strerror(ctypes.get_errno())}"
 

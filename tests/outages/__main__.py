@@ -1,0 +1,43 @@
+"""Compares what real clients get with what Watchkeeper shows, and prints each case and the totals."""
+
+import argparse
+import sys
+import time
+
+from tests.outages.cases import DEFAULT_PARTS, list_parts, run_cases
+from tests.outages.results import add_up
+
+
+def main() -> int:
+    """Return 1 if a total exceeds its limit."""
+    parser = argparse.ArgumentParser(prog="python -m tests.outages", description=__doc__)
+    parser.add_argument("names", nargs="*", help=f"parts or cases (default: {' '.join(DEFAULT_PARTS)})")
+    parser.add_argument("--list", action="store_true", help="list the parts and their cases")
+    parser.add_argument("--jobs", type=int, default=2, help="clusters that run at the same time (default: 2)")
+    parser.add_argument("--minutes", type=float, default=15, help="length of each false-alarm case (default: 15)")
+    parser.add_argument("--starts", type=int, default=20, help="consoles in the case `starts` (default: 20)")
+    options = parser.parse_args()
+    parts = list_parts(options.minutes, options.starts)
+    if options.list:
+        for part, cases in parts.items():
+            print(part, *(case.name for case in cases), sep="\n    ")
+        return 0
+    choices = parts | {case.name: [case] for cases in parts.values() for case in cases}
+    if unknown := [name for name in options.names if name not in choices]:
+        parser.error(f"there is no part or case {', '.join(unknown)}; --list shows the names")
+    selected = {case.name: case for name in options.names or DEFAULT_PARTS for case in choices[name]}
+
+    start_s, results = time.monotonic(), []
+    for result in run_cases(selected.values(), options.jobs):
+        print(result, flush=True)
+        results.append(result)
+    totals = add_up(results)
+    print("", *totals, sep="\n")
+    if not_run := [result.name for result in results if not result.counts]:
+        print(f"not run and not counted: {', '.join(not_run)}")
+    print(f"duration: {(time.monotonic() - start_s) / 60:.1f} min")
+    return int(any(total.exceeded for total in totals))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

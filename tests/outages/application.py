@@ -1,0 +1,82 @@
+"""An application server that can be made to fail. Arguments: its folder, name, address and port.
+
+The file NAME.mode in the folder selects how it answers. Its health check passes in every mode but `unhealthy`.
+"""
+
+import itertools
+import socket
+import struct
+import sys
+import time
+from http.server import BaseHTTPRequestHandler
+from pathlib import Path
+from socketserver import ThreadingTCPServer
+
+STATUS_BY_PATH = {"/missing": 404, "/error": 500}
+HANG_S = 30.0
+
+
+class Server(ThreadingTCPServer):
+    allow_reuse_address = daemon_threads = True
+    request_queue_size = 128
+
+    def __init__(self, folder: str, name: str, address: str, port: str) -> None:
+        super().__init__((address, int(port)), Handler)
+        self.mode_file = Path(folder, f"{name}.mode")
+        self.busy_file = Path(folder, f"{name}.busy")
+        self.numbers = itertools.count()
+
+
+class Handler(BaseHTTPRequestHandler):
+    server: Server
+
+    def do_GET(self) -> None:
+        mode = self.server.mode_file.read_text()
+        if mode == "unhealthy":
+            self._answer(503)
+        elif self.path == "/health":
+            self._answer(200)
+        else:
+            self._serve(mode)
+
+    def do_POST(self) -> None:
+        """A slow request, which lasts until NAME.busy is deleted; load balancers do not repeat a POST."""
+        self.server.busy_file.touch()
+        while self.server.busy_file.exists():
+            time.sleep(0.1)
+        self._answer(200)
+
+    def log_message(self, *_: object) -> None:
+        pass
+
+    def _serve(self, mode: str) -> None:
+        match mode:
+            case "500" | "503":
+                self._answer(int(mode))
+            case "intermittent":
+                self._answer(500 if next(self.server.numbers) % 2 else 200)
+            case "slow":
+                time.sleep(1.0)
+                self._answer(200)
+            case "hang":
+                time.sleep(HANG_S)
+            case "reset":
+                self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                self.connection.close()
+            case "invalid":
+                self.wfile.write(b"Fatal error: out of memory\r\n\r\n")
+            case "truncate":
+                self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: 1000\r\n\r\nok")
+                time.sleep(0.1)  # the load balancer forwards the status before the connection ends
+            case _:
+                self._answer(STATUS_BY_PATH.get(self.path, 200))
+
+    def _answer(self, status: int) -> None:
+        self.send_response(status)
+        self.send_header("Content-Length", "2")
+        self.end_headers()
+        self.wfile.write(b"ok" if status == 200 else b"no")
+
+
+if __name__ == "__main__":
+    Server(*sys.argv[1:]).serve_forever()

@@ -1,0 +1,35 @@
+"""Follows a cluster as an open console does, and prints each state as JSON. Arguments: cluster file, state folder."""
+
+import asyncio
+import json
+import sys
+from pathlib import Path
+
+from console.cluster.snapshot import Snapshot
+from console.cluster.verdict import verdict
+from console.ports.clusterfile import ClusterFile
+from console.ports.plugins import Plugins, bundled
+from console.ports.watch import NUMBERS_RESTING_S
+from console.session import Session
+
+
+def describe(snapshot: Snapshot) -> dict[str, object]:
+    """The state with the keys of `check --json`."""
+    answers = {"requests": snapshot.service.requests, "writes": snapshot.service.writes}
+    return {
+        "verdict": verdict(snapshot).condition,
+        "service": {name: {"result": answer.result} for name, answer in answers.items()},
+        "findings": [{"code": f.code, "subject": f.subject, "says": f.says} for f in snapshot.findings],
+    }
+
+
+async def follow(cluster_file: Path, state_dir: Path) -> None:
+    plugins = Plugins((bundled("plugins"), cluster_file.parent / "watchkeeper" / "plugins"))
+    async with Session.open(ClusterFile.read(cluster_file, plugins), state_dir) as session:
+        async for snapshot in session.follow():
+            resting = session.watch.numbers_every_s == NUMBERS_RESTING_S
+            print(json.dumps({**describe(snapshot), "resting": resting}), flush=True)
+
+
+if __name__ == "__main__":
+    asyncio.run(follow(*map(Path, sys.argv[1:])))

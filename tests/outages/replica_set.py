@@ -1,0 +1,126 @@
+"""A replica set of three members with MongoDB's default timing; db1 is Primary."""
+
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any
+
+import pymongo
+from pymongo import MongoClient
+from pymongo.errors import PyMongoError
+
+from console.lab import programs
+from tests.faults import small_disk
+from tests.outages.machine import SETUP_DEADLINE_S, Machine, UnavailableError, find_program, wait_for
+
+MEMBERS = ("db1", "db2", "db3")
+PORT = 27473
+GROUP_IDS = {"db1": 61001, "db2": 61002, "db3": 61003}
+"""In an isolated cluster, the firewall recognizes the packets of a member by its group."""
+REGIONS = {"db1": "east", "db2": "east", "db3": "west"}
+OPTIONS = (
+    f"--replSet rs0 --port {PORT} --nounixsocket --wiredTigerCacheSizeGB 0.25 --oplogSize 990 "
+    "--setParameter diagnosticDataCollectionEnabled=false --setParameter enableTestCommands=1"
+)
+
+
+@dataclass(frozen=True, kw_only=True)
+class SetSetup:
+    write_concern: int | str = "majority"
+    """The default of the set; `bothRegions` needs db3 and one other member."""
+    max_connections: int | None = None
+    tls: bool = False
+    arbiter: bool = False
+    """db3 is an arbiter."""
+    own_disk: bool = False
+    """The data of db1 is on a file system of 1 GiB."""
+
+    @property
+    def lacks_redundancy(self) -> bool:
+        """The loss of one member can stop writes, so a warning is correct without any fault."""
+        return self.arbiter or self.write_concern not in (1, "majority")
+
+
+class ReplicaSet:
+    def __init__(self, machine: Machine, setup: SetSetup) -> None:
+        self.machine, self.setup = machine, setup
+        self.addresses = {name: f"{machine.network}.{n}" for n, name in enumerate(MEMBERS, 21)}
+        self._hosts = {name: f"{address}:{PORT}" for name, address in self.addresses.items()}
+        self._tls = f"&tls=true&tlsCAFile={machine.authority.ca_file}" if setup.tls else ""
+        self.uri = f"mongodb://{','.join(self._hosts.values())}/?replicaSet=rs0{self._tls}"
+        self.clients: dict[str, MongoClient] = {}
+
+    def start(self) -> None:
+        if self.setup.own_disk:
+            if problem := small_disk.mount(self.machine.folder / "db1", b"size=1g"):
+                raise UnavailableError(problem)
+            self.machine.cleanup.callback(small_disk.unmount, self.machine.folder / "db1")
+        for name in MEMBERS:
+            self._start_member(name)
+        for name in MEMBERS:
+            self.run(name, "ping")
+        members = [{"_id": n, "host": self._hosts[name], **self._role(name)} for n, name in enumerate(MEMBERS)]
+        settings = {} if self.setup.arbiter else {"getLastErrorModes": {"bothRegions": {"region": 2}}}
+        self.run("db1", "replSetInitiate", {"_id": "rs0", "members": members, "settings": settings})
+        assert wait_for(lambda: self.elect("db1")), "db1 did not become Primary"
+        self.run("db1", "setDefaultRWConcern", defaultWriteConcern={"w": self.setup.write_concern})
+        everywhere = {"w": 2 if self.setup.arbiter else 3}
+        self.clients["db1"].shop.command("insert", "orders", documents=[{}], writeConcern=everywhere)
+        assert wait_for(self._is_complete), "the members do not see each other"
+
+    def run(self, member: str, command: str, value: object = 1, **fields: object) -> dict[str, Any]:
+        return self.clients[member].admin.command(command, value, **fields)
+
+    def elect(self, member: str) -> bool:
+        """Return whether the member is Primary; if not, let it call an election."""
+        with suppress(PyMongoError):
+            if self.run(member, "hello")["isWritablePrimary"]:
+                return True
+            self.run(member, "replSetStepUp")
+        return False
+
+    def lock(self, *members: str) -> None:
+        for name in members:
+            self.run(name, "fsync", lock=True)
+
+    def disconnect(self, first: str, second: str) -> None:
+        """Cut the connection between two members; clients and the console still reach both."""
+        for source, target in ((first, second), (second, first)):
+            packets = f"meta skgid {GROUP_IDS[source]} ip daddr {self.addresses[target]} tcp dport {PORT}"
+            self.machine.add_firewall_rule(f"{packets} reject with tcp reset")
+
+    def rotate_certificates(self, lifetime: timedelta, *members: str) -> None:
+        for name in members:
+            self.machine.authority.server(name, self.addresses[name], lifetime=lifetime)
+            self.run(name, "rotateCertificates")
+
+    def _role(self, name: str) -> dict[str, object]:
+        return {"arbiterOnly": True} if self.setup.arbiter and name == "db3" else {"tags": {"region": REGIONS[name]}}
+
+    def _is_complete(self) -> bool:
+        views = (view for name in MEMBERS for view in self.run(name, "replSetGetStatus")["members"])
+        with suppress(PyMongoError):
+            return all(view["stateStr"] in ("PRIMARY", "SECONDARY", "ARBITER") for view in views)
+        return False
+
+    def _start_member(self, name: str) -> None:
+        machine, address = self.machine, self.addresses[name]
+        (machine.folder / name).mkdir(exist_ok=True)
+        command = [programs.mongod(), *OPTIONS.split(), "--bind_ip", address, "--dbpath", machine.folder / name]
+        if self.setup.max_connections:
+            command += ["--maxConns", str(self.setup.max_connections)]
+        if self.setup.tls:
+            command += ["--tlsMode", "requireTLS", "--tlsAllowConnectionsWithoutCertificates"]
+            command += ["--tlsCAFile", machine.authority.ca_file]
+            command += ["--tlsCertificateKeyFile", machine.authority.server(name, address)]
+        if machine.isolated:
+            command = [find_program("setpriv"), f"--regid={GROUP_IDS[name]}", "--clear-groups", *command]
+        machine.start(name, *command)
+        timeout_ms = int(SETUP_DEADLINE_S * 1000)
+        uri = f"mongodb://{self._hosts[name]}/?directConnection=true{self._tls}"
+        self.clients[name] = MongoClient(uri, serverSelectionTimeoutMS=timeout_ms, socketTimeoutMS=timeout_ms)
+        machine.cleanup.callback(self._close_client, name)
+
+    def _close_client(self, name: str) -> None:
+        with pymongo.timeout(0.2):  # it would wait for a member that is down, to end its sessions
+            self.clients[name].close()
