@@ -122,7 +122,11 @@ def a_reason(reason: str) -> str:
 async def agreed(plan: Plan, reason: str, yes: bool, confirm: str | None) -> Confirmation:
     """The confirmation of a plan; a prompt shows the plan and asks for missing values. Raises Mistake or Exit."""
     if yes or confirm is not None or not settings().asks:
-        return confirmed(plan, reason, yes, confirm)
+        confirmation = confirmed(plan, reason, yes, confirm)
+        for check in plan.checks:  # the plan itself is not shown
+            if check.warns and not check.ok:
+                echo(f"warning: {clean(refusals([check]), limit=1000)}", err=True)
+        return confirmation
     print_plan(plan)
     if plan.refusals:
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from console.cli.change import agreed
 from console.cluster.snapshot import Admin, Snapshot
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import with_pools, with_server
@@ -40,3 +41,9 @@ async def test_nothing_is_added_if_no_other_node_serves_at_the_address(tmp_path:
         for snapshot in (session.snapshot, out):
             plan = session.plan_in(snapshot, "maint", "app2", {})
             assert "address of app2" not in str((plan.notes, plan.checks))
+
+
+async def test_a_run_with_yes_prints_the_warning(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        await agreed(session.plan_in(with_https_node(session.snapshot), "maint", "app2", {}), "patch", True, None)
+    assert "warning: other nodes with the address of app2: app2-2 (https) keeps serving" in capsys.readouterr().err
