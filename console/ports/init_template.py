@@ -173,7 +173,7 @@ def _nodes_lines(begun: InitTemplate) -> Iterator[str]:
 def _ports(machine: Machine) -> Iterator[str]:
     server = machine.server
     if machine.all_ports:
-        ports = listed(str(port) for port in (server.port, *machine.other_ports) if port)
+        ports = ", ".join(str(port) for port in (server.port, *machine.other_ports) if port)
         yield f"# No `port`: changes apply to all pool entries with this address ({ports})."
         return
     if server.port is not None:
@@ -216,8 +216,8 @@ def _propose_probes(begun: InitTemplate) -> Iterator[dict[str, str]]:
             if address == own_address or owners[address] == 1:  # else it is a virtual address
                 table["balancer"] = name
             yield table | ({"host": frontend.host} if frontend.host else {})
-    if begun.balancers and not begun.probes:
-        yield {"name": "public", "url": "https://www.example.com/"}
+    if begun.balancers and not (begun.probes or owners):
+        yield {"url": "https://PUBLIC-NAME/"}
 
 
 def _health(begun: InitTemplate) -> Iterator[str]:

@@ -62,7 +62,7 @@ def activate(text: str) -> list[dict[str, Any]]:
     assert "probes" not in tomllib.loads(text)
     text = re.sub(r"(?m)^# (?=\[\[probes|(url|name|balancer|host) =)", "", text)
     ClusterFile.decode(text, Path("prod.toml"), Plugins((bundled("plugins"),)))
-    return [probe for probe in tomllib.loads(text)["probes"] if probe.get("name") != "public"]
+    return list(tomllib.loads(text)["probes"])
 
 
 def test_the_http_frontends_of_haproxy_are_proposed(tmp_path: Path, haproxy: tuple[str, str]) -> None:
