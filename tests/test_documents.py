@@ -182,7 +182,7 @@ def test_every_setting_of_a_plugin_is_described(port: str, plugin: str, table: t
 
 
 def test_every_released_json_key_is_described() -> None:
-    released = json.loads((ROOT / "tests/compat/released/documents.json").read_text("utf-8"))
+    released = json.loads((ROOT / "tests/compat/released/d64401a/documents.json").read_text("utf-8"))
     shared = "".join(section("json", f"### `{part}`") for part in ("check", "plan", "run"))  # parts of other documents
     for name, keys in released.items():
         headings = (f"### `{name}`", f"### `{name.partition(' ')[0]}`")

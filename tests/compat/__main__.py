@@ -1,16 +1,19 @@
-"""Records the present interface and stored steps as released: `python -m tests.compat`, right before a release.
+"""Records the present interface and stored data: `python -m tests.compat NAME PREVIOUS`, right before a release.
 
-New keys of JSON documents are added to `released/documents.json` by hand: no sample contains all of them.
+`documents.json` is copied from the previous release. Add new keys by hand: no sample contains all of them.
 """
 
 import json
+import sys
 
 from console.change.operation import Op
 from console.change.plan_storage import KINDS, encoded
 from console.change.proof import Proof
+from console.ports import protocols
 from tests.change.test_plan_storage import built, plan_with
-from tests.compat.conftest import RELEASED
+from tests.compat.conftest import RELEASED, read_released
 from tests.compat.interface import interface
+from tests.compat.state import record_state
 
 
 def steps() -> dict[str, list[object]]:
@@ -22,13 +25,22 @@ def steps() -> dict[str, list[object]]:
     return found
 
 
-def record(name: str, value: object) -> None:
-    """Writes one file of the released version."""
-    text = json.dumps(value, indent=1, sort_keys=True, ensure_ascii=False)
-    (RELEASED / name).write_text(text + "\n", "utf-8")
+def record(release: str, previous: str) -> None:
+    """Writes the directory of a release."""
+    names = {*read_released(previous, "interface")["plugin API"]}
+    names |= {f"{protocols.__name__}:{name}" for name in protocols.__all__}
+    files = {
+        "runs": record_state(RELEASED / release / "state"),
+        "interface": interface(names),
+        "steps": steps(),
+        "documents": read_released(previous, "documents"),
+    }
+    for name, value in files.items():
+        text = json.dumps(value, indent=1, sort_keys=True, ensure_ascii=False)
+        (RELEASED / release / f"{name}.json").write_text(text + "\n", "utf-8")
 
 
 if __name__ == "__main__":
-    names = json.loads((RELEASED / "interface.json").read_text("utf-8"))["plugin API"]
-    record("interface.json", interface(names))
-    record("steps.json", steps())
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    record(*sys.argv[1:])

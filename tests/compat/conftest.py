@@ -1,6 +1,7 @@
-"""The files that a user of the released version has, and its commands, run in this process."""
+"""The files that a user of each released version has, and its commands, run in this process."""
 
 import io
+import json
 import os
 import shutil
 import sys
@@ -8,6 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import redirect_stderr, redirect_stdout
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -17,6 +19,18 @@ from console.cli.root import root
 from plugins.memory import WORLDS
 
 RELEASED = Path(__file__).parent / "released"
+"""`user` has the files that users write; each other directory has what one release offered and stored."""
+RELEASES = sorted(path.parent.name for path in RELEASED.glob("*/interface.json"))
+
+
+def read_released(release: str, name: str) -> Any:
+    """One JSON file of a release."""
+    return json.loads((RELEASED / release / f"{name}.json").read_text("utf-8"))
+
+
+@pytest.fixture(params=RELEASES)
+def release(request: pytest.FixtureRequest) -> str:
+    return str(request.param)
 
 
 @dataclass(frozen=True)
@@ -32,10 +46,11 @@ Command = Callable[..., Done]
 
 
 @pytest.fixture
-def user(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+def user(release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     """A copy of everything that the user has stored, as the program finds it."""
     home = tmp_path / "user"
     shutil.copytree(RELEASED / "user", home)
+    shutil.copytree(RELEASED / release / "state", home / "state")
     for path in (home, *home.rglob("*")):
         path.chmod(0o700 if path.is_dir() else 0o600)
     for name in [name for name in os.environ if name.startswith(("WATCHKEEPER_", "WK_", "XDG_"))]:

@@ -2,18 +2,14 @@
 
 import json
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from typing import Any
 
 import pytest
 
-from tests.compat.compare import Shape, document_breaks, shape
-from tests.compat.conftest import RELEASED, Command
+from tests.compat.compare import document_breaks, shape
+from tests.compat.conftest import Command, read_released
 
-DOCUMENTS: Mapping[str, Shape] = {
-    name: {path: types.split() for path, types in paths.items()}
-    for name, paths in json.loads((RELEASED / "documents.json").read_text("utf-8")).items()
-}
 COMMANDS = {
     "advise": "advise --json --for 0 --cluster memory",
     "check": "check --json --cluster memory",
@@ -53,14 +49,18 @@ def by_kind(name: str, lines: Iterable[dict[str, Any]]) -> dict[str, list[dict[s
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_every_released_key_still_exists(watchkeeper: Command, name: str) -> None:
+def test_every_released_key_still_exists(watchkeeper: Command, release: str, name: str) -> None:
+    released = {
+        kind: {path: types.split() for path, types in paths.items()}
+        for kind, paths in read_released(release, "documents").items()
+    }
     done = watchkeeper(*COMMANDS[name].split())
     assert done.code == 0, done.err
     documents = by_kind(name, [json.loads(line) for line in done.out.splitlines()])
-    assert documents.keys() & DOCUMENTS.keys()
+    assert documents.keys() & released.keys()
     for kind, lines in documents.items():
         now = {path: types for path, types in shape(lines, NAMED.get(name, ())).items() if not FREE.search(path)}
-        assert list(document_breaks(DOCUMENTS.get(kind, {}), now)) == []
+        assert list(document_breaks(released.get(kind, {}), now)) == []
 
 
 def test_a_missing_key_or_another_type_is_found() -> None:

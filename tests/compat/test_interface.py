@@ -5,15 +5,14 @@ import json
 import pytest
 
 from tests.compat.compare import breaks
-from tests.compat.conftest import RELEASED, Command
+from tests.compat.conftest import Command, read_released
 from tests.compat.interface import interface
 
-INTERFACE = json.loads((RELEASED / "interface.json").read_text("utf-8"))
 
-
-def test_nothing_released_is_missing_or_stricter() -> None:
-    now = json.loads(json.dumps(interface(INTERFACE["plugin API"])))
-    assert list(breaks(INTERFACE, now, "interface")) == []
+def test_nothing_released_is_missing_or_stricter(release: str) -> None:
+    released = read_released(release, "interface")
+    now = json.loads(json.dumps(interface(released["plugin API"])))
+    assert list(breaks(released, now, "interface")) == []
 
 
 @pytest.mark.parametrize(

@@ -9,12 +9,17 @@ from typing import Any
 import pytest
 
 from console.change.journal import Journal, database, record
+from console.tui import last_state
 from console.tui.themes import read_theme, remembered
-from tests.compat.conftest import Command
+from tests.compat.conftest import RELEASED, Command, read_released
 
-RUN, RUNBOOK = "5f6a4589", "49ca8228"
-"""A restart that was killed in its first step, and a runbook that was killed after two stages."""
 CONFIRMED = ("--reason", "compatibility", "--confirm", "db3", "--cluster", "as-lab.toml")
+
+
+@pytest.fixture
+def runs(release: str) -> dict[str, str]:
+    """The ids of a restart that was killed (`run`), and of a runbook that was killed after two stages (`runbook`)."""
+    return dict(read_released(release, "runs"))
 
 
 def stored(user: Path) -> list[dict[str, Any]]:
@@ -36,24 +41,26 @@ def test_the_journal_is_intact_and_exported_unchanged(user: Path, watchkeeper: C
     assert [{key: line[key] for key in body} for body, line in zip(records, exported, strict=True)] == records
 
 
-def test_the_same_run_is_unfinished(watchkeeper: Command) -> None:
+def test_the_same_run_is_unfinished(watchkeeper: Command, runs: dict[str, str]) -> None:
     unfinished = watchkeeper("journal", "unfinished", "--json").out.splitlines()
-    assert [json.loads(line)["run"] for line in unfinished] == [RUN]
+    assert [json.loads(line)["run"] for line in unfinished] == [runs["run"]]
 
 
 @pytest.mark.parametrize(
     "words",
     [
-        ("journal", "resume", RUN, *CONFIRMED),
-        ("journal", "undo", RUN, *CONFIRMED),
-        ("runbook", "resume", RUNBOOK, "--confirm", "lab", "--as-it-is", "--cluster", "as-lab.toml"),
+        ("journal", "resume", "{run}", *CONFIRMED),
+        ("journal", "undo", "{run}", *CONFIRMED),
+        ("runbook", "resume", "{runbook}", "--confirm", "lab", "--as-it-is", "--cluster", "as-lab.toml"),
         ("run", "drain", "app1", "--yes", "--reason", "compatibility", "--cluster", "memory"),
     ],
     ids=["resume", "roll back", "resume a runbook", "a new run"],
 )
-def test_the_journal_is_continued(user: Path, watchkeeper: Command, words: tuple[str, ...]) -> None:
+def test_the_journal_is_continued(
+    user: Path, watchkeeper: Command, runs: dict[str, str], words: tuple[str, ...]
+) -> None:
     before = len(stored(user))
-    done = watchkeeper(*words)
+    done = watchkeeper(*(word.format_map(runs) for word in words))
     assert done.code == 0, done.err
     found = verdict(watchkeeper)
     assert found["ok"]
@@ -67,8 +74,8 @@ def test_a_journal_of_an_older_schema_is_continued(user: Path, monkeypatch: pyte
         assert journal.append_now("note").seq == len(stored(user))
 
 
-def test_the_report_of_a_runbook_can_be_made(watchkeeper: Command) -> None:
-    assert RUNBOOK in watchkeeper("runbook", "report", RUNBOOK).out
+def test_the_report_of_a_runbook_can_be_made(watchkeeper: Command, runs: dict[str, str]) -> None:
+    assert runs["runbook"] in watchkeeper("runbook", "report", runs["runbook"]).out
 
 
 def test_the_cluster_file_is_accepted_with_the_plugin_of_the_user(watchkeeper: Command) -> None:
@@ -100,3 +107,13 @@ def test_the_runbooks_of_the_user_are_read(watchkeeper: Command, name: str, text
     done = watchkeeper("runbook", "show", name)
     assert done.code == 0, done.err
     assert [text for text in texts if text not in done.out] == []
+
+
+def test_the_last_known_state_is_read(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(last_state.LastState, "age_s", 60.0)
+    folders = list(RELEASED.glob("*/state/last-state"))
+    assert folders
+    for folder in folders:
+        state = last_state.read(folder.parent, "lab")
+        assert state is not None, folder
+        assert (state.balancers["lb1"], state.app_servers["app1"], state.members["db1"]) == ("up", "up", "PRIMARY")

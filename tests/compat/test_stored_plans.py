@@ -14,11 +14,16 @@ import console.change
 from console.change import plan_storage as stored
 from console.change.journal import Journal, confirmed_plan
 from console.change.plan_storage import OPERATIONS, PROOFS, decoded, encoded
-from tests.compat.conftest import RELEASED
+from tests.compat.conftest import RELEASES, read_released
 from tests.compat.test_stored_data import stored as records
 
-STEPS = json.loads((RELEASED / "steps.json").read_text("utf-8"))
-"""Every op and every proof of the released version, as it stored them, with no field at its default."""
+STEPS = [
+    (release, field, part)
+    for release in RELEASES
+    for field, parts in read_released(release, "steps").items()
+    for part in parts
+]
+"""Every op and every proof of each released version, as it stored them, with no field at its default."""
 
 
 def named(part: object) -> str | None:
@@ -40,13 +45,15 @@ def lost(old: Any, new: Any, path: str = "plan") -> list[str]:
     return [] if old == new else [f"{path}: {old!r} became {new!r}"]
 
 
-def test_released_plans_are_read_and_written_as_the_released_version_did(plans: list[dict[str, Any]]) -> None:
-    assert len(plans) == 10
+def test_released_plans_are_read_and_written_as_the_released_version_did(
+    release: str, plans: list[dict[str, Any]]
+) -> None:
+    assert len(plans) == read_released(release, "runs")["plans"]
     for plan in plans:
         assert lost(plan, json.loads(json.dumps(encoded(decoded(plan))))) == []
 
 
-@pytest.mark.parametrize(("field", "part"), [(field, part) for field in STEPS for part in STEPS[field]], ids=named)
+@pytest.mark.parametrize(("release", "field", "part"), STEPS, ids=named)
 def test_every_released_op_and_proof_is_read(plans: list[dict[str, Any]], field: str, part: dict[str, Any]) -> None:
     plans[0]["steps"][0][field] = part
     assert lost(part, encoded(decoded(plans[0]))["steps"][0][field]) == []
