@@ -197,7 +197,7 @@ class NavigationApp(FailSafeApp):
     def action_help(self) -> None:
         """Show all keys."""
         if not isinstance(self.screen, Help):
-            self.push_screen(Help(self.keymap))
+            self.push_screen(Help(self.keymap, self.feed))
 
     def on_nodes_view_chosen(self, message: "NodesView.Chosen") -> None:
         """Show the actions for these rows."""

@@ -10,6 +10,8 @@ from console.cluster.snapshot import (
     AppServer,
     Backend,
     Balancer,
+    BalancerFacts,
+    Fault,
     Health,
     Hold,
     Lease,
@@ -19,10 +21,12 @@ from console.cluster.snapshot import (
     PeerView,
     PoolMember,
     ReplicaSet,
+    Route,
     ServiceState,
     Size,
     Snapshot,
     SpareMember,
+    Traffic,
 )
 
 AT = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
@@ -70,6 +74,26 @@ def primary_lost() -> Snapshot:
         for other in others
     )
     return with_members(calm(), dead, *left)
+
+
+def failing(*servers: str) -> Snapshot:
+    """These servers answer every request with an error, and pass their health checks."""
+    snapshot = calm()
+    for name in servers:
+        snapshot = with_pools(
+            snapshot, name, backend="app", fault=Fault.ERRORS, traffic=Traffic(failed=200, over_s=5.0)
+        )
+    for name in ("lb1", "lb2"):
+        snapshot = with_balancer(snapshot, name, facts=_facts(failed=200 * len(servers)))
+    return snapshot
+
+
+def with_frontend(snapshot: Snapshot, *balancers: str, **changes: Any) -> Snapshot:
+    """The snapshot with other values of the frontend of these load balancers, whose backends get no requests."""
+    facts = BalancerFacts(frontends=(Route(name="https", **changes),), backends=(Route(name="app"),))
+    for name in balancers:
+        snapshot = with_balancer(snapshot, name, facts=facts)
+    return snapshot
 
 
 def draining(server: str = "app2") -> Snapshot:
@@ -317,8 +341,21 @@ def _balancer(number: int) -> Balancer:
             Backend(name=name, options="check inter 2s", line="server {server} {address} check weight {weight}")
             for name in BACKENDS
         ),
+        facts=_facts(),
         age_s=0.3,
     )
+
+
+def _facts(failed: int = 0) -> BalancerFacts:
+    """A load balancer that has answered 600 requests in 5 s."""
+    backend = Route(
+        name="app",
+        requests_s=120.0,
+        errors_s=failed / 5,
+        traffic=Traffic(succeeded=600 - failed, failed=failed, over_s=5.0, succeeded_per_s=(600 - failed) / 5),
+        fault=Fault.ERRORS if failed else None,
+    )
+    return BalancerFacts(frontends=(replace(backend, name="https", sessions=42, limit=2000),), backends=(backend,))
 
 
 def _member(number: int, primary: int) -> Member:

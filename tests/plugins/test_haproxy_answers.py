@@ -88,7 +88,7 @@ def test_a_server_is_told_in_the_consoles_words() -> None:
         refuses_deletion="ws/w1 tracks its health check (`track`)",
     )
     assert members()["app1"].errors == 7
-    assert members()["app1"].requests == 9
+    assert members()["app1"].arrivals == 9
     assert members()["app1"].changed_s == 60
 
 

@@ -81,9 +81,9 @@ def capacity_check(snapshot: Snapshot, server: AppServer, asked: Admin = Admin.D
         for s, p in pool
         if s is not server
     }
-    # If all servers fail, one must be the first to be repaired; the plan is then unsafe.
+    # If all servers fail or are saturated, one must be the first to be repaired; the plan is then unsafe.
     all_fail = all(
-        any(fresh(s.age_s) for s in others[where]) or (len(pool) > 1 and any(s is server and p.fault for s, p in pool))
+        any(fresh(s.age_s) for s in others[where]) or (len(pool) > 1 and any(s is server for s, _ in pool))
         for where, pool in impaired.items()
     )
     backups = _only_backups(snapshot, server, {where: pools[where] for where, serving in others.items() if not serving})

@@ -65,7 +65,11 @@ def pool_saturated(snapshot: Snapshot) -> Iterator[Finding]:
         for backend in balancer.facts.backends:
             if _is_saturated(snapshot, balancer, backend):
                 effect = f", and it {_describe_fault([backend])}" if backend.fault else ""
-                queue = f"{count(backend.queue, 'request')} in its queue"
+                queue = (
+                    f"{count(backend.queue, 'request')} in its queue"
+                    if backend.queue
+                    else "all servers are at their limit"
+                )
                 message = f"Backend {backend.name} on {balancer.name} is saturated: {queue}{effect}."
                 yield (critical if backend.fault else warning)(f"{balancer.name}/{backend.name}", message)
 

@@ -1,6 +1,7 @@
 """Screens with text only: pages, help, questions, and the notice that the terminal is too small."""
 
 from collections.abc import Callable
+from functools import cache
 
 from textual.app import ComposeResult
 from textual.containers import Horizontal, Vertical, VerticalScroll
@@ -56,7 +57,7 @@ class TextScreen(View[None]):
     BINDINGS = bindings("text", "view")
     where = "text"
 
-    def __init__(self, title: str, draw: Draw, feed: Feed | None = None, copied: str = "") -> None:
+    def __init__(self, title: str, draw: Draw, feed: Feed, copied: str = "") -> None:
         super().__init__()
         self._heading = title
         self._draw = draw
@@ -66,21 +67,19 @@ class TextScreen(View[None]):
     def compose(self) -> ComposeResult:
         """Title, text, keys."""
         yield TextBlock(self._title, id="title", fixed=True)
-        if self._feed:
-            yield VerdictLine(self._feed)
+        yield VerdictLine(self._feed)
         with VerticalScroll(id="page"):
             yield TextBlock(self._draw, id="text")
         yield from self.foot()
 
     def on_mount(self) -> None:
-        """Follow the cluster if the page depends on it."""
-        if self._feed is not None:
-            self._feed.changed.subscribe(self, lambda _: self.query_one("#text", TextBlock).show(self._draw))
+        """Follow the cluster."""
+        self._feed.changed.subscribe(self, lambda _: self.query_one("#text", TextBlock).show(self._draw))
 
     def _title(self, width: int) -> list[Content]:
         from console.tui.screens.dashboard.text import titled
 
-        return [titled(self._heading, self._feed, width) if self._feed else line(f" {self._heading}")]
+        return [titled(self._heading, self._feed, width)]
 
     @property
     def copied(self) -> str:
@@ -91,8 +90,8 @@ class TextScreen(View[None]):
 class Help(TextScreen):
     """Every key of this console's keymap."""
 
-    def __init__(self, keymap: Keymap) -> None:
-        super().__init__("Help: every key", lambda width: help_lines(width, keymap))
+    def __init__(self, keymap: Keymap, feed: Feed) -> None:
+        super().__init__("Help: every key", cache(lambda width: help_lines(width, keymap)), feed)
 
 
 class TooSmall(ModalScreen[None]):

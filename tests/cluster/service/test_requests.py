@@ -1,0 +1,161 @@
+"""The answer on requests, the verdict and the first finding agree."""
+
+from dataclasses import replace
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from console.change.pools import drain
+from console.change.runbook.conditions import CONDITIONS
+from console.cluster.merging.observation_store import judged
+from console.cluster.next_step import next_step
+from console.cluster.snapshot import (
+    BalancerFacts,
+    ConsoleState,
+    Fault,
+    Health,
+    Probe,
+    ProbeFailure,
+    Result,
+    Route,
+    Severity,
+    Snapshot,
+    Traffic,
+)
+from console.cluster.verdict import verdict
+from console.cluster.whatif import Grade
+from tests.cluster.pictures import AT, calm, failing, unknown, with_balancer, with_frontend, with_pools, with_server
+
+SERVERS = ("app1", "app2", "app3")
+ERRORS: dict[str, Any] = {"fault": Fault.ERRORS, "traffic": Traffic(failed=50), "errors_s": 10.0, "requests_s": 10.0}
+WORKING = Probe(name="site", result=Result.YES)
+SILENT = Probe(name="site", result=Result.NO, failure=ProbeFailure.UNREACHED, reason="no answer within 3 s")
+STANDBY = replace(SILENT, name="lb2", balancer="lb2")
+
+
+def idle() -> Snapshot:
+    return with_frontend(calm(), "lb1", "lb2")
+
+
+def with_probes(snapshot: Snapshot, *probes: Probe) -> Snapshot:
+    return judged(replace(snapshot, probes=probes))
+
+
+def with_console(snapshot: Snapshot, **state: Any) -> Snapshot:
+    return judged(replace(snapshot, console=ConsoleState(**state)))
+
+
+def without_balancers(health: Health) -> Snapshot:
+    snapshot = calm()
+    for name in SERVERS:
+        snapshot = with_pools(snapshot, name, known=False)
+    return judged(
+        replace(snapshot, balancers=tuple(replace(b, health=health, facts=BalancerFacts()) for b in snapshot.balancers))
+    )
+
+
+def without_health_checks() -> Snapshot:
+    snapshot = calm()
+    for name in SERVERS:
+        snapshot = with_server(snapshot, name, health=Health.UNKNOWN)
+    return snapshot
+
+
+def with_queue(**changes: Any) -> Snapshot:
+    return with_balancer(calm(), "lb1", facts=BalancerFacts(backends=(Route(name="app", saturated=True, **changes),)))
+
+
+@pytest.mark.parametrize(
+    ("snapshot", "result", "condition", "code"),
+    [
+        (calm(), "yes", "HEALTHY", None),
+        (idle(), "not measured", "HEALTHY", None),
+        (with_probes(idle(), WORKING), "yes", "HEALTHY", None),
+        (with_probes(failing("app2"), WORKING), "partly", "CRITICAL", "server-failing"),
+        (failing(*SERVERS), "no", "NOT SERVING", "server-failing"),
+        (with_pools(calm(), "app2", **ERRORS), "yes", "DEGRADED", "server-failing"),
+        (with_pools(calm(), "app2", fault=Fault.STALLED), "partly", "CRITICAL", "server-failing"),
+        (with_queue(), "yes", "DEGRADED", "pool-saturated"),
+        (with_queue(**ERRORS), "partly", "CRITICAL", "pool-saturated"),
+        (with_frontend(calm(), "lb1", "lb2", **ERRORS), "no", "NOT SERVING", "requests-failing"),
+        (with_frontend(calm(), "lb2", closed=True), "yes", "DEGRADED", "frontend-closed"),
+        (with_frontend(calm(), "lb1", "lb2", closed=True), "no", "NOT SERVING", "frontend-closed"),
+        (with_frontend(calm(), "lb2", saturated=True), "partly", "CRITICAL", "frontend-full"),
+        (with_frontend(calm(), "lb2", sessions=80, limit=100), "yes", "HEALTHY", "frontend-nearly-full"),
+        (without_balancers(Health.DOWN), "no", "NOT SERVING", "balancer-down"),
+        (without_balancers(Health.UNKNOWN), "not measured", "UNKNOWN", "balancer-unknown"),
+        (without_health_checks(), "yes", "UNKNOWN", "all-servers-unknown"),
+        (with_probes(idle(), SILENT), "no", "NOT SERVING", "address-failing"),
+        (with_probes(calm(), SILENT), "yes", "HEALTHY", "probe-blocked"),
+        (with_probes(calm(), SILENT, replace(WORKING, name="other")), "partly", "CRITICAL", "address-failing"),
+        (with_probes(calm(), replace(SILENT, failure=ProbeFailure.ERROR)), "no", "NOT SERVING", "address-failing"),
+        (with_probes(idle(), WORKING, STANDBY), "yes", "DEGRADED", "address-failing"),
+        (with_probes(with_balancer(idle(), "lb1", health=Health.DOWN), SILENT), "no", "NOT SERVING", "balancer-down"),
+        (
+            with_probes(calm(), replace(SILENT, failure=ProbeFailure.EXPIRED)),
+            "no",
+            "NOT SERVING",
+            "frontend-certificate-expired",
+        ),
+        (
+            with_probes(calm(), replace(WORKING, certificate_expires_at=AT + timedelta(days=1))),
+            "yes",
+            "HEALTHY",
+            "frontend-certificate-expiring",
+        ),
+        (with_probes(unknown(), SILENT), "not measured", "UNKNOWN", "console-cut-off"),
+        (with_console(calm(), starved=True), "yes", "HEALTHY", None),
+        (with_console(failing("app2"), starved=True), "partly", "CRITICAL", "server-failing"),
+    ],
+)
+def test_answer_verdict_and_first_finding(snapshot: Snapshot, result: str, condition: str, code: str | None) -> None:
+    first = next(iter(snapshot.findings), None)
+    assert (snapshot.service.requests.result, verdict(snapshot).condition, first and first.code) == (
+        result,
+        condition,
+        code,
+    )
+    assert (first is not None and first.severity is Severity.CRITICAL) == (condition not in ("HEALTHY", "DEGRADED"))
+
+
+@pytest.mark.parametrize(
+    ("state", "code"), [({"starved": True}, "console-starved"), ({"suspended_s": 40}, "console-suspended")]
+)
+def test_a_disturbed_console_does_not_blame_the_cluster(state: dict[str, Any], code: str) -> None:
+    snapshot = with_console(with_probes(unknown(), SILENT), **state)
+    assert [finding.code for finding in snapshot.findings] == [code]
+    assert (verdict(snapshot).condition, snapshot.service.failing) == ("UNKNOWN", False)
+
+
+@pytest.mark.parametrize(("sticky", "action"), [(False, "drain"), (True, "maint")])
+def test_the_next_step_takes_the_failing_server_out(sticky: bool, action: str) -> None:
+    snapshot = with_pools(failing("app2"), "app2", sticky=sticky)
+    assert snapshot.findings[0].says == "app2 fails 100 % of its requests, but passes its health check."
+    assert next_step(snapshot.findings[0], snapshot).says == f"{action} app2"
+
+
+@pytest.mark.parametrize(
+    ("snapshot", "refused", "grade"),
+    [
+        (failing("app1"), False, Grade.SAFE),
+        (failing("app2"), False, Grade.DEGRADED),
+        (failing("app2", "app3"), True, Grade.UNSAFE),
+        (with_pools(failing("app2"), "app3", saturated=True), True, Grade.UNSAFE),
+        (failing(*SERVERS), False, Grade.UNSAFE),
+    ],
+)
+def test_a_failing_or_saturated_server_is_no_replacement(snapshot: Snapshot, refused: bool, grade: Grade) -> None:
+    plan = drain.plan(snapshot, "app1", drain.ACTION.values({}))
+    assert (bool(plan.refusals), plan.impact.grade) == (refused, grade)
+
+
+def test_a_closed_load_balancer_is_no_spare() -> None:
+    assert (calm().tolerates.balancers, with_frontend(calm(), "lb2", closed=True).tolerates.balancers) == (1, 0)
+
+
+@pytest.mark.parametrize("name", ["requests succeed", "every app server serves", "nothing critical"])
+def test_conditions_of_runbooks_follow_the_answer(name: str) -> None:
+    assert CONDITIONS[name](calm()).ok
+    assert not CONDITIONS[name](with_probes(idle(), SILENT)).ok
+    assert CONDITIONS[name](idle()).ok == (name != "requests succeed")

@@ -1,0 +1,45 @@
+"""Which frontends belong to a cluster, and what the counters of HAProxy mean."""
+
+import pytest
+
+from plugins.haproxy.answers import parse_stat
+from plugins.haproxy.config import parse_config
+from plugins.haproxy.traffic import read_counters, read_facts
+
+ROWS = parse_stat("""\
+# pxname,svname,type,status,scur,slim,stot,wretr,econ,hrsp_2xx,hrsp_5xx
+www,FRONTEND,0,OPEN,5,100,13,,,10,3
+shop,app1,2,UP,0,,22,9,3,10,0
+shop,BACKEND,1,UP,0,10,13,9,3,10,3
+intranet,FRONTEND,0,PAUSED,0,100,0,,,,
+wiki,wiki1,2,UP,0,,7,0,0,,
+wiki,BACKEND,1,UP,0,10,7,0,0,,
+stats,FRONTEND,0,OPEN,0,100,4,,,4,0
+stats,BACKEND,1,UP,0,10,0,0,0,0,0
+""")
+CONFIG = "backend shop\nbackend wiki\nfrontend intranet\n default_backend wiki\nfrontend www\n default_backend shop\n"
+
+
+def test_a_refused_request_counts_once_for_the_server_and_for_the_backend() -> None:
+    assert read_counters(ROWS[1]) == read_counters(ROWS[2]) == {"requests": 13, "errors": 3, "arrivals": 13}
+
+
+@pytest.mark.parametrize(
+    ("managed", "config", "errors"),
+    [
+        (["shop"], CONFIG, {"www": 3}),
+        (["shop"], CONFIG + " use_backend wiki if { path_beg /wiki }", {"www": None}),
+        (["shop"], CONFIG + " use_backend %[req.hdr(host)]", {"www": None}),
+        (["shop"], "", {}),
+        (["shop", "wiki"], "", {"www": 3, "intranet": 0}),
+    ],
+)
+def test_other_applications_are_not_counted(managed: list[str], config: str, errors: dict[str, int | None]) -> None:
+    frontends = read_facts(ROWS, managed, parse_config(config), None).frontends
+    assert {frontend.name: frontend.errors for frontend in frontends} == errors
+
+
+def test_the_global_limit_applies_and_tcp_mode_counts_no_answers() -> None:
+    facts = read_facts(ROWS, ["shop", "wiki"], {}, free_connections=2)
+    assert [(route.limit, route.closed) for route in facts.frontends] == [(7, False), (2, True)]
+    assert [route.counts_answers for route in facts.backends] == [True, False]
