@@ -23,6 +23,7 @@ from console.cluster.snapshot import (
     ReplicaSet,
     Route,
     ServiceState,
+    SetFacts,
     Size,
     Snapshot,
     SpareMember,
@@ -152,7 +153,9 @@ def unknown() -> Snapshot:
                 )
                 for server in was.app_servers
             ),
-            balancers=tuple(replace(balancer, **lost, writable=None) for balancer in was.balancers),
+            balancers=tuple(
+                replace(balancer, **lost, writable=None, facts=BalancerFacts()) for balancer in was.balancers
+            ),
             replica_set=replace(
                 was.replica_set,
                 operable=None,
@@ -404,6 +407,7 @@ def _member(number: int, primary: int) -> Member:
 def _replica_set(*members: Member, term: int | None) -> ReplicaSet:
     votes = sum(member.voting for member in members)
     return ReplicaSet(
+        facts=SetFacts(commit_wait_s=0.0),
         name="rs0",
         term=term,
         config_version=3,

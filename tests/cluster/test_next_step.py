@@ -98,6 +98,7 @@ def test_a_wrong_setting_of_the_cluster_file_is_named() -> None:
     for node in blind.nodes:
         blind = with_node(blind, node.name, health=Health.UNKNOWN, shell=False)
     [unread] = monitoring(blind)
+    assert unread.code == "requires-monitoring"
     assert next_step(unread, blind) == NextStep(says="add a [shell] table to the cluster file")
 
 

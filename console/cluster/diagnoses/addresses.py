@@ -29,7 +29,9 @@ def address_failing(snapshot: Snapshot) -> Iterator[Finding]:
             yield report(probe.name, f"{which} to {probe.name} fail: {probe.reason}.")
 
 
-@diagnosis("probe-blocked", warning=Rank.CONSOLE + 5, step="check the network from here to {subject}")
+@diagnosis(
+    "probe-blocked", warning=Rank.CONSOLE + 5, step="check the network from here to {subject}", from_silence=True
+)
 def probe_blocked(snapshot: Snapshot) -> Iterator[Finding]:
     """A probe gets no answer, but the load balancers count answers to clients at its address."""
     for probe in snapshot.probes:

@@ -158,7 +158,7 @@ async def test_a_fork_is_told_and_nothing_more_is_sent(journal: Journal, tmp_pat
     forged = next(iter(copy.kept))
     copy.kept[forged] = replace(copy.kept[forged], hash="f" * 64)
     state = await copier.turn("far")
-    assert state.forked
+    assert [finding.code for finding in state.findings] == ["journal-forked"]
     assert [str(finding.severity) for finding in state.findings] == ["critical"]
     assert state.says.startswith("journal copy far contains a DIFFERENT journal: record ")
 
