@@ -10,7 +10,7 @@ RELEASED = Path(__file__).parent.parent / "compat" / "released"
 RUNBOOKS = Path(__file__).parent.parent.parent / "console" / "runbooks"
 USER = RELEASED / "user"
 CONFIG = USER / "config" / "watchkeeper"
-JOURNAL = USER / "state" / "journal.sqlite3"
+JOURNAL = RELEASED / "efd75af" / "state" / "journal.sqlite3"
 RUNBOOK = "49ca8228"
 """An interrupted run of a runbook in that journal."""
 
