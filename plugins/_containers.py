@@ -92,6 +92,7 @@ class ContainerService:
         return ServiceView(
             node=node,
             state=STATES.get(word, ServiceState.UNKNOWN),
+            restarting=word == "restarting",
             reason=reason,
             forbidden=forbidden,
             stop_s=self._stop_s + ANSWER_S,

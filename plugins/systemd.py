@@ -45,7 +45,8 @@ class SystemdService:
             forbidden = await self._commands.forbidden([self._words("stop"), self._words("start")])
         except Unread as problem:
             return ServiceView(node=node, state=ServiceState.UNKNOWN, reason=str(problem))
-        return ServiceView(node=node, state=state, reason=reason, forbidden=forbidden)
+        restarting = properties["SubState"].startswith("auto-restart")
+        return ServiceView(node=node, state=state, reason=reason, forbidden=forbidden, restarting=restarting)
 
     async def turn(self, verb: Verb) -> None:
         """Start or stop the unit, and return when systemd has finished. Raises Refused with its error, or Unclear."""

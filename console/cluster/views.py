@@ -148,6 +148,8 @@ class ServiceView(Immutable, kw_only=True):
     """Why the user may not start and stop it; empty if it may, or if that is unknown."""
     stop_s: float | None = None
     """The service manager's time limit for a stop, if there is one."""
+    restarting: bool = False
+    """It has exited, and the service manager will start it again."""
 
 
 class SizeView(Immutable, kw_only=True):

@@ -8,7 +8,8 @@ import msgspec
 from console.cluster.snapshot import Health
 from console.cluster.views import BalancerView
 from console.ports.plugins import Context
-from console.ports.protocols import LineChange, Permission, RawDocument, Use
+from console.ports.protocols import LineChange, OldWorkers, Permission, RawDocument, Use
+from plugins._local import LocalShell
 from plugins.haproxy.written import WrittenConfig
 
 from .answers import (
@@ -31,7 +32,9 @@ from .persisting import Written
 from .raw import documents
 from .runtime import NotAnswered, NotReached, Runtime
 from .servers import pool_members
+from .stopped import StopDetector
 from .traffic import read_facts
+from .workers import read_old_workers
 
 CONFIG_EVERY_S = 30.0
 STATE = "show info; show servers state; show stat -1 7 -1"
@@ -69,6 +72,10 @@ class HAProxy(ServerCommands):
         self._config: Mapping[str, BackendFacts] = {}
         self._config_due_s = float("-inf")
         self._written = Written(settings, context, self._runtime)
+        self._stop = StopDetector(self._runtime, settings.config, settings.deadline_s)
+        self._host_shell = LocalShell() if self._runtime.on_this_machine else self._runtime.shell
+        if self._host_shell is None and context.shells and context.name in context.hosts:
+            self._host_shell = context.shells.on(context.hosts[context.name])
 
     async def look_at_configuration(self) -> BalancerView:
         """Read everything at once, and before that whether haproxy.cfg can be written."""
@@ -79,6 +86,7 @@ class HAProxy(ServerCommands):
         """All backends and servers, or the reason why they cannot be read."""
         try:
             process, rows, states = await self._read()
+            self._stop.note_answer()
             writable = self._level[1] if self._level else None
             self._version = process.version
             await self._refresh_config()
@@ -102,11 +110,22 @@ class HAProxy(ServerCommands):
                 pools=tuple(self._written.with_lines(self._pools[name]) for name in wanted if name in present),
                 servers=tuple(server for server in servers if server.backend in wanted),
             )
-        except (NotReached, NotAnswered) as problem:
+        except NotReached as problem:
+            cause = await self._stop.explain(problem)
+            return BalancerView(balancer=self._name, health=cause.health, reason=str(cause))
+        except NotAnswered as problem:
             return BalancerView(balancer=self._name, health=problem.health, reason=str(problem))
         except ParseError as problem:
             reason = f"cannot read the answer of HAProxy: {problem}"
             return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
+
+    async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
+        """The workers from before a reload, from the processes of its host."""
+        try:
+            current = parse_info(await self._runtime.ask("show info", self._runtime.deadline()))
+        except (NotReached, NotAnswered, ParseError) as problem:
+            return OldWorkers(problem=str(problem))
+        return await read_old_workers(self._host_shell, current, addresses, self._settings.deadline_s)
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
         """The three answers with the state of the process."""

@@ -21,9 +21,11 @@ SAFE_WORD = re.compile(r"[A-Za-z0-9_.:/@,=%()*+\[\]-]+")
 class NotReached(Exception):
     """The command was not sent; the message has the reason."""
 
-    def __init__(self, reason: str, health: Health = Health.UNKNOWN) -> None:
+    def __init__(self, reason: str, health: Health = Health.UNKNOWN, *, may_be_stopped: bool = False) -> None:
         super().__init__(reason)
         self.health = health
+        self.may_be_stopped = may_be_stopped
+        """A stopped HAProxy would cause this failure."""
 
 
 class NotAnswered(Exception):
@@ -88,6 +90,13 @@ class Runtime:
                 raise ValueError(f"socket {address!r} needs a [shell] table")
             self.shell = shells.on(parts.netloc)
 
+    @property
+    def on_this_machine(self) -> bool:
+        """The socket is a local file or a loopback port."""
+        return self.local or (
+            self.shell is None and (self._host in ("localhost", "::1") or self._host.startswith("127."))
+        )
+
     def deadline(self) -> float:
         """The deadline, by the event loop's clock, for an operation that starts now."""
         return asyncio.get_running_loop().time() + self._deadline_s
@@ -127,10 +136,11 @@ class Runtime:
     def _not_reached(self, error: Exception) -> NotReached:
         match error:
             case ShellError():
-                return NotReached(str(error))
+                return NotReached(str(error), may_be_stopped=True)
             case FileNotFoundError():
                 return NotReached(
-                    f"no such socket {self.where}: compare `socket` with the `stats socket` line in haproxy.cfg"
+                    f"no such socket {self.where}: compare `socket` with the `stats socket` line in haproxy.cfg",
+                    may_be_stopped=True,
                 )
             case PermissionError():
                 return NotReached(
@@ -138,7 +148,7 @@ class Runtime:
                     "or set `mode` on the `stats socket` line"
                 )
             case ConnectionRefusedError():
-                return NotReached(f"connection refused on {self.where}", Health.DOWN)
+                return NotReached(f"connection refused on {self.where}", Health.DOWN, may_be_stopped=True)
             case socket.gaierror():
                 return NotReached(f"host name {self._host} cannot be resolved")
         return NotReached(f"cannot open {self.where}: {getattr(error, 'strerror', None) or error}")

@@ -3,13 +3,13 @@ running process."""
 
 import asyncio
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from console.cluster.snapshot import Admin, Health
 from console.cluster.views import BalancerView
 from console.ports.plugins import Context
-from console.ports.protocols import MALFORMED, Permission, Refused, Unclear, Use
+from console.ports.protocols import MALFORMED, OldWorkers, Permission, Refused, Unclear, Use
 from plugins._api import Api, Where, said
 from plugins._http import Unfit
 from plugins.haproxy.runtime import safe_address, safe_name
@@ -77,6 +77,10 @@ class DataPlane:
         except MALFORMED as problem:
             reason = f"unexpected answer from the Data Plane API: {problem!r}"
         return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
+
+    async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
+        """The API reports only the age of the current worker."""
+        return OldWorkers(problem="the API does not report old workers", reloaded_s=(await self.look()).uptime_s or 0)
 
     async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
         """Set the state; maintenance is also written to the configuration, which has no drain.

@@ -5,23 +5,26 @@ It has no active health checks, and no counters for sessions and requests per se
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 import msgspec
 
 from console.cluster.snapshot import Admin, Health
 from console.cluster.views import BalancerView
 from console.ports.plugins import Context
-from console.ports.protocols import Permission, Refused, Shell, ShellError, Use
+from console.ports.protocols import OldWorkers, Permission, Refused, Shell, ShellError, Use
 from plugins._local import LocalShell
 from plugins._names import named
+from plugins._processes import ProcessesUnknown
 from plugins.nginx.written import WrittenConfig
 
 from .configuration import Configuration, Written, said_not_loaded
 from .edits import PARAMETERS, safe_name, safe_weight, statement, with_added, with_admin, with_weight, without
 from .pools import NO_DRAIN, backend_of, drains, pool_member, refuses_drain
 from .process import NotRunning, NotSeen, Running
+from .stopped import explain_missing_master
 from .upstreams import ServerLine, Upstream
+from .workers import read_old_workers
 
 LOCAL = "local"
 TRIED_EVERY_S = 30.0
@@ -57,9 +60,10 @@ class Nginx:
         self._name = context.name
         self._lines = context.lines
         host = settings.host or context.name
+        self._shell = _shell(host, context)
         self._configuration = Configuration(
             host,
-            _shell(host, context),
+            self._shell,
             settings.program,
             settings.pid_file,
             sudo=settings.sudo,
@@ -82,12 +86,22 @@ class Nginx:
                     self._version = process.master, await self._configuration.version()
                 return await self._view(process, written)
         except NotRunning as problem:
-            return BalancerView(balancer=self._name, health=Health.DOWN, reason=str(problem))
+            program, deadline_s = self._settings.program, self._settings.deadline_s
+            health, reason = await explain_missing_master(self._shell, program, str(problem), deadline_s)
+            return BalancerView(balancer=self._name, health=health, reason=reason)
         except (NotSeen, ShellError) as problem:
             return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=str(problem))
         except TimeoutError:
             reason = f"no answer within {self._settings.deadline_s:g} s"
             return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
+
+    async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
+        """The workers from before a reload, from the processes of its host."""
+        try:
+            master = (await self._configuration.processes()).master
+            return await read_old_workers(self._shell, master, addresses, self._settings.deadline_s)
+        except (NotSeen, NotRunning, ProcessesUnknown, ShellError) as problem:
+            return OldWorkers(problem=str(problem))
 
     async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
         """Idempotent. Raises Refused or Unclear."""

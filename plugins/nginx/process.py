@@ -21,7 +21,7 @@ class NotSeen(Exception):
 
 
 class NotRunning(Exception):
-    """nginx is not running."""
+    """The PID file names no running process."""
 
 
 class Running(Immutable):
@@ -44,10 +44,10 @@ async def running(shell: Shell, pid_file: str, deadline_s: float) -> Running:
     printed = await run("cat", "--", pid_file)
     master = whole(printed.stdout.strip())
     if master is None:
-        raise NotSeen(f"no process ID in {pid_file}: start nginx, or correct `pid_file` in the cluster file")
+        raise NotRunning(f"no process ID in {pid_file}")
     children = await run("cat", f"/proc/{master}/task/{master}/children")
     if children.status:
-        raise NotRunning(f"nginx is not running: {pid_file} names process {master}, which does not exist")
+        raise NotRunning(f"{pid_file} names process {master}, which was not found")
     pids = [pid for word in children.stdout.split() if (pid := whole(word)) is not None]
     about = [f"/proc/{pid}/{file}" for pid in (master, *pids) for file in ("stat", "cmdline")]
     seen = await run("grep", "-aH", "", "/proc/uptime", "/proc/stat", *about)
@@ -68,7 +68,8 @@ def _running(master: int, pids: Sequence[int], lines: dict[str, list[str]]) -> R
         raise NotSeen(f"unexpected content of /proc: {problem!r}") from None
     workers = {pid for pid in pids if pid in starts_s and _title(lines, pid) == WORKER}
     if not workers:
-        raise NotSeen(f"no worker of process {master} accepts requests")
+        error = NotSeen if _title(lines, master).startswith("nginx") else NotRunning  # a zombie, or a reused ID
+        raise error(f"no worker of process {master} accepts requests")
     return Running(master, uptime_s, frozenset(workers), booted_s + min(starts_s[pid] for pid in workers))
 
 

@@ -2,7 +2,8 @@
 
 import asyncio
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from datetime import datetime
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -10,7 +11,7 @@ from console.cluster.snapshot import Admin, Backend, Health
 from console.cluster.text import whole
 from console.cluster.views import BalancerView
 from console.ports.plugins import Context
-from console.ports.protocols import MALFORMED, Permission, Refused, Use
+from console.ports.protocols import MALFORMED, OldWorkers, Permission, Refused, Use
 from plugins._api import Answer, Api, Where, said
 from plugins._http import Unfit
 from plugins._names import named
@@ -83,6 +84,16 @@ class NginxPlus:
         except MALFORMED as problem:
             reason = f"unexpected answer from the API: {problem!r}"
             return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
+
+    async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
+        """The API reports only the time of the last reload."""
+        try:
+            status = await self._api.get("nginx")
+            now, loaded = (datetime.fromisoformat(status[key]) for key in ("timestamp", "load_timestamp"))
+            reloaded_s = (now - loaded).total_seconds()
+        except (Unfit, *MALFORMED):
+            reloaded_s = 0.0
+        return OldWorkers(problem="the API does not report old workers", reloaded_s=reloaded_s)
 
     async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
         """Idempotent. Raises Refused or Unclear."""

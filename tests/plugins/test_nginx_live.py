@@ -176,14 +176,15 @@ async def test_the_commands_tell_the_edit_and_the_reload(nginx: Nginx) -> None:
     assert told.endswith(" -s reload")
 
 
-async def test_one_that_does_not_run_is_down_and_one_without_a_pid_file_is_unknown(
+async def test_a_running_nginx_with_a_stale_or_missing_pid_file_is_unknown(
     running: NginxProcess, tmp_path: Path
 ) -> None:
+    await within(Nginx(running.settings, Context(name="lb1")).look, lambda view: view.health is Health.UP, "up")
     running.folder.joinpath("old.pid").write_text("4194305\n")  # more than Linux allows
     settings = running.settings
     settings.pid_file = str(running.folder / "old.pid")
     gone = await Nginx(settings, Context(name="lb1")).look()
-    assert (gone.health, "does not exist" in gone.reason) == (Health.DOWN, True)
+    assert (gone.health, "was not found; nginx runs as" in gone.reason) == (Health.UNKNOWN, True)
     settings.pid_file = str(tmp_path / "none.pid")
     unknown = await Nginx(settings, Context(name="lb1")).look()
     assert (unknown.health, "correct `pid_file`" in unknown.reason) == (Health.UNKNOWN, True)

@@ -59,6 +59,30 @@ class EndsSessions(Protocol):
         ...
 
 
+class OldWorkers(Immutable, kw_only=True):
+    """The processes of a load balancer that still serve clients with the configuration from before a reload."""
+
+    process_ids: tuple[int, ...] = ()
+    connections: int | None = None
+    """At most this many connections from them to the server; None if unknown."""
+    reloaded_s: float = 0.0
+    """Seconds since the last reload; 0 if unknown."""
+    problem: str = ""
+    """Why they cannot be seen; empty if they can."""
+
+
+@runtime_checkable
+class FindsOldWorkers(Protocol):
+    """A load balancer whose old workers finish their requests after a reload.
+
+    If it counts no sessions, every change must be a reload: a server in maintenance then has only those of old workers.
+    """
+
+    async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
+        """Called only while a step waits for the sessions of the server with these addresses."""
+        ...
+
+
 @runtime_checkable
 class AddsServers(Protocol):
     """A load balancer to which servers can be added, and from which they can be deleted, at run time."""
