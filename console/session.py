@@ -222,9 +222,10 @@ class Session:
     def interrupted_plan(self, run: str) -> "Plan":
         """The stored plan of an interrupted run. Raises PlanError or JournalError."""
         from console.change import interrupted
+        from console.change.pools.down_balancers import adapt_stored_plan
 
         journal = self._live_cluster().journal
-        return interrupted.stored_plan(journal, interrupted.find(journal, run))
+        return adapt_stored_plan(interrupted.stored_plan(journal, interrupted.find(journal, run)), self.snapshot)
 
     async def reconcile(self, run: str) -> "tuple[StepObservation, ...]":
         """Check which steps of an interrupted run are in effect, and record it. Raises PlanError or JournalError."""
@@ -361,6 +362,7 @@ class Session:
             journal=self.journal,
             lease_store=self.lease_store,
             safety=self.file.table.safety,
+            secrets=tuple(self._secrets),
         )
 
 

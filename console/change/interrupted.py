@@ -12,6 +12,7 @@ from console.change.live_cluster import LiveCluster
 from console.change.plan import Check, Plan, PlanError, refusals
 from console.change.plan_storage import NotStored, decoded
 from console.change.planning import make_plan
+from console.change.pools.down_balancers import adapt_stored_plan, drop_skipped_pools
 from console.change.prediction import outage
 from console.change.preflight import NEXT_COMMANDS, check_confirmation, check_typed_cluster
 from console.change.reconcile import StepObservation, StepState, cannot_be_undone, look_again, next_step, settled
@@ -48,6 +49,7 @@ async def reconcile(cluster: LiveCluster, run: str) -> tuple[StepObservation, ..
     plan = stored_plan(cluster.journal, found)
     began_s = time.monotonic()
     snapshot = await cluster.watch.look(background=False, nodes=(plan.target,))
+    plan = adapt_stored_plan(plan, snapshot)
     observations = look_again(plan, found.begun, snapshot, time.monotonic() - began_s)
     while not settled(plan, observations) and time.monotonic() - began_s < SETTLES_WITHIN_S:
         await asyncio.sleep(LOOK_EVERY_S)
@@ -78,6 +80,7 @@ async def check_resumed_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -
     """Check a run that is resumed; return the first step to run. Raises RunRefused, PlanError or JournalError."""
     check_confirmation(run, lock)
     observations = await reconcile(cluster, run.id)  # raises PlanError if another console has closed the run
+    _check_skipped(run, cluster, lock)
     first = next_step(run.plan, observations)
     await _report(run, observations, first)
     if first <= len(run.plan.steps) and (failed := _failed_checks(run.plan, cluster)):
@@ -89,6 +92,7 @@ async def check_rollback(run: Run, cluster: LiveCluster, lock: ClusterLock) -> i
     """Check a run that is rolled back; return the last step that had started. Raises like `check_resumed_run`."""
     check_typed_cluster(run, lock)
     observations = await reconcile(cluster, run.id)
+    _check_skipped(run, cluster, lock)
     await _report(run, observations)
     if reason := cannot_be_undone(run.plan, observations):
         raise RunRefused(f"{reason}; {NEXT_COMMANDS.format(run.id)}")
@@ -96,6 +100,16 @@ async def check_rollback(run: Run, cluster: LiveCluster, lock: ClusterLock) -> i
     if reason := outage(cluster.watch.snapshot(), reversed(started)):
         raise RunRefused(f"{reason}. `watchkeeper journal resume {run.id}` completes the change instead")
     return len(observations)
+
+
+def _check_skipped(run: Run, cluster: LiveCluster, lock: ClusterLock) -> None:
+    """Raises RunRefused unless the run skips exactly the load balancers that are down now, and that was confirmed."""
+    stored = stored_plan(cluster.journal, find(cluster.journal, run.id))
+    current = adapt_stored_plan(stored, cluster.watch.snapshot())
+    if current.hash != run.plan.hash:
+        raise RunRefused(f"the cluster has changed since this plan was shown: {run.plan.difference(current)}")
+    if current is not stored:
+        check_confirmation(run, lock)
 
 
 async def _report(run: Run, observations: Sequence[StepObservation], first: int = 1) -> None:
@@ -113,4 +127,4 @@ def _failed_checks(plan: Plan, cluster: LiveCluster) -> Sequence[Check]:
     snapshot, resume_checks = cluster.watch.snapshot(), action_named(plan.action).resume_checks
     if resume_checks is None:
         return make_plan(cluster.reach, snapshot, plan.action, plan.target, plan.parameters).refusals
-    return [check for check in resume_checks(snapshot, plan) if not check.ok and not check.warns]
+    return [check for check in resume_checks(drop_skipped_pools(snapshot), plan) if not check.ok and not check.warns]

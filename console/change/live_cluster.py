@@ -20,6 +20,8 @@ class LiveCluster(Immutable, kw_only=True):
     lease_store: LeaseStore | None
     """None: there is no lease, and only the lock of this machine applies."""
     safety: SafetyTable
+    secrets: tuple[str, ...] = ()
+    """Masked in the log lines that a run shows."""
 
     async def record(self, run: Run, kind: str, **fields: Any) -> None:
         """Write one record of a run to the journal. Raises JournalError."""

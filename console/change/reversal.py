@@ -7,6 +7,7 @@ from msgspec.structs import replace
 from console.change.action import Value
 from console.change.plan import Plan
 from console.change.pools.add_server import lacking
+from console.change.pools.down_balancers import drop_skipped_pools
 from console.cluster.immutable import Immutable
 from console.cluster.snapshot import Admin, ServiceState, Size, Snapshot
 
@@ -25,7 +26,7 @@ class Reversal(Immutable, kw_only=True):
 def way_back(plan: Plan, before: Snapshot) -> Reversal | None:
     """The action that restores the state before the plan; None if there is none, or if that state was mixed."""
     found = WAYS.get(plan.action)
-    back = found(plan, before) if found else None
+    back = found(plan, drop_skipped_pools(before)) if found else None
     if back is None or back.action == "drain" or plan.parameters.get("persist") != "yes":
         return back
     return replace(back, parameters=(*back.parameters, ("persist", "yes")))  # the configuration file was changed, too

@@ -9,6 +9,7 @@ from console.change.operation import Op
 from console.change.run import Run
 from console.cluster.immutable import Immutable
 from console.ports.protocols import Refused, Unclear
+from console.ports.raw import without
 
 OP_DEADLINE_S = 30.0
 """Deadline for the answer to one operation, unless its step allows more."""
@@ -56,8 +57,8 @@ class Sender:
         try:
             async with asyncio.timeout(deadline_s):
                 await op.apply(self._cluster.reach)
-        except Refused as refusal:
-            return Answer(accepted=False, refused=True, says=str(refusal))
+        except Refused as refusal:  # it may quote a log
+            return Answer(accepted=False, refused=True, says=without(self._cluster.secrets, str(refusal)))
         except (Unclear, TimeoutError) as lost:
             return Answer(accepted=False, refused=False, says=str(lost) or f"no answer within {deadline_s:g} s")
         except Exception as error:  # noqa: BLE001 - a plugin can fail after it has sent the command

@@ -13,12 +13,16 @@ from msgspec.structs import replace
 from console.change.cluster_lock import ClusterLock, LockLost
 from console.change.events import EventKind, Outcome, sentences
 from console.change.live_cluster import LiveCluster
+from console.change.nodes.failed_start import ExitDetector, read_last_lines
+from console.change.nodes.operations import TurnService
 from console.change.operation import Op, Wait
 from console.change.plan import Step
+from console.change.pools.proofs import NoSessions
 from console.change.precondition import unexpected
 from console.change.proof import Proof, ProofResult
+from console.change.proof_reader import ProofReader
 from console.change.run import Run
-from console.change.sender import Sender
+from console.change.sender import Answer, Sender
 from console.change.service_guard import ServiceGuard
 
 LOOK_EVERY_S = 0.1
@@ -42,6 +46,8 @@ class StepRunner:
         self._guard = ServiceGuard(run, cluster.watch)
         self._ended = 0
         """The last step whose remaining sessions were ended."""
+        self._start: ExitDetector | None = None
+        """Follows the service that this run has started, until the run stops it."""
 
     @property
     def has_sent(self) -> bool:
@@ -113,12 +119,16 @@ class StepRunner:
         """Result of the proof; None if a stop ended a step that only waits. Raises LockLost before the operation."""
         began_s = time.monotonic()
         answer = await self._sender.send(number, step.op, step.does, step.patience_s)
+        await self._follow_service(number, step.op, answer)
         if answer.refused and not (step.unsettles and await self._holds_anyway(step.proof, began_s)):
             return ProofResult(False, answer.says, unchanged=True)
         if not answer.accepted:
             message = sentences(answer.says, "Result unknown, checking the cluster")
             await self._run.tell(EventKind.UNKNOWN, number, message)
-        result = await self._prove(number, step, began_s)
+        reader = ProofReader(step.proof, self._cluster, began_s, step.patience_s, self._start)
+        result = await self._prove(number, step, reader)
+        if reader.service_exited:
+            await self._show_log(number)
         if result is None:
             return None
         outcome = "success" if result.holds else "failure"
@@ -131,6 +141,17 @@ class StepRunner:
             return replace(result, says=f"timed out after {step.patience_s:g} s: {result.says}")
         return result
 
+    async def _follow_service(self, number: int, op: Op, answer: Answer) -> None:
+        """After a start, watch for an exit of the service; if the start has failed, show its log."""
+        if isinstance(op, TurnService):
+            self._start = ExitDetector(op.node, confirmed=answer.accepted) if op.verb == "start" else None
+            if self._start and answer.refused:
+                await self._show_log(number)
+
+    async def _show_log(self, number: int) -> None:
+        for line in await read_last_lines(self._cluster.reach, self._run.plan.target, self._cluster.secrets):
+            await self._run.tell(EventKind.DOING, number, line)
+
     async def _holds_anyway(self, proof: Proof, began_s: float) -> bool:
         """After a refusal: the replica set may have elected by itself the Primary that this step was for."""
         while True:
@@ -139,13 +160,13 @@ class StepRunner:
                 return holds
             await asyncio.sleep(LOOK_EVERY_S)
 
-    async def _prove(self, number: int, step: Step, began_s: float) -> ProofResult | None:
+    async def _prove(self, number: int, step: Step, reader: ProofReader) -> ProofResult | None:
         """Wait until the proof holds for `steady_s`, the step times out, or (for a wait) the run is stopped."""
         ends_s: float | None = time.monotonic() + step.patience_s
         held_since_s: float | None = None
         reported = ""
         while True:
-            result, now_s = self._look(step.proof, began_s), time.monotonic()
+            result, now_s = await reader.evaluate(sessions_ended=bool(self._ended)), time.monotonic()
             if result.holds:
                 held_since_s = now_s if held_since_s is None else held_since_s
                 if now_s - held_since_s >= step.steady_s:
@@ -155,7 +176,7 @@ class StepRunner:
             else:
                 held_since_s = None
                 if ends_s is not None and now_s >= ends_s:
-                    ends_s = await self._at_deadline(number, step, result)
+                    ends_s = await self._at_deadline(number, step, result, reader)
                     if ends_s == 0:
                         return result
                 if step.asks and not result.blind and result.says != reported:
@@ -171,18 +192,19 @@ class StepRunner:
             raise ServiceHarmed(harm)
         return bool(self._run.stopped_by)
 
-    async def _at_deadline(self, number: int, step: Step, result: ProofResult) -> float | None:
+    async def _at_deadline(self, number: int, step: Step, result: ProofResult, reader: ProofReader) -> float | None:
         """New deadline by the monotonic clock; None: no deadline; 0: give up."""
-        choice = await self._choice(number, step, result) if step.asks else "undo"
+        choice = await self._choice(number, step, result, reader) if step.asks else "undo"
         if choice == "wait":
             return None
-        if choice == "end-sessions" and step.ends:
+        if choice == "end-sessions":
             self._ended = number
             self._guard.expect_interruption()
-            await self._sender.send(number, step.ends, "end the remaining sessions", step.patience_s)
+            if step.ends:
+                await self._sender.send(number, step.ends, "end the remaining sessions", step.patience_s)
         return 0 if choice == "undo" else time.monotonic() + step.patience_s
 
-    async def _choice(self, number: int, step: Step, result: ProofResult) -> str:
+    async def _choice(self, number: int, step: Step, result: ProofResult, reader: ProofReader) -> str:
         run = self._run
         preset = str(run.plan.parameters.get("at-deadline", "ask"))
         if preset == "end-sessions" and self._ended == number:
@@ -193,7 +215,8 @@ class StepRunner:
         question = f"{result.says} after {step.patience_s:g} s: {', '.join(step.asks)}?"
         await run.tell(EventKind.DOING, number, question, step.asks)
         while run.choice is None or run.choice not in step.asks:
-            if run.stopped_by or self._look(step.proof, time.monotonic() - step.patience_s).holds:
+            result = await reader.evaluate()
+            if run.stopped_by or result.holds or result.final:
                 return "extend"  # a stop ends the wait; without sessions there is nothing to choose
             await asyncio.sleep(LOOK_EVERY_S)
         return run.choice
@@ -219,12 +242,20 @@ class StepRunner:
 
     async def _roll_back_step(self, number: int, step: Step, undo: Op) -> str:
         """Roll back one step and verify it; return why it failed, or an empty string. Raises LockLost."""
+        if isinstance(undo, TurnService) and undo.verb == "stop":
+            await self._finish_requests(number)
         answer = await self._sender.send(number, undo, f"roll back: {step.does}", step.patience_s, rolls_back=True)
         began_s = time.monotonic()
         seen = ProofResult(answer.accepted, answer.says)
-        while step.undone is not None:
+        await self._follow_service(number, undo, answer)
+        start = self._start if isinstance(undo, TurnService) else None
+        reader = step.undone and ProofReader(step.undone, self._cluster, began_s, step.patience_s, start)
+        while reader:
             # Also after a refusal: a node that refused the step itself is unchanged.
-            seen = self._look(step.undone, began_s)
+            seen = await reader.evaluate()
+            if reader.service_exited:
+                await self._show_log(number)
+                break
             if answer.refused and not seen.holds:
                 seen = replace(seen, says=f"{answer.says}; {seen.says}")
             lasted_s = time.monotonic() - began_s
@@ -237,6 +268,20 @@ class StepRunner:
             return f"step {number} could not be rolled back: {seen.says}"
         await self._run.tell(EventKind.UNDONE, number, seen.says)
         return ""
+
+    async def _finish_requests(self, number: int) -> None:
+        """Before a rollback stops a server that may have had traffic again, repeat the wait up to its deadline."""
+        waits = [step for step in self._run.plan.steps[:number] if isinstance(step.proof, NoSessions)]
+        if not waits:
+            return
+        wait = waits[-1]
+        await self._run.tell(EventKind.DOING, number, wait.does)
+        reader = ProofReader(wait.proof, self._cluster, time.monotonic(), wait.patience_s)
+        ends_s = time.monotonic() + wait.patience_s
+        while not (await reader.evaluate(sessions_ended=bool(self._ended))).holds:
+            if time.monotonic() >= ends_s:
+                break
+            await asyncio.sleep(LOOK_EVERY_S)
 
     def _look(self, proof: Proof, began_s: float) -> ProofResult:
         """Evaluate the proof on data read after `began_s` only."""

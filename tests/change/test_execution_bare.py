@@ -56,6 +56,7 @@ async def test_a_server_of_a_mixed_set_is_drained_where_it_can_be_and_in_mainten
             "drain app2 on lb1",
             "wait until app2 has no sessions",
             "put app2 into maintenance on every load balancer",
+            "wait until app2 has no requests in flight",
         ]
         assert [note for note in plan.notes if note.startswith("No drain in app on lb2 and web on lb2")]
         assert await finished(session.start(plan, YES)) is Outcome.DONE
@@ -63,12 +64,15 @@ async def test_a_server_of_a_mixed_set_is_drained_where_it_can_be_and_in_mainten
         assert told(world, "lb2") == ["set server app/app2 state maint", "set server web/app2 state maint"]
 
 
-async def test_where_nothing_drains_maintenance_is_one_step(tmp_path: Path) -> None:
+async def test_where_nothing_drains_maintenance_is_followed_by_a_grace_period(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, "lb1", "lb2")
         run = session.start(session.plan("maint", "app2"), YES)
         assert await finished(run) is Outcome.DONE
-        assert len(run.plan.steps) == 1
+        assert len(run.plan.steps) == 2
+        output = "\n".join(event.says for event in run.events)
+        assert "the sessions of app2 on lb1 cannot be seen: the grace period of 1 s is over" in output
+        assert "no session left" not in output
 
 
 async def test_a_drain_that_one_balancer_has_not_is_refused_with_what_does_nearly_the_same(tmp_path: Path) -> None:
@@ -140,12 +144,13 @@ async def test_a_server_that_is_not_well_when_it_joins_a_mixed_set_is_gone_again
         assert world.places("app4") == set()
 
 
-async def test_a_restart_of_a_server_goes_without_a_wait_where_none_can_be_had(tmp_path: Path) -> None:
+async def test_a_restart_of_a_server_waits_although_sessions_are_not_counted(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, "lb1", "lb2")
         plan = session.plan("restart", "app2")
-        assert [step.does for step in plan.steps][:2] == [
+        assert [step.does for step in plan.steps][:3] == [
             "put app2 into maintenance on every load balancer",
+            "wait until app2 has no requests in flight",
             "stop the service of app2",
         ]
         run = session.start(plan, YES)

@@ -104,7 +104,7 @@ async def test_a_server_that_does_not_start_again_stays_out_of_the_pools_and_tha
         assert outcome is Outcome.UNKNOWN
         assert world.admins("app2") == {Admin.MAINT}
         assert "app2: job failed, see its log" in run.events[-1].says
-        assert "step 4 could not be rolled back" in run.events[-1].says
+        assert "step 5 could not be rolled back" in run.events[-1].says
 
 
 async def test_a_stopped_server_stays_out_until_it_is_started(tmp_path: Path) -> None:

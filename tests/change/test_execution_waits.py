@@ -128,7 +128,7 @@ async def test_a_stop_ends_a_wait_at_once_and_says_what_stays(tmp_path: Path, at
         run.stop("SIGHUP")
         assert await asyncio.wait_for(run.finished(), 1) is Outcome.PARTIAL
         assert run.events[-1].says.startswith(
-            "stopped by SIGHUP after step 1 of 3. Completed steps remain; `watchkeeper journal resume "
+            "stopped by SIGHUP after step 1 of 4. Completed steps remain; `watchkeeper journal resume "
         )
         assert world.admins("app2") == {Admin.DRAIN}
         assert session.journal

@@ -29,10 +29,10 @@ HOLD = Hold(
     since=datetime(2026, 11, 23, tzinfo=UTC),
     until=None,
 )
-RECORDS = 12
-"""Of a maint that is done: confirmed, three steps of three, the hold, finished."""
-RESTART_RECORDS = 20
-"""Of a restart that is done: confirmed, six steps of three, finished."""
+RECORDS = 15
+"""Of a maint that is done: confirmed, four steps of three, the hold, finished."""
+RESTART_RECORDS = 23
+"""Of a restart that is done: confirmed, seven steps of three, finished."""
 
 
 WHOLE: dict[str, "Whole"] = {}
@@ -188,7 +188,7 @@ async def test_a_restart_that_was_killed_leaves_no_server_standing(tmp_path: Pat
 
 
 async def test_a_restart_that_was_killed_goes_back_too(tmp_path: Path) -> None:
-    async with killed(tmp_path, 13, action="restart") as (session, world, run):
+    async with killed(tmp_path, 16, action="restart") as (session, world, run):
         assert world.stopped == {"app2"}
         undone = session.undo(run, Confirmation("go back"))
         assert await finished(undone) is Outcome.DONE, last(undone)
@@ -226,7 +226,7 @@ async def test_the_steps_are_told_as_they_are_seen_before_anything_is_done(tmp_p
         await finished(resumed)
         first, second, third = [event.says for event in resumed.events[:3]]
         assert first.startswith("drain app2 on every load balancer: applied: app2 is draining on")
-        assert second.startswith("wait until app2 has no sessions: applied: no session left")
+        assert second.startswith("wait until app2 has no sessions: applied: no session is counted")
         assert third.startswith("put app2 into maintenance on every load balancer: not applied: ")
         assert session.journal
         found = [r.detail["found"] for r in session.journal.records() if r.kind == "step.reconciled"]
@@ -312,7 +312,7 @@ async def test_a_run_that_was_stopped_keeps_nobody_from_anything_and_can_still_g
             assert f"`watchkeeper journal resume {run.id}` resumes the run, `undo {run.id}` rolls it back" in last(run)
             [left] = session.unfinished()
             assert (left.run, left.ended, left.blocks) == (run.id, "partial", False)
-            assert "stopped after step 1 of 3; last started: " in left.says
+            assert "stopped after step 1 of 4; last started: " in left.says
             world.set_sessions("app2", 0)
             assert await finished(getattr(session, way)(run.id, YES)) is Outcome.DONE
             assert session.unfinished() == []

@@ -61,8 +61,8 @@ def recorded(session: Session, run: Run) -> tuple[str, str]:
 @pytest.mark.parametrize(
     ("last", "outcome", "remains"),
     [
-        (1, Outcome.PARTIAL, "after step 1 of 3. Completed steps remain"),
-        (2, Outcome.PARTIAL, "after step 2 of 3. Completed steps remain"),
+        (1, Outcome.PARTIAL, "after step 1 of 4. Completed steps remain"),
+        (2, Outcome.PARTIAL, "after step 2 of 4. Completed steps remain"),
         (
             3,
             Outcome.UNKNOWN,
@@ -115,7 +115,7 @@ async def test_a_hold_is_not_stored_for_other_consoles_after_the_loss(
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
         during[0] = lambda: None
-        during[3] = lambda: lose("lease", world, tmp_path)
+        during[4] = lambda: lose("lease", world, tmp_path)
         run = session.start(session.plan("maint", "app2"), YES)
         assert await finished(run) is Outcome.DONE
         assert "the hold was recorded in the local journal only" in run.events[-1].says

@@ -1,14 +1,16 @@
 """The checks before a node is taken out of service and its service is stopped."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from console.change.action import Value
 from console.change.members import absence
 from console.change.nodes.service import NodeParts, find, step_down_plan
 from console.change.plan import Check, Plan
 from console.change.pools import servers as pool
+from console.change.pools.down_balancers import find_skipped
 from console.cluster.finding import listed
-from console.cluster.snapshot import Admin, Node, ServiceState, Snapshot
+from console.cluster.fresh import fresh, seen
+from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
 
 
 def checks(snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Value]) -> tuple[Check, ...]:
@@ -44,11 +46,22 @@ def _role_checks(snapshot: Snapshot, parts: NodeParts) -> tuple[Check, ...]:
     if "member" in roles and parts.member is None and not snapshot.replica_set.known:
         value = "unknown, its configuration has not been read"
         checks.append(Check(says=f"{name} in the replica set", ok=False, value=value, limit="known"))
-    unread = [balancer.name for balancer in snapshot.balancers if balancer.age_s is None]
-    if "app" in roles and parts.server is None and unread:
-        value = f"unknown, never read from {listed(unread)}"
-        checks.append(Check(says=f"{name} in the backends", ok=False, value=value, limit="known"))
+    if "app" in roles and parts.server is None:
+        checks += _unread_checks(snapshot, name)
     return tuple(checks)
+
+
+def _unread_checks(snapshot: Snapshot, name: str) -> Iterator[Check]:
+    """A server in no known backend may still get traffic from a load balancer that cannot be read."""
+    skipped = find_skipped(snapshot)
+    if never_read := [balancer.name for balancer in snapshot.balancers if balancer.age_s is None]:
+        value = f"unknown, never read from {listed(never_read)}"
+        yield Check(says=f"{name} in the backends", ok=False, value=value, limit="known")
+    for balancer in snapshot.balancers:
+        if balancer.name in (*skipped, *never_read) or (balancer.health is Health.UP and fresh(balancer.age_s)):
+            continue
+        value = f"unknown: {balancer.reason or seen(balancer.age_s)}"
+        yield Check(says=f"{name} in the backends of {balancer.name}", ok=False, value=value, limit="known")
 
 
 def _server_checks(snapshot: Snapshot, parts: NodeParts) -> tuple[Check, ...]:

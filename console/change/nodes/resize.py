@@ -13,6 +13,7 @@ from console.change.nodes.proofs import ServiceIs, SizeIs, size_words
 from console.change.nodes.size_checks import size_checks
 from console.change.operation import Wait
 from console.change.plan import Plan, PlanError, Step
+from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.bytesize import ByteSize, amount
 from console.cluster.sizing import MIB, cache_for
 from console.cluster.snapshot import ServiceState, Size, Snapshot
@@ -172,7 +173,7 @@ ACTION = Action(
     name="resize",
     does="Change the memory, CPUs, cache or workers of a node, taking it out of service if needed",
     tier="node",
-    plan=plan,
+    plan=skip_down_balancers(plan),
     resume_checks=node_checks.resume_checks,
     parameters=PARAMETERS,
     settings=settings,

@@ -6,6 +6,7 @@ from console.change.action import Action, Value
 from console.change.nodes import checks as node_checks
 from console.change.nodes import service as node
 from console.change.plan import Plan
+from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.snapshot import Snapshot
 
 
@@ -30,7 +31,7 @@ ACTION = Action(
     name="restart",
     does="Take a node out of service, restart its service, and put it back",
     tier="node",
-    plan=plan,
+    plan=skip_down_balancers(plan),
     resume_checks=node_checks.resume_checks,
     parameters=node.PARAMETERS,
     targets=node.targets,

@@ -116,7 +116,7 @@ def stopped(snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Value
     deadline_s = float(parameters["deadline"])
     stepped_down = step_down_plan(snapshot, parts)
     return (
-        *(pool.taken_out(snapshot, parts.server, deadline_s) if parts.server else ()),
+        *(pool.taken_out(snapshot, parts.server, deadline_s, stops=True) if parts.server else ()),
         *(stepped_down.steps if stepped_down else ()),
         _stop(parts),
     )
@@ -152,7 +152,8 @@ def impact_of(snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Val
     if parts.member or (parts.replicates and absence.is_needed_for_default(snapshot, parts.node.name)):
         after, absence_s = without_member(snapshot, parts.node.name), float(parameters["absence"])
         return impact(snapshot, after, tier="replica_set", absence_s=absence_s)
-    return impact(snapshot, without_server(snapshot, parts.node.name), tier="app")
+    found = impact(snapshot, without_server(snapshot, parts.node.name), tier="app")
+    return found if found.before.servers_known else replace(found, says="unknown: no load balancer can be read")
 
 
 def fingerprint(snapshot: Snapshot, parts: NodeParts) -> tuple[tuple[str, str], ...]:

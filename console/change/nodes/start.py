@@ -14,6 +14,7 @@ from console.change.operation import Wait
 from console.change.plan import Check, Holding, Plan, Step
 from console.change.pools import ready, reload
 from console.change.pools import servers as pool
+from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.proofs import Serves
 from console.change.proof import Proof
 from console.cluster.duration import Duration
@@ -149,7 +150,7 @@ ACTION = Action(
     name="start",
     does="Start the service of a node, and wait until it works",
     tier="node",
-    plan=plan,
+    plan=skip_down_balancers(plan),
     resume_checks=_resume_checks,
     parameters=PARAMETERS,
     targets=lambda snapshot: tuple(node.name for node in snapshot.nodes if node.has_service),

@@ -7,6 +7,7 @@ from console.change.nodes import checks as node_checks
 from console.change.nodes import service as node
 from console.change.plan import Holding, Plan
 from console.change.pools import reload
+from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 
 
@@ -38,7 +39,7 @@ ACTION = Action(
     name="stop",
     does="Take a node out of service and stop its service, for example to install a patch",
     tier="node",
-    plan=plan,
+    plan=skip_down_balancers(plan),
     resume_checks=node_checks.resume_checks,
     parameters=node.PARAMETERS,
     targets=node.targets,

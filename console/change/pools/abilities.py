@@ -4,6 +4,7 @@ from collections.abc import Iterable
 
 from console.change.plan import Check
 from console.change.pools.operations import BackendServer
+from console.change.pools.session_wait import GRACE_S
 from console.cluster.finding import listed
 from console.cluster.snapshot import AppServer, PoolMember, Snapshot
 
@@ -36,20 +37,23 @@ def drain_checks(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
 
 
 def undrained_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
-    """The backends in which maintenance starts without a drain or without waiting for sessions, and why."""
+    """The backends in which maintenance starts without a drain or without a count of sessions, and why."""
     undrained: dict[str, list[PoolMember]] = {}
     for pool in server.pools:
         if (backend := snapshot.backend(pool.balancer, pool.backend)) and backend.refuses_drain:
             undrained.setdefault(backend.refuses_drain, []).append(pool)
-    uncounted = [pool for pool in server.pools if drains(snapshot, pool) and pool.sessions is None]
+    uncounted = [pool for pool in server.pools if pool.sessions is None]
     notes = [
         f"No drain in {_places(pools)}: {why}. Maintenance stops new requests to {server.name} and lets requests in "
-        "flight finish; their number cannot be read."
+        "flight finish."
         for why, pools in undrained.items()
     ]
     if uncounted:
         where = _places(uncounted)
-        notes.append(f"The number of sessions of {server.name} in {where} is unknown: the plan does not wait for them.")
+        notes.append(
+            f"The number of sessions of {server.name} in {where} is unknown: the plan waits for the old workers of "
+            f"the load balancer or, if they cannot be seen, for a grace period of up to {GRACE_S:g} s."
+        )
     return tuple(notes)
 
 

@@ -11,6 +11,7 @@ from console.change.action import Action, Parameter, Value
 from console.change.plan import Check, Holding, Plan, PlanError
 from console.change.pools import persist, ramp
 from console.change.pools import servers as pool
+from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.new_server import joining_notes, line_of
 from console.change.pools.operations import AddServers, BackendServer, Entry
 from console.cluster.duration import Duration
@@ -174,7 +175,7 @@ ACTION = Action(
     name="add-server",
     does="Add a spare application server to every pool, and raise its weight in steps while no request fails",
     tier="app",
-    plan=plan,
+    plan=skip_down_balancers(plan),
     parameters=PARAMETERS,
     targets=targets,
     resume_checks=_resume_checks,

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable
 
 from console.change.plan import Check
+from console.change.pools.down_balancers import find_skipped, make_warning
 from console.cluster.finding import listed
 from console.cluster.fresh import FRESH_S, fresh, seen
 from console.cluster.serving import Entry, Where, pools_known, serves, standby
@@ -24,9 +25,12 @@ def balancer_checks(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
 
 
 def answering_checks(snapshot: Snapshot) -> tuple[Check, ...]:
-    """Every load balancer is up, was seen recently, and accepts changes."""
-    checks = []
+    """Every load balancer is up, was seen recently, and accepts changes; one that is proved down is a warning."""
+    checks, skipped = [], find_skipped(snapshot)
     for balancer in snapshot.balancers:
+        if balancer.name in skipped:
+            checks.append(make_warning(balancer))
+            continue
         up = balancer.health is Health.UP and fresh(balancer.age_s)
         checks.append(
             Check(

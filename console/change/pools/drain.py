@@ -6,6 +6,7 @@ from console.change.action import Action, Parameter, Value
 from console.change.plan import Holding, Plan
 from console.change.pools import abilities, reload, until
 from console.change.pools import servers as pool
+from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.duration import Duration
 from console.cluster.snapshot import Admin, Snapshot
 from console.cluster.whatif import impact, without_server
@@ -63,7 +64,7 @@ ACTION = Action(
     name="drain",
     does="Stop new traffic to a server and wait for its sessions to end",
     tier="app",
-    plan=plan,
+    plan=skip_down_balancers(plan),
     parameters=PARAMETERS,
     targets=pool.servers,
 )

@@ -8,6 +8,7 @@ from console.change.action import Action, Value
 from console.change.plan import Holding, Plan
 from console.change.pools import abilities, drain, persist, reload, until
 from console.change.pools import servers as pool
+from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.snapshot import Admin, Snapshot
 
 
@@ -44,7 +45,7 @@ ACTION = Action(
     name="maint",
     does="Drain a server, then put it into maintenance in every pool",
     tier="app",
-    plan=plan,
+    plan=skip_down_balancers(plan),
     parameters=(*drain.PARAMETERS, persist.PARAMETER),
     targets=pool.servers,
 )

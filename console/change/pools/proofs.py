@@ -17,6 +17,8 @@ class AdminIs(Immutable):
     """The server has the expected administrative state in every backend."""
 
     states: tuple[tuple[BackendServer, Admin], ...]
+    down: tuple[str, ...] = ()
+    """The load balancers that the plan skips; they must still be down."""
 
     @property
     def says(self) -> str:
@@ -25,10 +27,13 @@ class AdminIs(Immutable):
         for admin in sorted({admin for _, admin in self.states}):
             places = [place for place, state in self.states if state is admin]
             clauses.append(f"{places[0].server} is {STATES[admin]} on {where(places)}")
-        return ", ".join(clauses)
+        return ", ".join((*clauses, *(f"{name} is still down" for name in self.down)))
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         """Reports the first backend that differs."""
+        for balancer in filter(None, map(snapshot.balancer, self.down)):
+            if balancer.health is not Health.DOWN:
+                return ProofResult(False, f"{balancer.name} is no longer down and lacks this change: run it again")
         for place, admin in self.states:
             pool, why = fresh_pool(snapshot, place, since_s)
             if pool is None:
@@ -39,14 +44,24 @@ class AdminIs(Immutable):
 
 
 class NoSessions(Immutable):
-    """The server has no session and no queued request left, and receives no new traffic."""
+    """The server has no session and no queued request left, and receives no new traffic.
+
+    A snapshot shows only counted sessions; during a run, `SessionWait` adds the others.
+    """
 
     places: tuple[BackendServer, ...]
+    uncounted: tuple[BackendServer, ...] = ()
+    """Those of the places whose load balancer counts no sessions."""
 
     @property
     def says(self) -> str:
         """Names the load balancers."""
-        return f"no session left on {listed(place.balancer for place in self.places)}"
+        uncounted = {place.balancer for place in self.uncounted}
+        counted = {place.balancer for place in self.places} - uncounted
+        clauses = [f"no session left on {listed(counted)}"] if counted else []
+        if uncounted:
+            clauses.append(f"the old workers of {listed(uncounted)} have ended, or the grace period is over")
+        return "; ".join(clauses)
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         """Reports how many sessions are left on each load balancer."""
@@ -58,12 +73,14 @@ class NoSessions(Immutable):
             if pool.admin is Admin.READY:
                 # After a reload the server may be ready again: no sessions at this moment prove nothing.
                 return ProofResult(False, f"{place} is ready again and receives new traffic")
+            if pool.sessions is None and place in self.uncounted:
+                continue
             if pool.sessions is None:
                 return ProofResult(False, f"the number of sessions of {place} is unknown", blind=True)
             if pool.sessions + pool.queue:
                 left[place.balancer] = left.get(place.balancer, 0) + pool.sessions + pool.queue
         if not left:
-            return ProofResult(True, self.says)
+            return ProofResult(True, "no session is counted; old workers were not checked")
         each = ", ".join(f"{sessions} on {balancer}" for balancer, sessions in left.items())
         return ProofResult(False, f"{count(sum(left.values()), 'session')} left ({each})")
 

@@ -6,6 +6,7 @@ from console.change.action import Action, Value
 from console.change.plan import Holding, Plan, Step
 from console.change.pools import persist, reload
 from console.change.pools import servers as pool
+from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.diagnoses.pools import places
 from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.whatif import impact, with_server
@@ -77,7 +78,7 @@ ACTION = Action(
     name="ready",
     does="Check the health of a server, then put it back into service in every pool",
     tier="app",
-    plan=plan,
+    plan=skip_down_balancers(plan),
     parameters=(persist.PARAMETER,),
     targets=pool.servers,
     fixes=_out_of_service,

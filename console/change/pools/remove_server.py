@@ -8,6 +8,7 @@ from console.change.action import Action, Value
 from console.change.plan import Check, Holding, Plan, Step
 from console.change.pools import abilities, drain, maint, persist
 from console.change.pools import servers as pool
+from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.join_proofs import Gone, Stands
 from console.change.pools.operations import AddServers, DeleteServers, Entry
 from console.cluster.finding import listed
@@ -24,7 +25,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     as_maint = maint.plan(snapshot, target, {**parameters, persist.PARAMETER.name: persist.NO})
     places = [pool.place(entry) for entry in server.pools]
     written = persist.steps(snapshot, places, parameters, lambda line, place: None)
-    waited = pool.wait_idle(snapshot, server, server.pools, float(parameters["deadline"]))
+    waited = pool.wait_idle(snapshot, server, server.pools, float(parameters["deadline"]), last=True)
     return replace(
         as_maint,
         action="remove-server",
@@ -36,7 +37,14 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
             *_deletion_checks(server),
             *persist.checks(snapshot, places, parameters),
         ),
-        steps=(*as_maint.steps, *([waited] if waited else []), _delete(server), *written) if server.pools else (),
+        steps=(
+            *as_maint.steps,
+            *([waited] if waited and waited not in as_maint.steps else []),
+            _delete(server),
+            *written,
+        )
+        if server.pools
+        else (),
         impact=impact(snapshot, without_left(snapshot, target), tier="app"),
         fingerprint=(*as_maint.fingerprint, *((f"{pool.place(e)} weight", str(e.weight)) for e in server.pools)),
         notes=(
@@ -103,7 +111,7 @@ ACTION = Action(
     name="remove-server",
     does="Drain a server, then delete it from every pool",
     tier="app",
-    plan=plan,
+    plan=skip_down_balancers(plan),
     parameters=(*drain.PARAMETERS, persist.PARAMETER),
     targets=pool.servers,
     drastic=True,

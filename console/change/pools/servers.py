@@ -107,12 +107,25 @@ def sticky_notes(server: AppServer, *, maintained: bool = True) -> tuple[str, ..
     )
 
 
-def taken_out(snapshot: Snapshot, server: AppServer, deadline_s: float) -> tuple[Step, ...]:
-    """Drain where possible, wait for sessions to end, then maintenance; no steps if it is already in maintenance."""
+def taken_out(snapshot: Snapshot, server: AppServer, deadline_s: float, *, stops: bool = False) -> tuple[Step, ...]:
+    """Drain where possible, wait for sessions, then maintenance, and wait for the sessions that a drain cannot end.
+
+    A server that is already in maintenance needs no step; if it `stops` next, its sessions are still waited for.
+    """
     maintained = set_admin(server.pools, Admin.MAINT, f"put {server.name} into maintenance on every load balancer")
-    drained = drained_on(snapshot, server)
-    waited = wait_idle(snapshot, server, [pool for pool in server.pools if drains(snapshot, pool)], deadline_s)
-    return tuple(step for step in (drained, waited, maintained) if step) if maintained else ()
+    last_wait = wait_idle(snapshot, server, server.pools, deadline_s, last=True)
+    if maintained is None:
+        return (last_wait,) if stops and last_wait else ()
+    counted = [pool for pool in server.pools if drains(snapshot, pool) and pool.sessions is not None]
+    # A sticky client can begin a request at any time before the maintenance.
+    drain_suffices = len(counted) == len(server.pools) and not any(pool.sticky for pool in counted)
+    steps = (
+        drained_on(snapshot, server),
+        wait_idle(snapshot, server, counted, deadline_s),
+        maintained,
+        None if drain_suffices else last_wait,
+    )
+    return tuple(step for step in steps if step)
 
 
 def drained_on(snapshot: Snapshot, server: AppServer) -> Step | None:
@@ -148,27 +161,29 @@ def serves_again(server: AppServer) -> Serves:
     return Serves(server.name, tuple(place(pool) for pool in server.pools), unchecked)
 
 
-def wait_idle(snapshot: Snapshot, server: AppServer, pools: Sequence[PoolMember], deadline_s: float) -> Step | None:
-    """The step that waits for sessions to end, and asks what to do at the deadline.
+def wait_idle(
+    snapshot: Snapshot, server: AppServer, pools: Sequence[PoolMember], deadline_s: float, *, last: bool = False
+) -> Step | None:
+    """The step that waits for sessions to end, and asks what to do at the deadline; None without backends.
 
-    None if no backend reports its number of sessions: an unknown number does not count as 0.
+    The `last` wait is that in maintenance.
     """
-    counted = [pool for pool in pools if pool.sessions is not None]
-    if not counted:
+    if not pools:
         return None
+    counted = [pool for pool in pools if pool.sessions is not None]
     ending = tuple(
         place(pool)
         for pool in counted
         if (backend := snapshot.backend(pool.balancer, pool.backend)) is None or not backend.refuses_ending
     )
-    places = tuple(place(pool) for pool in counted)
+    uncounted = tuple(place(pool) for pool in pools if pool.sessions is None)
     return Step(
-        does=f"wait until {server.name} has no sessions",
+        does=f"wait until {server.name} has no {'requests in flight' if last else 'sessions'}",
         op=Wait(),
-        proof=NoSessions(places),
+        proof=NoSessions(tuple(map(place, pools)), uncounted),
         undo_says="this step changes nothing",
         patience_s=deadline_s,
         steady_s=IDLE_FOR_S,
-        asks=CHOICES if ending else tuple(choice for choice in CHOICES if choice != "end-sessions"),
+        asks=CHOICES if ending or uncounted else tuple(choice for choice in CHOICES if choice != "end-sessions"),
         ends=EndSessions(ending) if ending else None,
     )

@@ -6,6 +6,7 @@ from console.change.action import Action, Parameter, Setting, Settings, Value
 from console.change.plan import Plan, Step
 from console.change.pools import persist, reload
 from console.change.pools import servers as pool
+from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.operations import BackendServer, SetWeights
 from console.change.pools.proofs import WeightIs
 from console.cluster.diagnoses.pools import places
@@ -106,7 +107,7 @@ ACTION = Action(
     name="set-weight",
     does="Set the weight of a server in every pool",
     tier="app",
-    plan=plan,
+    plan=skip_down_balancers(plan),
     parameters=PARAMETERS,
     settings=settings,
     targets=pool.servers,

@@ -135,6 +135,7 @@ def _served(node: Node, seen: Observed[ServiceView] | None, now_s: float, limit_
         service_reason=seen.view.reason,
         service_forbidden=seen.view.forbidden,
         service_stop_s=seen.view.stop_s,
+        service_restarting=seen.view.restarting,
         service_age_s=age_s,
     )
 

@@ -17,7 +17,7 @@ from console.cluster.merging.members import explained, replica_set
 from console.cluster.merging.nodes import Nodes as MergedNodes
 from console.cluster.merging.nodes import with_data_disks
 from console.cluster.merging.pool_reads import PoolReads
-from console.cluster.merging.pools import AppServers, Lost, PoolPlace, balancers, entries, kept_lost
+from console.cluster.merging.pools import AppServers, Lost, PoolPlace, balancers, drop_outdated, entries, kept_lost
 from console.cluster.merging.spares import spare_members
 from console.cluster.observed import Latest, Observed, source
 from console.cluster.once import once
@@ -81,6 +81,7 @@ class ObservationStore:
                 reloaded = _reloaded(was, view)
                 self._reloads[view.balancer] = self._reloads.get(view.balancer, 0) + reloaded
                 self._lost = kept_lost(self._lost, was, view, reloaded)
+                self._lost = drop_outdated(self._lost, was, view, self._latest.of(BalancerView))
         else:
             view = cleaned(view)
         if isinstance(view, HealthView):

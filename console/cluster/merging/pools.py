@@ -90,6 +90,23 @@ def kept_lost(lost: Lost, before: BalancerView, view: BalancerView, reloaded: bo
     }
 
 
+def drop_outdated(lost: Lost, before: BalancerView, view: BalancerView, looks: Looks) -> Lost:
+    """The lost states without those of servers that an operator has made ready on another load balancer.
+
+    That is seen either as it happens, or when a load balancer returns that was down meanwhile.
+    """
+    if not lost or view.health is not Health.UP:
+        return lost
+
+    def find_ready(read: BalancerView) -> set[tuple[str, str]]:
+        return {(e.backend, e.server) for e in read.servers if e.admin is Admin.READY and pool_place(e) not in lost}
+
+    ready = find_ready(view) & {(e.backend, e.server) for e in before.servers if e.admin is not Admin.READY}
+    if before.health is not Health.UP:
+        ready = ready.union(*(find_ready(look.view) for look in looks.values() if look.view.health is Health.UP))
+    return {place: admin for place, admin in lost.items() if place[1:] not in ready}
+
+
 def _entries(look: Observed[BalancerView], now_s: float, stale_after_s: float) -> tuple[PoolMember, ...]:
     now = _known(look, now_s, stale_after_s)
     if now.health is Health.UP:

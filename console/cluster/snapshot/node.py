@@ -63,6 +63,8 @@ class Node(Immutable, kw_only=True):
     """Why the user may not start and stop it."""
     service_stop_s: float | None = None
     """The longest that a stop may take, where its service manager has such a limit."""
+    service_restarting: bool = False
+    """It has exited, and the service manager will start it again."""
     service_age_s: Uncompared[float | None] = None
     has_size: bool = False
     """The cluster file configures its size."""

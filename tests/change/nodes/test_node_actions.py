@@ -44,7 +44,7 @@ def kinds(made: Plan) -> list[type]:
 def test_a_server_is_drained_and_in_maintenance_while_it_restarts() -> None:
     made = plan(calm(), "restart", "app2")
     assert not made.refusals
-    assert kinds(made) == [SetAdmin, Wait, SetAdmin, TurnService, TurnService, SetAdmin]
+    assert kinds(made) == [SetAdmin, Wait, SetAdmin, Wait, TurnService, TurnService, SetAdmin]
     out, back = made.steps[2].op, made.steps[-1].op
     assert isinstance(out, SetAdmin)
     assert isinstance(back, SetAdmin)
@@ -66,7 +66,11 @@ def test_a_node_whose_role_in_the_cluster_is_unknown_is_refused(action: str) -> 
 
 
 def test_a_server_that_was_out_of_service_stays_out() -> None:
-    assert kinds(plan(with_pools(calm(), "app2", admin=Admin.MAINT), "restart", "app2")) == [TurnService, TurnService]
+    assert kinds(plan(with_pools(calm(), "app2", admin=Admin.MAINT), "restart", "app2")) == [
+        Wait,
+        TurnService,
+        TurnService,
+    ]
     back = plan(with_pools(calm(), "app2", admin=Admin.DRAIN), "restart", "app2").steps[-1].op
     assert isinstance(back, SetAdmin)
     assert {admin for _, admin in back.states} == {Admin.DRAIN}
@@ -143,7 +147,7 @@ def test_an_oplog_that_is_a_finding_is_also_a_warning_in_the_plan() -> None:
 
 def test_the_condition_of_a_stop_is_checked_right_before_it() -> None:
     server, member, leader = (plan(calm(), "restart", target) for target in ("app2", "db2", "db1"))
-    assert server.steps[3].expects == server.steps[2].proof
+    assert server.steps[4].expects == server.steps[2].proof
     assert member.steps[0].expects == Spared("db2")
     assert leader.steps[1].expects == Spared("db1")
 

@@ -109,10 +109,9 @@ def test_a_server_out_of_service_may_be_drained_while_only_one_other_is_in_servi
     assert not plan(lonely, target="app3").refusals
 
 
-@pytest.mark.parametrize("health", [Health.DOWN, Health.UNKNOWN])
-def test_a_balancer_that_does_not_answer_refuses_the_drain(health: Health) -> None:
-    words = refusal(plan(with_balancer(calm(), "lb2", health=health, reason="no answer within 2 s")))
-    assert f"health of lb2: {health}, seen 0.3 s ago: no answer within 2 s / up, seen within 5 s" in words
+def test_a_balancer_that_does_not_answer_refuses_the_drain() -> None:
+    words = refusal(plan(with_balancer(calm(), "lb2", health=Health.UNKNOWN, reason="no answer within 2 s")))
+    assert "health of lb2: unknown, seen 0.3 s ago: no answer within 2 s / up, seen within 5 s" in words
 
 
 def test_data_that_is_too_old_refuses_the_drain_with_its_age() -> None:
@@ -175,7 +174,8 @@ def test_a_partial_drain_is_completed_and_rolled_back_to_the_partial_state() -> 
 
 def test_maint_drains_waits_and_then_sets_maintenance() -> None:
     made = plan(calm(), "maint")
-    drained, waited, maintained = made.steps
+    drained, waited, maintained, last_wait = made.steps
+    assert last_wait.proof == waited.proof
     assert isinstance(maintained.op, SetAdmin)
     assert {admin for _, admin in maintained.op.states} == {Admin.MAINT}
     assert waited.patience_s == 60.0
@@ -183,7 +183,7 @@ def test_maint_drains_waits_and_then_sets_maintenance() -> None:
 
 
 def test_maint_of_a_drained_server_still_waits_for_its_sessions() -> None:
-    waited, maintained = plan(draining(), "maint").steps
+    waited, maintained, _ = plan(draining(), "maint").steps
     assert isinstance(waited.op, Wait)
     assert isinstance(maintained.op, SetAdmin)
 
@@ -205,7 +205,7 @@ def test_the_hash_depends_on_the_state_that_the_plan_was_made_from() -> None:
 
 def test_the_steps_that_differ_are_named_if_the_state_is_the_same() -> None:
     before = plan(calm(), "maint")
-    drained, waited, maintained = before.steps
+    drained, waited, maintained, _ = before.steps
     drained = replace(drained, command="lb1: set app2 drain\nlb2: set app2 drain")
     before = replace(before, steps=(drained, waited, maintained))
 

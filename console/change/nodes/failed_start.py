@@ -1,0 +1,55 @@
+"""Notices that a service has exited during its start, and reads why from its log."""
+
+import time
+from collections.abc import Collection
+
+from console.cluster.snapshot import ServiceState, Snapshot
+from console.cluster.text import clean
+from console.ports import logs
+from console.ports.instances import PluginInstances
+
+STOPPED_FOR_S = 3.0
+"""A service that was never seen running gets this long: a start script may return before it has written a PID file."""
+LAST_LINES, ERROR_LINES = 5, 2
+LINE_CHARACTERS = 400
+
+
+class ExitDetector:
+    """Follows one service from the answer to its start command."""
+
+    def __init__(self, node: str, *, confirmed: bool) -> None:
+        """Without `confirmed`, the answer was lost, and the start may still be on its way."""
+        self._node = node
+        self._confirmed = confirmed
+        self._answered_s = time.monotonic()
+        self._has_run = False
+
+    def describe_exit(self, snapshot: Snapshot) -> str:
+        """The failure, if the service has exited; otherwise empty."""
+        node = snapshot.node(self._node)
+        if node is None or node.service_age_s is None:
+            return ""
+        read_after_s = time.monotonic() - node.service_age_s - self._answered_s
+        if read_after_s < 0:
+            return ""
+        self._has_run |= node.service is ServiceState.RUNNING
+        should_run = self._has_run or (self._confirmed and read_after_s >= STOPPED_FOR_S)
+        if should_run and (node.service is ServiceState.STOPPED or node.service_restarting):
+            return f"the service of {node.name} exited during its start ({node.service_reason or node.service})"
+        return ""
+
+
+async def read_last_lines(reach: PluginInstances, node: str, secrets: Collection[str]) -> list[str]:
+    """The end of the log without secrets, or why it cannot be read.
+
+    The last errors before it are included: mongod logs dozens of lines about its shutdown after the cause.
+    """
+    log = await logs.read(reach, node, hide=secrets)
+    if log.problem:
+        return [f"cannot read the log of {node}: {log.problem}"]
+    entries = [(line, record) for line, record in zip(log.lines, log.records, strict=True) if line.strip()]
+    errors = [(line, record) for line, record in entries[:-LAST_LINES] if record and record.level in ("error", "fatal")]
+    return [
+        f"log of {node}: {clean(logs.described(record) if record else line, LINE_CHARACTERS)}"
+        for line, record in (*errors[-ERROR_LINES:], *entries[-LAST_LINES:])
+    ] or [f"the log of {node} is empty"]

@@ -1,0 +1,130 @@
+"""Pool changes while a load balancer is proved down: they skip it, and need a typed confirmation."""
+
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any
+
+from msgspec.structs import asdict, astuple, replace
+
+from console.change.action import Value
+from console.change.operation import Wait
+from console.change.plan import Check, Plan, Step
+from console.change.pools.operations import BackendServer
+from console.change.pools.proofs import AdminIs
+from console.cluster.finding import listed
+from console.cluster.fresh import fresh, reason_of
+from console.cluster.immutable import Immutable
+from console.cluster.snapshot import Balancer, Health, Snapshot
+from console.cluster.text import form
+from console.cluster.whatif import Grade
+
+Planner = Callable[[Snapshot, str, Mapping[str, Value]], Plan]
+
+
+def find_skipped(snapshot: Snapshot) -> tuple[str, ...]:
+    """The load balancers that were just seen down; none unless another one is up."""
+    recent = [balancer for balancer in snapshot.balancers if fresh(balancer.age_s)]
+    if not any(balancer.health is Health.UP for balancer in recent):
+        return ()
+    return tuple(balancer.name for balancer in recent if balancer.health is Health.DOWN)
+
+
+def make_warning(balancer: Balancer) -> Check:
+    """The check of a skipped load balancer."""
+    value = f"down, so it is not changed: {reason_of(balancer)}"
+    return Check(says=f"health of {balancer.name}", ok=False, value=value, limit="up", warns=True)
+
+
+def drop_skipped_pools(snapshot: Snapshot) -> Snapshot:
+    """The snapshot without the last known entries of skipped load balancers."""
+    skipped = find_skipped(snapshot)
+    if not skipped:
+        return snapshot
+    servers = (replace(s, pools=tuple(p for p in s.pools if p.balancer not in skipped)) for s in snapshot.app_servers)
+    return replace(snapshot, app_servers=tuple(servers))
+
+
+def skip_down_balancers(planner: Planner) -> Planner:
+    """The same planner, for the load balancers that are not skipped."""
+
+    def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+        plan = planner(drop_skipped_pools(snapshot), target, parameters)
+        skipped = tuple(
+            b.name for b in snapshot.balancers if b.health is Health.DOWN and make_warning(b) in plan.checks
+        )
+        return _mark_skipped(plan, skipped) if skipped and plan.steps else plan
+
+    return make_plan
+
+
+def adapt_stored_plan(plan: Plan, snapshot: Snapshot) -> Plan:
+    """The plan of an interrupted run without the load balancers that have gone down since it was made."""
+    used = set(_list_balancers(plan.steps))
+    skipped = tuple(name for name in find_skipped(snapshot) if name in used)
+    if not skipped:
+        return plan
+    return _mark_skipped(replace(plan, steps=tuple(_adapt_step(step, skipped) for step in plan.steps)), skipped)
+
+
+def _mark_skipped(plan: Plan, skipped: tuple[str, ...]) -> Plan:
+    names = listed(skipped)
+    grade = Grade.DEGRADED if plan.impact.grade is Grade.SAFE else plan.impact.grade
+    summary = f"{plan.impact.says}; {names} {form(len(skipped), 'is', 'are')} down and will not be changed"
+    note = (
+        f"After a start, {names} will use the configured state of {plan.target}. The console then reports any "
+        "difference between the load balancers: repeat this change to remove it."
+    )
+    return replace(
+        plan,
+        steps=tuple(_mark_step(step, skipped) for step in plan.steps),
+        impact=replace(plan.impact, grade=grade, says=summary),
+        fingerprint=(*plan.fingerprint, *((f"{name} health", "down") for name in skipped)),
+        notes=(note, *plan.notes),
+    )
+
+
+def _mark_step(step: Step, skipped: tuple[str, ...]) -> Step:
+    """A server is not stopped after a skipped load balancer has returned, because that sends it traffic."""
+    if isinstance(step.expects, AdminIs):
+        return replace(step, expects=replace(step.expects, down=tuple(sorted({*step.expects.down, *skipped}))))
+    if isinstance(step.op, Wait) or not any(_list_balancers(step.op)):
+        return step
+    return replace(step, does=f"{step.does} (without {listed(skipped)})")
+
+
+def _adapt_step(step: Step, skipped: tuple[str, ...]) -> Step:
+    def adapt(part: Any, substitute: object) -> Any:
+        """An operation or a proof without its skipped places; the substitute if it has no other."""
+        used = set(_list_balancers(part))
+        if not used:
+            return part
+        if used.issubset(skipped):
+            return substitute
+        kept = {
+            name: tuple(item for item in items if set(_list_balancers(item)).isdisjoint(skipped))
+            for name, items in asdict(part).items()
+            if isinstance(items, tuple)
+        }
+        return replace(part, **kept)
+
+    still_down = AdminIs((), down=skipped)
+    return replace(
+        step,
+        op=adapt(step.op, Wait()),
+        proof=adapt(step.proof, still_down),
+        expects=adapt(step.expects, still_down),
+        undo=adapt(step.undo, Wait()),
+        undone=adapt(step.undone, still_down),
+        ends=adapt(step.ends, None),
+        command="\n".join(line for line in step.command.splitlines() if line.partition(": ")[0] not in skipped),
+    )
+
+
+def _list_balancers(value: object) -> Iterator[str]:
+    """The load balancer of every place in a part of a plan."""
+    if isinstance(value, BackendServer):
+        yield value.balancer
+    elif isinstance(value, Immutable):
+        yield from _list_balancers(astuple(value))
+    elif isinstance(value, tuple):
+        for item in value:
+            yield from _list_balancers(item)

@@ -1,0 +1,38 @@
+"""When a service counts as exited during its start."""
+
+import time
+
+import pytest
+from msgspec.structs import replace
+
+from console.change.nodes.failed_start import ExitDetector
+from console.cluster.snapshot import Node, ServiceState
+from tests.cluster.pictures import calm
+
+
+@pytest.mark.parametrize(
+    ("reads", "confirmed", "exited"),
+    [
+        ({1: "running", 2: "stopped"}, False, True),
+        ({1: "running", 2: "restarting"}, True, True),
+        ({4: "stopped"}, True, True),
+        ({1: "stopped"}, True, False),
+        ({4: "stopped"}, False, False),
+        ({-1: "running", 1: "stopped"}, True, False),
+        ({1: "running", 9: "unknown"}, True, False),
+    ],
+)
+def test_an_exit_needs_evidence_from_after_the_start(
+    monkeypatch: pytest.MonkeyPatch, reads: dict[int, str], confirmed: bool, exited: bool
+) -> None:
+    results = []
+    with monkeypatch.context() as patch:
+        patch.setattr(time, "monotonic", lambda: 0.0)
+        detector = ExitDetector("db1", confirmed=confirmed)
+        patch.setattr(time, "monotonic", lambda: 10.0)
+        for at_s, word in reads.items():
+            restarting = word == "restarting"
+            state = ServiceState.UNKNOWN if restarting else ServiceState(word)
+            node = Node(name="db1", address="", service=state, service_restarting=restarting, service_age_s=10 - at_s)
+            results.append(detector.describe_exit(replace(calm(), nodes=(node,))))
+    assert any(results) is exited
