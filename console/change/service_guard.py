@@ -5,7 +5,7 @@ import time
 
 from console.change.operation import Wait
 from console.change.run import Run
-from console.cluster.snapshot import Answer, Result, Service
+from console.cluster.snapshot import Result, Service, Snapshot
 from console.cluster.whatif import Grade
 from console.ports.watch import Watch
 
@@ -39,9 +39,7 @@ class ServiceGuard:
 
     def find_harm(self) -> str:
         """What has got worse, beyond what was announced; empty if nothing has."""
-        return (
-            "" if time.monotonic() < self._tolerated_until_s else self._compare(self._watch.snapshot().service.answers)
-        )
+        return "" if time.monotonic() < self._tolerated_until_s else self._compare(self._watch.snapshot())
 
     async def find_harm_after(self, number: int, began_s: float) -> str:
         """The same after a step that began at this second of the monotonic clock, once its effect can be seen."""
@@ -60,14 +58,18 @@ class ServiceGuard:
 
     def _must_wait(self, began_s: float) -> bool:
         snapshot, now_s = self._watch.snapshot(), time.monotonic()
-        if self._compare(snapshot.service.answers):
+        if self._compare(snapshot):
             return now_s < self._tolerated_until_s
         needed_s = UNCERTAIN_FOR_S if snapshot.service.pending else COUNTED_AFTER_S if snapshot.load.requests_s else 0.0
         return now_s - began_s < needed_s
 
-    def _compare(self, answers: dict[str, Answer]) -> str:
+    def _compare(self, snapshot: Snapshot) -> str:
         if self._run.plan.impact.grade is Grade.UNSAFE:  # the operator has confirmed an outage
             return ""
+        plan, answers = self._run.plan, snapshot.service.answers
+        changes_follow = any(not isinstance(step.op, Wait) for step in plan.steps[self._run.step :])
+        if not changes_follow and not plan.unsettles and not snapshot.member(plan.target):
+            del answers["writes"]  # this run cannot be their cause, and has nothing left to hold back
         return "; ".join(
             f"{'some ' * (answer.result is Result.PARTLY)}{name} fail ({answer.evidence})"
             for name, answer in answers.items()

@@ -280,7 +280,9 @@ async def followed(started: Run, as_json: bool) -> Outcome:
     with stopped_by_signals(started.stop):
         async for event in started.follow():
             await _tell(event, started, as_json)
-    return await started.finished()
+    outcome = await started.finished()
+    # A run that stopped because service got worse was not interrupted: its exit code asks to look at the cluster.
+    return Outcome.UNKNOWN if outcome is Outcome.PARTIAL and not started.stopped_by else outcome
 
 
 async def _tell(event: Event, started: Run, as_json: bool) -> None:

@@ -9,7 +9,6 @@ from console.cluster.capacity import Burden, burden
 from console.cluster.immutable import Immutable
 from console.cluster.once import once
 from console.cluster.reachability import find_broken_links, list_copies
-from console.cluster.service.requests import accepts_clients
 from console.cluster.serving import Entry, pools_known, serves, serving_in
 from console.cluster.snapshot import AppServer, Health, ReplicaSet, Snapshot, Tolerates
 from console.cluster.write_concern import count_write_majority, measure_margin, unmet_reason
@@ -79,7 +78,7 @@ class Standing(Quorum, kw_only=True):
 
 def tolerates(snapshot: Snapshot) -> Tolerates:
     """How many load balancers, servers and members may be lost, one at a time; 0 if unknown."""
-    balancers = sum(balancer.health is Health.UP and accepts_clients(balancer) for balancer in snapshot.balancers)
+    balancers = sum(balancer.health is Health.UP and balancer.accepts_clients for balancer in snapshot.balancers)
     return Tolerates(
         balancers=max(0, balancers - 1),
         app_servers=max(0, serving(snapshot) - 1),

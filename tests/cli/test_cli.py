@@ -98,11 +98,11 @@ def test_options_are_accepted_before_and_after_the_command(tmp_path: Path, memor
 def test_status_has_the_documented_keys(tmp_path: Path, memory: str) -> None:
     document = json.loads(watchkeeper(tmp_path, "status", "--json", "--cluster", memory)[1])
     keys = "cluster at environment tolerates app_servers balancers replica_set nodes findings lease lease_reason holds"
-    assert set(document) == set(keys.split())
+    assert set(document) == {*keys.split(), "verdict", "service", "probes"}
     assert set(document["app_servers"][0]) == set(
         ["name", "address", "domain", "health", "reason", "latency_ms", "age_s", "pools"]
     )
-    pool = "balancer backend admin status check serving backup agent_check weight sessions queue"
+    pool = "balancer backend admin status check serving backup agent_check weight sessions queue fault saturated"
     assert set(document["app_servers"][0]["pools"][0]) == set(pool.split())
     assert set(document["balancers"][0]) == set(["name", "plugin", "health", "reason", "version", "uptime_s", "age_s"])
     assert set(document["replica_set"]) == set(

@@ -53,6 +53,9 @@ class StillWatch(Watch):
     async def look(self, *, background: bool = True, nodes: Collection[str] = ()) -> Snapshot:
         return self.picture
 
+    async def measure(self, nodes: Collection[str] = ()) -> Snapshot:
+        return await self.look(nodes=nodes)
+
     def attend(self, node: str) -> None:
         """Reads nothing."""
 

@@ -6,7 +6,7 @@ from console.cluster.diagnoses.steps import add_spare_server, offer_action, rest
 from console.cluster.finding import NextStep, Rank, critical, diagnosis, listed, warning
 from console.cluster.fresh import reason_of
 from console.cluster.service.probes import loses_clients
-from console.cluster.service.requests import accepts_clients, fails_clients
+from console.cluster.service.requests import fails_clients
 from console.cluster.serving import alike, pools_known, serving_in
 from console.cluster.snapshot import Admin, Balancer, Fault, Finding, Health, PoolMember, Route, Snapshot, Traffic
 from console.cluster.text import count
@@ -104,7 +104,7 @@ def frontend_closed(snapshot: Snapshot) -> Iterator[Finding]:
     """A frontend does not listen. Critical if no other load balancer accepts clients, or if its address fails."""
     for balancer in snapshot.balancers:
         if names := [frontend.name for frontend in balancer.facts.frontends if frontend.closed]:
-            harmful = not any(map(accepts_clients, snapshot.balancers)) or loses_clients(balancer.name, snapshot)
+            harmful = not any(b.accepts_clients for b in snapshot.balancers) or loses_clients(balancer.name, snapshot)
             message = (
                 f"{balancer.name} accepts no clients on the disabled frontend {listed(names)}. "
                 f"Send `enable frontend {names[0]}` to its stats socket, or reload it."

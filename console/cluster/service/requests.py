@@ -20,11 +20,6 @@ def judge_requests(snapshot: Snapshot) -> Answer:
     return replace(answer, pending=pending)
 
 
-def accepts_clients(balancer: Balancer) -> bool:
-    """It is not known to be down, or to have a closed or full frontend."""
-    return balancer.health is not Health.DOWN and not any(route.blocked for route in balancer.facts.frontends)
-
-
 def fails_clients(entry: PoolMember, snapshot: Snapshot) -> bool:
     """The fault of a server reaches clients now: its requests are not repeated on another server."""
     balancer = snapshot.balancer(entry.balancer) if entry.fault else None
@@ -45,7 +40,7 @@ def _judge_states(snapshot: Snapshot) -> Iterator[Answer]:
     balancers = snapshot.balancers
     if balancers and all(balancer.health is Health.DOWN for balancer in balancers):
         yield _make_answer(Result.NO, "every load balancer is down", balancers)
-    elif balancers and not any(map(accepts_clients, balancers)):
+    elif balancers and not any(balancer.accepts_clients for balancer in balancers):
         result = Result.PARTLY if _has_current_success(balancers) else Result.NO
         yield _make_answer(result, "no load balancer accepts new clients on all its frontends", balancers)
     elif full := [b.name for b in balancers if any(route.saturated for route in b.facts.frontends)]:

@@ -224,6 +224,11 @@ class Balancer(Immutable, kw_only=True):
     facts: BalancerFacts = BalancerFacts()
     age_s: Uncompared[float | None] = None
 
+    @property
+    def accepts_clients(self) -> bool:
+        """It is not known to be down, or to have a closed or full frontend."""
+        return self.health is not Health.DOWN and not any(route.blocked for route in self.facts.frontends)
+
     def pool(self, backend: str) -> Backend | None:
         """How servers are added to that backend, or None if unknown."""
         return next((pool for pool in self.pools if pool.name == backend), None)

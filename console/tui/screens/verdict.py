@@ -39,7 +39,7 @@ class VerdictLine(TextBlock):
     """The second line of every screen of a cluster."""
 
     def __init__(self, feed: Feed) -> None:
-        super().__init__(lambda width: [verdict_line(feed, width)], id="standing", fixed=True)
+        super().__init__(lambda width: [verdict_line(feed, width)], id="verdict-line", fixed=True)
         self._feed = feed
 
     def on_mount(self) -> None:
