@@ -24,11 +24,28 @@ def describe(snapshot: Snapshot) -> dict[str, object]:
 
 
 async def follow(cluster_file: Path, state_dir: Path) -> None:
-    plugins = Plugins((bundled("plugins"), cluster_file.parent / "watchkeeper" / "plugins"))
-    async with Session.open(ClusterFile.read(cluster_file, plugins), state_dir) as session:
-        async for snapshot in session.follow():
+    state: dict[str, object] = {}
+
+    def report(changes: dict[str, object]) -> None:
+        state.update(changes)
+        print(json.dumps(state), flush=True)
+
+    async def report_rest() -> None:
+        """A console comes to rest without a new snapshot."""
+        while True:
+            await asyncio.sleep(1.0)
             resting = session.watch.numbers_every_s == NUMBERS_RESTING_S
-            print(json.dumps({**describe(snapshot), "resting": resting}), flush=True)
+            if resting != state.get("resting", False):
+                report({"resting": resting})
+
+    plugins = Plugins((bundled("plugins"), cluster_file.parent / "watchkeeper" / "plugins"))
+    async with (
+        Session.open(ClusterFile.read(cluster_file, plugins), state_dir) as session,
+        asyncio.TaskGroup() as tasks,
+    ):
+        tasks.create_task(report_rest())
+        async for snapshot in session.follow():
+            report(describe(snapshot))
 
 
 if __name__ == "__main__":

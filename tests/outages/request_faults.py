@@ -160,6 +160,11 @@ def break_two_servers_behind_nginx(cluster: Cluster) -> None:
     cluster.pool.set_mode("500", "app2", "app3")
 
 
+@FAULTS.add(NGINX, "address-failing", *BALANCERS)
+def break_one_server_behind_nginx(cluster: Cluster) -> None:
+    cluster.pool.set_mode("500", "app1")
+
+
 @FAULTS.add(Setup(PoolSetup(nginx=True)), "no-serving-server")
 def kill_all_servers_behind_nginx(cluster: Cluster) -> None:
     cluster.machine.kill(*SERVERS)
