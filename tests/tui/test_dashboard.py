@@ -30,7 +30,7 @@ async def test_the_seconds_without_a_primary_are_counted_on_every_screen() -> No
         await pilot.pause()
         pilot.app.feed.show(replace(primary_lost(), at=AT + timedelta(seconds=9)))
         await pilot.pause()
-        assert "NO PRIMARY for 9 s" in shown(pilot, "title")
+        assert "NO PRIMARY for 9 s" in shown(pilot, "verdict-line")
 
 
 async def test_a_running_change_has_its_step_and_the_sessions_that_are_left() -> None:

@@ -39,8 +39,8 @@ async def test_every_screen_can_be_left_at_any_moment(
 class Failing(TextScreen):
     """A screen with a mistake in one of its parts."""
 
-    def __init__(self, part: str) -> None:
-        super().__init__("Mistakes", self.draw)
+    def __init__(self, part: str, feed: Feed) -> None:
+        super().__init__("Mistakes", self.draw, feed)
         self._part = part
 
     def compose(self) -> ComposeResult:
@@ -96,7 +96,7 @@ async def test_a_mistake_in_a_screen_is_shown_and_logged_and_the_change_continue
             return any(words in notice.message for notice in pilot.app._notifications)
 
         for part in PARTS:
-            pilot.app.push_screen(Failing(part))
+            pilot.app.push_screen(Failing(part, pilot.app.feed))
             await until(partial(said, f"ValueError: a mistake in {part}"))
             assert f"ValueError: a mistake in {part}" in (tmp_path / "errors.log").read_text()
             hurry(pilot, "escape")

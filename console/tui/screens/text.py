@@ -14,7 +14,6 @@ from textual.widgets import Button
 from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.keymap import Keymap
-from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
 from console.tui.widgets.parts import Draw, KeyBar, TextBlock
 from console.tui.widgets.table import CHANGED, HERE, MARKED
@@ -66,6 +65,8 @@ class TextScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """Title, text, keys."""
+        from console.tui.screens.verdict import VerdictLine  # here, to show the first frame earlier
+
         yield TextBlock(self._title, id="title", fixed=True)
         yield VerdictLine(self._feed)
         with VerticalScroll(id="page"):

@@ -86,7 +86,7 @@ class Dashboard(NodesView):
         """Arrange the parts for the current snapshot; another screen may have ended or left a change."""
         self._arrange()
         if self._complete:
-            self.run_worker(self._read_interrupted(), exclusive=True, group="interrupted")
+            self.run_worker(self._read_interrupted, exclusive=True, group="interrupted")
 
     def on_screen_suspend(self) -> None:
         """End a pause: other screens show live data."""
@@ -117,7 +117,7 @@ class Dashboard(NodesView):
         changing = snapshot.lease.run if snapshot.lease else ""
         if changing != self._changing:  # the former run has ended, or was interrupted
             self._changing = changing
-            self.run_worker(self._read_interrupted(), exclusive=True, group="interrupted")
+            self.run_worker(self._read_interrupted, exclusive=True, group="interrupted")
 
     def _wait_on(self) -> None:
         self._waited_s += WAIT_EVERY_S
