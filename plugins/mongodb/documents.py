@@ -19,6 +19,7 @@ OUTSIDE = {
     MemberState.STARTUP: "STARTUP: no replica set configuration received yet",
 }
 """Why a member that answers is not part of a replica set."""
+SMALLEST_ENTRY_BYTES = 100
 
 
 class Facts(Immutable, kw_only=True):
@@ -129,8 +130,9 @@ def oplog_window_s(first: Document | None, last: Document | None) -> float | Non
 def oplog_full_s(window_s: float | None, stats: Document, status: Document) -> float | None:
     """The expected window of a full oplog in seconds: at the write rate so far, but at least the configured minimum."""
     used, most = stats.get("size"), stats.get("maxSize")
-    if window_s is None or not used or not most:
+    if window_s is None or used is None or not most:
         return window_s
+    used = max(used, SMALLEST_ENTRY_BYTES)  # after a crash, the size lacks the newest entries and can be 0
     retained_s = 3600 * float(status.get("oplogTruncation", {}).get("oplogMinRetentionHours", 0))
     return max(retained_s, max(1.0, window_s) * max(1.0, float(most) / float(used)))  # entries have whole seconds
 

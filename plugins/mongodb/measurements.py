@@ -19,6 +19,7 @@ Read = Callable[[Client, Results], Awaitable[None]]
 
 NATURAL, REVERSED = 1, -1
 SECONDARY = 2
+FIRST_ROLLBACK_ID = 1
 NORMAL_WAIT_S = 1.0
 """A shorter wait for a majority is reported as none."""
 MOVED_WITHIN = timedelta(seconds=2.5)
@@ -144,21 +145,22 @@ async def read_index_builds(client: Client, results: Results) -> None:
     results.update(index_builds=tuple(sorted(name for name in collections if not name.endswith(".$cmd"))))
 
 
-@measurement("number of rolled back writes")
+@measurement("details of rollbacks")
 async def read_rollback(client: Client, results: Results) -> None:
     """The rollback ID also rises after a crash, so the evidence is the last change of state, and the log."""
-    status = results.server_status
-    before, current = results.previous.get("rbid"), status["repl"]["rbid"]
-    if before == current or not (writable(results.hello) or results.status["myState"] == SECONDARY):
+    status, previous = results.server_status, results.previous
+    before, current = previous.get("rbid"), status["repl"]["rbid"]
+    if not (writable(results.hello) or results.status["myState"] == SECONDARY):
         return
-    results.previous["rbid"] = current
-    proved = status["metrics"]["repl"]["stateTransition"]["lastStateTransition"] == "rollback"
-    if proved:
+    previous["rbid"] = current
+    if before != current and status["metrics"]["repl"]["stateTransition"]["lastStateTransition"] == "rollback":
         now = status["localTime"].replace(tzinfo=UTC)
         at = now - timedelta(seconds=status["uptime"]) if before is None else now
         results.update(rollback=Rollback(at=at, time_known=before is not None))
-    if current > 1 and (logged := logged_rollback((await client.admin.command("getLog", "global"))["log"])):
-        results.update(rollback=logged)
+    if current != previous.get("rbid of the log", FIRST_ROLLBACK_ID):
+        logged = logged_rollback((await client.admin.command("getLog", "global"))["log"])
+        previous["rbid of the log"] = current
+        results.update(rollback=logged or results.member.rollback)
 
 
 @measurement("feature compatibility version")

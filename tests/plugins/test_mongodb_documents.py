@@ -15,7 +15,7 @@ from pymongo.errors import (
 
 from console.cluster.snapshot import Health, MemberState
 from console.ports.protocols import Refused, Unclear
-from plugins.mongodb.documents import Facts, member_view, oplog_window_s, term, unseen, write_concern
+from plugins.mongodb.documents import Facts, member_view, oplog_full_s, oplog_window_s, term, unseen, write_concern
 from plugins.mongodb.errors import command_problem, connection_problem, is_connection_problem, step_down_problem
 from plugins.mongodb.peers import peers
 from plugins.mongodb.raw import COMMANDS
@@ -284,3 +284,8 @@ def test_tickets_are_shown_where_the_release_has_them() -> None:
     assert old["wiredTiger"]["concurrentTransactions"] == tickets
     new = shown({"wiredTiger": {"cache": {}}, "queues": {"execution": tickets, "ingress": {}}})
     assert new == {"wiredTiger": {"cache": {}}, "queues": {"execution": tickets}}
+
+
+@pytest.mark.parametrize("size", [0, -300])
+def test_an_oplog_that_has_lost_its_size_in_a_crash_is_not_taken_for_full(size: int) -> None:
+    assert oplog_full_s(1.0, {"size": size, "maxSize": 2**30}, {}) > 86_400

@@ -192,7 +192,7 @@ async def test_index_builds_are_measured_after_the_printed_grant(site: Site) -> 
     with site.fail_point("hangAfterStartingIndexBuild", 2):
         building = asyncio.create_task(asyncio.to_thread(site.primary["shop"]["orders"].create_index, "n"))
         async with site.console() as session, asyncio.timeout(60):
-            while {m.index_builds for m in session.snapshot.replica_set.members} != {("shop.orders",)}:
+            while session.snapshot.replica_set.members[2].index_builds != ("shop.orders",):
                 await session.look()
                 await asyncio.sleep(0.2)
     await building

@@ -63,7 +63,13 @@ def writes_stalled(snapshot: Snapshot) -> Iterator[Finding]:
         yield warning(replica_set.title, message + members)
 
 
-@diagnosis("write-probe-failing", critical=Rank.OUTAGE + 37, step="read the log of {subject}", advice="read its log")
+@diagnosis(
+    "write-probe-failing",
+    critical=Rank.OUTAGE + 37,
+    step="read the log of {subject}",
+    advice="read its log",
+    from_silence=True,
+)
 def write_probe_failing(snapshot: Snapshot) -> Iterator[Finding]:
     """The write probe has failed at least twice in a row on the Primary."""
     primary, probe = snapshot.replica_set.primary, snapshot.replica_set.facts.write_probe

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from msgspec.structs import replace
 
 from console.cluster.duration import span
+from console.cluster.service.sight import is_disturbed
 from console.cluster.snapshot import Answer, Health, Member, MemberState, ReplicaSet, Result, Snapshot
 from console.cluster.standing import quorum
 from console.cluster.write_concern import unmet_reason
@@ -19,12 +20,12 @@ def judge_writes(snapshot: Snapshot) -> Answer:
     if not replica_set.members:
         return Answer(evidence="no replica set is configured") if snapshot.looked_at else Answer()
     primary, probe = replica_set.primary, replica_set.facts.write_probe
-    answer = next(_failures(replica_set), None) or _without_failure(replica_set)
+    answer = next(_failures(snapshot), None) or _without_failure(replica_set)
     ages = [m.age_s for m in ((primary,) if primary else replica_set.members) if m.age_s is not None]
     suspected = (
         0 < (replica_set.facts.commit_wait_s or 0) < STALLED_S
         or bool(probe and probe.error)
-        or any(member.closing_s is not None for member in replica_set.members)
+        or any(member.closing_s is not None and member.may_vote and member.seen_by for member in replica_set.members)
     )
     age_s = min(ages) + (answer.age_s or 0.0) if ages else None
     return replace(answer, age_s=age_s, pending=suspected and not answer.failing)
@@ -63,8 +64,9 @@ def refuses_connections(replica_set: ReplicaSet, member: Member) -> bool:
     )
 
 
-def _failures(replica_set: ReplicaSet) -> Iterator[Answer]:
+def _failures(snapshot: Snapshot) -> Iterator[Answer]:
     """Causes before their symptoms."""
+    replica_set = snapshot.replica_set
     primary, facts = replica_set.primary, replica_set.facts
     if replica_set.has_primary is False:
         yield Answer(result=Result.NO, evidence="there is no Primary")
@@ -80,7 +82,7 @@ def _failures(replica_set: ReplicaSet) -> Iterator[Answer]:
             yield Answer(result=Result.PARTLY, evidence=f"the certificate of {member.name} has expired")
         if refuses_connections(replica_set, member) and may_be_primary(replica_set, member):
             yield Answer(result=Result.PARTLY, evidence=f"{member.name} accepts no new connections")
-    if primary and (probe := facts.write_probe) and probe.repeated:
+    if primary and (probe := facts.write_probe) and probe.repeated and not is_disturbed(snapshot):
         yield Answer(result=Result.NO, evidence=f"the write probe fails: {probe.error}", age_s=probe.age_s)
 
 
