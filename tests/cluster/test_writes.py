@@ -98,6 +98,12 @@ def test_the_cause_is_the_first_finding(names: str, values: dict[str, Any], resu
     assert outcome(changed(*names.split(), **values)) == (result, first)
 
 
+def test_stalled_writes_name_the_lost_member_first() -> None:
+    snapshot = with_member(changed("db3", **UNREAD), "db2", sync_source=calm().replica_set.members[2].address)
+    messages = {finding.code: finding.says for finding in measured(snapshot, commit_wait_s=6.0).findings}
+    assert messages["writes-stalled"].startswith("db3 is down; db2 still copies from db3. Writes are not")
+
+
 def test_a_member_that_has_just_crashed_has_not_used_up_its_connections() -> None:
     snapshot = changed("db1", **UNREAD, closing_s=0.5)
     assert "connections-used-up" not in [finding.code for finding in snapshot.findings]

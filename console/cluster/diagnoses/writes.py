@@ -6,7 +6,7 @@ from datetime import timedelta
 from console.cluster.duration import span
 from console.cluster.finding import Rank, critical, diagnosis, info, listed, warning
 from console.cluster.service.writes import needs_majority, stalled_s
-from console.cluster.snapshot import Finding, Rollback, Snapshot
+from console.cluster.snapshot import Finding, Health, Rollback, Snapshot
 from console.cluster.standing import quorum
 from console.cluster.text import count
 
@@ -50,17 +50,30 @@ def writes_stalled(snapshot: Snapshot) -> Iterator[Finding]:
     replica_set = snapshot.replica_set
     if not (wait_s := stalled_s(replica_set)):
         return
-    behind = [m.name for m in replica_set.members if m.configured and m.data_bearing and m.lag_s != 0 and not m.delay_s]
-    members = f" Not up to date: {listed(behind)}." if behind else ""
+    causes = "; ".join(_list_causes(snapshot))
+    members = f"{causes}. " if causes else ""
     if needs_majority(replica_set):
         message = f"Writes are not acknowledged: they have waited {span(wait_s)} for the secondaries."
-        yield critical(replica_set.title, message + members)
+        yield critical(replica_set.title, members + message)
     else:
         message = (
             f"The majority commit point is {span(wait_s)} behind: newer writes are lost if the Primary fails, and "
             'clients that ask for w: "majority" wait.'
         )
-        yield warning(replica_set.title, message + members)
+        yield warning(replica_set.title, members + message)
+
+
+def _list_causes(snapshot: Snapshot) -> Iterator[str]:
+    """Why each secondary lacks the writes, lost members first."""
+    members = [m for m in snapshot.replica_set.members if m.configured and m.data_bearing and not m.delay_s]
+    lost = {member.address: member for member in members if member.health is not Health.UP}
+    for member in lost.values():
+        yield f"{member.name} {'is down' if member.health is Health.DOWN else 'does not answer'}"
+    for member in members:
+        if member.sync_source in lost and member.address not in lost:
+            yield f"{member.name} still copies from {lost[member.sync_source].name}"
+        elif member.lag_s and member.address not in lost:
+            yield f"{member.name} is behind"
 
 
 @diagnosis(
