@@ -7,6 +7,7 @@ import secrets
 
 from console.cluster.snapshot import Size
 from console.lab import processes, programs
+from console.lab.balancer import FRONTENDS
 from console.lab.layout import NODES, Layout, Node, of_role
 from console.lab.record import write_private
 
@@ -51,6 +52,16 @@ backends = ["app", "web"]
 """
         for node in of_role("balancer")
     )
+    frontends = dict(zip((layout.ports.front_app, layout.ports.front_web), FRONTENDS, strict=True))
+    probes = "".join(
+        f"""
+[[probes]]
+name = "{balancer}/{frontends[port]}"
+url = "http://{address}:{port}/"
+balancer = "{balancer}"
+"""
+        for balancer, address, port in layout.fronts()
+    )
     nodes = "".join(
         f"""
 [[nodes]]
@@ -71,6 +82,7 @@ plugin = "mongodb"
 uri = {quoted(layout.uri())}
 username = "monitor"
 password = {file("monitor.password")}
+write_probe = true
 
 [replica_set.operator]
 username = "operator"
@@ -89,7 +101,7 @@ config = {quoted(layout.path("ssh_config"))}
 [safety]
 block_s = 0  # allows repeated step-downs in rehearsals; use the default of 300 in production
 lease_ttl_s = 20
-{balancers}{nodes}"""
+{balancers}{probes}{nodes}"""
 
 
 def _service(layout: Layout, node: Node) -> str:

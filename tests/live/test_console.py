@@ -88,7 +88,7 @@ def test_status_has_the_three_tiers_with_the_documented_keys(shell: Shell) -> No
     assert all(member["lag_s"] is not None and member["lag_s"] < 10 for member in replica_set["members"])
     assert [node["health"] for node in document["nodes"]] == ["up"] * 10
     assert all(node["cpus"] and node["memory_bytes"] for node in document["nodes"])
-    assert document["tolerates"] == {"app_servers": 2, "members": 1}
+    assert document["tolerates"] == {"app_servers": 2, "balancers": 1, "members": 1}
     assert not [finding for finding in document["findings"] if finding["severity"] == "critical"]
     datetime.fromisoformat(document["at"])
 

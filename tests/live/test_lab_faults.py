@@ -1,13 +1,19 @@
 """Faults of the lab that leave every process running, judged by what a client gets."""
 
+import asyncio
 import http.client
-from contextlib import closing
+from contextlib import aclosing, closing
+from pathlib import Path
 
 import pymongo
 import pytest
 
 from console import lab as labs
+from console.cluster.snapshot import Result
 from console.lab.record import load
+from console.ports.clusterfile import ClusterFile
+from console.ports.plugins import Plugins, bundled
+from console.session import Session
 from tests.conftest import RunningLab
 from tests.live.test_lab import health, node
 
@@ -71,3 +77,32 @@ def test_a_fault_is_refused_for_another_kind_of_node(lab: RunningLab, fault: str
     with pytest.raises(labs.LabError, match=message):
         getattr(labs, fault)(lab.name, lab.state_dir, name)
     assert lab.state(name) == "running"
+
+
+async def wait_for_codes(session: Session, code: str, *, present: bool) -> set[str]:
+    """The findings once this one is shown, or once it is gone and requests and writes succeed."""
+    async with asyncio.timeout(90), aclosing(session.follow()) as snapshots:
+        async for snapshot in snapshots:
+            codes = {finding.code for finding in snapshot.findings}
+            serves = all(answer.result is Result.YES for answer in snapshot.service.answers.values())
+            if (code in codes) == present and (present or serves):
+                break
+    return codes
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize(
+    ("fault", "name", "code"),
+    [("fail", "app2", "server-failing"), ("lock", "", "backup-lock"), ("close", "lb2", "frontend-closed")],
+)
+async def test_the_console_shows_the_fault_and_its_end(
+    broken_lab: RunningLab, tmp_path: Path, fault: str, name: str, code: str
+) -> None:
+    target = name or await asyncio.to_thread(find_primary, broken_lab)
+    file = ClusterFile.read(broken_lab.status.cluster_file, Plugins((bundled("plugins"),)))
+    async with Session.open(file, tmp_path) as session:
+        assert code not in await wait_for_codes(session, code, present=False)
+        await asyncio.to_thread(getattr(labs, fault), broken_lab.name, broken_lab.state_dir, target)
+        assert code in await wait_for_codes(session, code, present=True)
+        await asyncio.to_thread(broken_lab.heal, target)
+        assert code not in await wait_for_codes(session, code, present=False)
