@@ -19,6 +19,8 @@ from console.cluster.views import MemberConfig
 
 SET_DEFAULT = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
 """Sets it for good; the configuration does not matter for it any more."""
+LOWER_DEFAULT = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}, writeConcern: {w: 1}})'
+"""Without a write concern of its own, the command would wait for the old default."""
 REFUSED_SINCE = 5
 """The first major version that derives it from the configuration."""
 

@@ -127,6 +127,7 @@ def test_a_member_that_has_just_returned_is_not_cut_off(heard_s: float, reverse:
 def test_no_election_is_promised_between_members_that_are_cut_off() -> None:
     snapshot = with_cut(primary_lost(), "db2", "db3")
     assert "No election can succeed: db2 and db3 cannot reach each other" in messages(snapshot, "no-primary")[0]
+    assert (snapshot.findings[0].code, snapshot.findings[0].severity) == ("members-cut-off", Severity.CRITICAL)
 
 
 @pytest.mark.parametrize(("w", "holds"), [(2, [True]), (3, [False]), ("majority", [])])

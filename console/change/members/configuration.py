@@ -18,7 +18,7 @@ from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Sn
 from console.cluster.standing import quorum
 from console.cluster.text import count, meant
 from console.cluster.whatif import Grade, Impact
-from console.cluster.write_concern import SET_DEFAULT, changed_default
+from console.cluster.write_concern import LOWER_DEFAULT, SET_DEFAULT, changed_default
 
 RECONFIGURED_S = 30.0
 """The time limit for all reachable members to get a new configuration; usually one or two heartbeats."""
@@ -147,7 +147,7 @@ def check_default_without(member: Member, after: ReplicaSet) -> tuple[Check, ...
             says=f"writes without {member.name}",
             ok=False,
             value=left.default_description,
-            limit=f"acknowledged; start or add a member, or lower the default first: {SET_DEFAULT}",
+            limit=f"acknowledged; start or add a member, or lower the default first: {LOWER_DEFAULT}",
             warns=not applies_writes(member) and (member.health is Health.UP or not member.may_vote or lost(member)),
         ),
     )

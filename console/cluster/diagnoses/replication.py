@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from console.cluster.diagnoses import replica_set as set_findings
 from console.cluster.diagnoses.steps import start_first
 from console.cluster.finding import NextStep, Rank, critical, diagnosis, warning
-from console.cluster.reachability import describe_broken_links
+from console.cluster.reachability import describe_broken_links, describe_split
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.standing import quorum
 from console.cluster.write_concern import unmet_reason
@@ -39,14 +39,19 @@ def write_concern_unmet(snapshot: Snapshot) -> Iterator[Finding]:
 
 @diagnosis(
     "members-cut-off",
+    critical=Rank.OUTAGE + 15,
     warning=Rank.REDUNDANCY + 45,
     step="check the network and the firewall between the members",
     advice="check network, firewall, name resolution and key file of both members",
 )
 def members_cut_off(snapshot: Snapshot) -> Iterator[Finding]:
-    """Two members run, but heartbeats between them fail."""
+    """Two members run, but heartbeats between them fail; critical if no Primary can be elected."""
     for (source, _), phrase in describe_broken_links(snapshot.replica_set).items():
         state = quorum(snapshot.replica_set)
-        at_risk = state.writable and state.writes_stand and not state.members
-        risk = " The loss of one member can stop writes." if at_risk else ""
-        yield warning(source, f"{phrase}, although both are running.{risk}")
+        message = f"{phrase}, although both are running."
+        if state.votes_up >= state.majority and describe_split(snapshot.replica_set):
+            yield critical(source, f"{message} No Primary can be elected.")
+        elif state.writable and state.writes_stand and not state.members:
+            yield warning(source, f"{message} The loss of one member can stop writes.")
+        else:
+            yield warning(source, message)

@@ -21,6 +21,7 @@ from console.cluster.merging.pools import AppServers, Lost, PoolPlace, balancers
 from console.cluster.merging.spares import spare_members
 from console.cluster.observed import Latest, Observed, source
 from console.cluster.once import once
+from console.cluster.returns import Returns
 from console.cluster.service.requests import judge_requests
 from console.cluster.service.writes import judge_writes
 from console.cluster.snapshot import Answer, ConsoleState, Health, Probe, Service, Snapshot
@@ -62,6 +63,7 @@ class ObservationStore:
         self._lost: Lost = {}
         self._elections = Elections()
         self._stability = Stability()
+        self._returns = Returns()
         self._console = ConsoleState()
 
     def put(self, view: View, at_s: float, every_s: float = 0.0) -> bool:
@@ -87,6 +89,7 @@ class ObservationStore:
         if isinstance(view, HealthView):
             view = self._stability.judged(view, at_s)
         if isinstance(view, MemberView):
+            view = self._returns.limit_uptimes(view, at_s)
             self._elections.note(view.itself.term, at_s)
             self._handovers.hear(view, at_s)
         kept = _carried(before.view, view) if before else view
