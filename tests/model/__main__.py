@@ -4,7 +4,15 @@ import argparse
 import sys
 
 from console.change.registry import ACTIONS
-from tests.model.drive import Result, random_clusters, whole_odd_sets, whole_pools, whole_sets
+from tests.model.drive import (
+    Result,
+    examine_constrained_sets,
+    examine_impaired_pools,
+    random_clusters,
+    whole_odd_sets,
+    whole_pools,
+    whole_sets,
+)
 from tests.model.questions import TABLE
 
 NEEDLESS_LIMIT = 0.01
@@ -27,7 +35,11 @@ def main() -> int:
     ok = [
         _told(f"sets of 1 to {given.members} members, all", whole_sets(given.members)),
         _told(f"sets of 1 to {given.odd} members with one that acknowledges no write, all", whole_odd_sets(given.odd)),
+        _told(
+            f"sets of 2 to {given.odd} members with defaults, locks, broken links", examine_constrained_sets(given.odd)
+        ),
         _told(f"pools of 1 to {given.servers} servers, all", whole_pools(given.servers)),
+        _told("pools of 1 to 2 servers with a lost load balancer, all", examine_impaired_pools(2)),
         _told(f"random clusters, seed {given.seed}", random_clusters(given.random, given.seed)),
     ]
     missing = {q.action for q in TABLE if not q.graded} - {action.name for action in ACTIONS}

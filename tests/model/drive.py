@@ -12,7 +12,7 @@ from console.cluster.standing import standing
 from console.cluster.whatif import Grade, Impact
 from tests.model.pictures import picture
 from tests.model.questions import QUESTIONS, Count, Question
-from tests.model.states import FULL, State, drawn, odd_sets, pools, sets
+from tests.model.states import FULL, State, constrained_sets, drawn, impaired_pools, odd_sets, pools, sets
 
 Counts = dict[str, Count]
 
@@ -53,6 +53,16 @@ def whole_odd_sets(most: int) -> Result:
 def whole_pools(most: int) -> Result:
     """All pools of 1 to `most` servers behind two balancers."""
     return _driven("pools", most)
+
+
+def examine_constrained_sets(most: int) -> Result:
+    """Sets of 2 to `most` members with default write concerns, locks and broken links."""
+    return _driven("constrained sets", most)
+
+
+def examine_impaired_pools(most: int) -> Result:
+    """All pools of 1 to `most` servers with a load balancer that does not answer."""
+    return _driven("impaired pools", most)
 
 
 def random_clusters(count: int, seed: int) -> Result:
@@ -123,7 +133,13 @@ def _share(share: Share) -> Result:
             result.states += 1
             result.classes += 1
         return result
-    every = {"sets": sets, "odd sets": odd_sets, "pools": pools}[share.kind]
+    every = {
+        "sets": sets,
+        "odd sets": odd_sets,
+        "constrained sets": constrained_sets,
+        "pools": pools,
+        "impaired pools": impaired_pools,
+    }[share.kind]
     for state, stands_for in islice(every(share.size), share.first, None, share.step):
         ask_all(state, stands_for, result.counts)
         if FULL in state.members and not state.primaries:

@@ -59,7 +59,7 @@ def picture(state: State) -> Snapshot:
             majority=votes // 2 + 1,
             members=tuple(_member(number, m, state) for number, m in enumerate(state.members)),
             operable=state.operable,
-            write_concern=None if state.default_set is None else WriteConcern(w="majority", explicit=state.default_set),
+            write_concern=_write_concern(state),
         ),
         nodes=(
             *(_node(member_name(number), "member", m.up) for number, m in enumerate(state.members)),
@@ -69,6 +69,11 @@ def picture(state: State) -> Snapshot:
         spare_servers=(_spare_server(),),
         spare_members=(_spare_member(len(state.members)),),
     )
+
+
+def _write_concern(state: State) -> WriteConcern | None:
+    mode = (("site", 2),) if state.default == "two sites" else ()
+    return None if state.default_set is None else WriteConcern(w=state.default, explicit=state.default_set, mode=mode)
 
 
 @cache
@@ -137,6 +142,8 @@ def _member(number: int, m: M, state: State) -> Member:
         lag_s=None if m.arbiter else 0.0 if leads else delay_s + (0.4 if m.newest else 120.0),
         delay_s=delay_s,
         too_stale=m.stale,
+        backup_lock=m.locked,
+        tags=(("site", m.site),) if m.site else (),
         version="6.0.5",
         compatibility="6.0",
         process_id=name,
@@ -144,17 +151,21 @@ def _member(number: int, m: M, state: State) -> Member:
         oplog_full_s=172_800.0,
         oplog_window_s=172_800.0,
         term=9 - state.primaries.index(number) if leads else 9,
-        seen_by=tuple((member_name(peer), _seen(name, m)) for peer in _peers(number, state)),
+        seen_by=tuple((member_name(peer), _seen(name, m, state.members[peer])) for peer in _peers(number, state)),
         age_s=NOW_S if m.lately else OLD_S,
     )
 
 
 def _peers(number: int, state: State) -> list[int]:
     others = [peer for peer, m in enumerate(state.members) if m.up and peer != number]
+    if state.members[number].cuts:
+        return others
     return [peer for peer in state.primaries if peer in others] or others[:1]
 
 
-def _seen(name: str, m: M) -> PeerView:
+def _seen(name: str, m: M, peer: M) -> PeerView:
+    if m.cuts & peer.cuts:
+        return PeerView(address=f"{name}:27017", state=MemberState.DOWN, health=Health.DOWN, heartbeat_age_s=60.0)
     return PeerView(
         address=f"{name}:27017",
         state=MemberState.SECONDARY,
@@ -167,7 +178,7 @@ def _balancer(number: int, b: B) -> Balancer:
     return Balancer(
         name=f"lb{number + 1}",
         domain=b.domain,
-        health=Health.UP if b.up else Health.DOWN,
+        health=Health.UP if b.up else Health.UNKNOWN if b.silent else Health.DOWN,
         writable=b.writable if b.up else None,
         pools=(Backend(name="app"), Backend(name="web")) if b.up else (),
         age_s=NOW_S if b.lately else OLD_S,

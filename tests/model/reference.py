@@ -25,10 +25,18 @@ Independent of the program that it checks: it imports none of it, and uses abstr
   (MongoDB manual, Reconfigure a Replica Set with Unavailable Members)
 - Planned maintenance of a member: every other voting member is healthy and has caught up, the others have a majority,
   and a Primary steps down first. (MongoDB manual, Perform Maintenance on Replica Set Members)
+- A numeric write concern counts members with data, with or without a vote; a custom mode counts the different values of
+  a tag among them. (MongoDB manual, Write Concern, Configure Replica Set Tag Sets)
+- A candidate asks each voter directly. A secondary may copy from another one, but a voter only from a voter. (MongoDB
+  manual, Replication Sync Source Selection) A planned handover goes only to a member that every other one reaches.
+- A member that is locked for a backup writes nothing: no oplog entry, no vote, no configuration. A stop would end the
+  backup. (MongoDB manual, fsync)
+- A load balancer that refuses connections serves nobody, so pools may be changed on the others.
 - A node in unknown state may be down, or may be the one that serves: it never counts as remaining capacity, and its
   loss always counts. A state that was read too long ago is unknown.
 """
 
+from collections.abc import Callable, Set
 from dataclasses import dataclass, replace
 
 from tests.model.states import B, M, Place, S, State
@@ -47,9 +55,15 @@ class Left:
     copies: int
     write_majority: int
     electable: int
+    default_met: bool
 
     @property
     def takes_writes(self) -> bool:
+        """Whether writes with the default write concern are acknowledged, too."""
+        return self.takes_majority_writes and self.default_met
+
+    @property
+    def takes_majority_writes(self) -> bool:
         """Whether a Primary can be elected and a majority write acknowledged."""
         return 0 < self.majority <= self.votes and self.copies >= self.write_majority and self.electable > 0
 
@@ -67,9 +81,11 @@ def step_down(state: State, _: int) -> str:
     others = [m for number, m in enumerate(members) if number != primary]
     if sum(m.up and m.lately for m in members if _votes(m)) < _majority(members):
         return "no majority of the votes is up"
-    if not any(_may_lead(m) and m.newest and m.lately and m.heard for m in others):
+    if not any(_may_lead(m) and m.newest and m.lately and m.heard and not _is_cut_off(m, members) for m in others):
         return "no other member can take over"
-    caught_up = sum(m.newest and m.lately for m in members if _acknowledges(m))
+    if any(_may_lead(m) and _is_cut_off(m, members) and not m.cuts & members[primary].cuts for m in others):
+        return "the Primary could hand over to a member that is cut off"
+    caught_up = sum(m.newest and m.lately for m in _list_followers(_find_running(state), primary) if _votes(m))
     if caught_up < _write_majority(members):
         return "no majority has the newest writes"
     return YES
@@ -98,6 +114,10 @@ def turn_member(state: State, target: int) -> str:
     away = members[target]
     if not away.up:
         return "it is already down"
+    if away.locked:
+        return "it is locked for a backup"
+    if _breaks_default(away, _left(state, {target} | _find_outdated(state))):
+        return "the default write concern needs it"
     if not away.votes and not away.priority:
         return YES  # no vote, cannot become Primary
     if not away.lately:
@@ -111,7 +131,7 @@ def turn_member(state: State, target: int) -> str:
     others = [m for number, m in enumerate(members) if number != target]
     if not all(m.up and m.lately and (m.newest or m.arbiter) for m in others if _votes(m)):
         return "not every other voter is healthy and caught up"
-    return YES if _left(members, {target}).takes_writes else "writes would stop"
+    return YES if _left(state, {target}).takes_majority_writes else "writes would stop"
 
 
 def stop_member(state: State, target: int) -> str:
@@ -128,17 +148,20 @@ def remove_member(state: State, target: int) -> str:
     """Can the member safely be removed from the configuration?"""
     if why := _reconfigure(state) or _not_primary(state, target):
         return why
-    kept = tuple(m for number, m in enumerate(state.members) if number != target)
-    followers = [m for number, m in enumerate(state.members) if number not in (target, *state.primaries)]
-    seen = [m for m in kept if m.up and m.lately]
-    if sum(map(_votes, seen)) < _majority(kept):
+    member, kept = state.members[target], _remove(state, target)
+    outdated = _find_outdated(kept)
+    left, running = _left(kept, outdated), _find_running(kept, outdated)
+    if left.votes < left.majority:
         return "the remaining members that are up have no majority"
-    if sum(map(_acknowledges, seen)) < _write_majority(kept):
+    if left.copies < left.write_majority:
         return "no majority write would be acknowledged"
-    if _default_changes(state, kept):
+    if _breaks_default(member, left):
+        return "the default write concern needs it"
+    if _is_split(kept, outdated):
+        return "the remaining members cannot elect a Primary"
+    if _default_changes(state, kept.members):
         return "the default write concern would change"
-    last = _may_lead(state.members[target]) and state.members[target].newest
-    if last and not any(_may_lead(m) and m.newest and m.lately for m in followers):
+    if _may_lead(member) and member.newest and not set(_list_candidates(kept, running)) - set(kept.primaries):
         return "it is the last one that could take over from the Primary"
     return YES
 
@@ -188,40 +211,41 @@ def force_reconfigure(state: State, target: int) -> str:
         return "the state of one member is too old: it may be up"
     if _default_changes(state, tuple(replace(m, newly_added=False) for m in answer)):
         return "the default write concern would change, and without a Primary none can be set"
+    if survivor.locked:
+        return "it is locked for a backup"
+    if _is_split(State(members=tuple(answer))):
+        return "the remaining members cannot elect a Primary"
     return YES if any(m.votes and m.priority and not m.arbiter for m in answer) else "no member could be Primary"
 
 
 def add_server(state: State, _: int) -> str:
     """Can a new server that passes its own health check join every pool?"""
-    if not any(server.places for server in state.servers):
+    if not any(_list_places(state, number) for number in range(len(state.servers))):
         return "there is no pool"
     return YES if _changeable(state) else "not every balancer can be changed"
 
 
 def turn_server(state: State, target: int) -> str:
     """Can the server safely be out of every pool while it restarts?"""
-    return maint(state, target) if state.servers[target].places else YES
+    if _list_places(state, target):
+        return maint(state, target)
+    return YES if all(b.up and b.lately for b in _find_needed(state).values()) else "it may be in an unread pool"
 
 
 def start_server(state: State, target: int) -> str:
     """Can the server, whose service runs, safely get traffic again? Only one in maintenance is put back."""
-    places = state.servers[target].places
+    places = _list_places(state, target)
     return ready(state, target) if places and all(place.admin == "maint" for place in places) else YES
 
 
 def grade_of_lost_member(state: State, target: int) -> str:
     """`safe`, `degraded` or `unsafe`: the member is down, but stays in the configuration."""
-    return _grade_of_set(state, lambda gone: _left(state.members, {target} | gone), {target})
+    return _grade_of_set(state, lambda gone: _left(state, {target} | gone))
 
 
 def grade_of_removed_member(state: State, target: int) -> str:
     """`safe`, `degraded` or `unsafe`: the member leaves the configuration."""
-    kept = tuple(m for number, m in enumerate(state.members) if number != target)
-
-    def left(gone: frozenset[int]) -> Left:
-        return _left(kept, {number - (number > target) for number in gone if number != target})
-
-    return _grade_of_set(state, left, {target})
+    return _grade_of_set(state, lambda gone: _left(_remove(state, target), gone))
 
 
 def grade_of_lost_server(state: State, target: int) -> str:
@@ -239,27 +263,94 @@ def grade_of_lost_server(state: State, target: int) -> str:
     return "safe"
 
 
-def _grade_of_set(state: State, left, target: set[int]) -> str:  # type: ignore[no-untyped-def]
+def _grade_of_set(state: State, left: Callable[[frozenset[int]], Left]) -> str:
     if not left(frozenset()).takes_writes:
         return "unsafe"
     if not all(left(frozenset({other})).takes_writes for other, m in enumerate(state.members) if m.up):
         return "degraded"
     for domain in _domains(state):
         gone = frozenset(number for number, m in enumerate(state.members) if m.domain == domain)
-        if _left(state.members, set(gone)).takes_writes and not left(gone).takes_writes:
+        if _left(state, gone).takes_writes and not left(gone).takes_writes:
             return "degraded"
     return "safe"
 
 
-def _left(members: tuple[M, ...], gone: set[int] | frozenset[int]) -> Left:
-    alive = [m for number, m in enumerate(members) if number not in gone and m.up]
+def _left(state: State, gone: Set[int]) -> Left:
+    """The Primary stays if it reaches the voters; otherwise the worst candidate wins."""
+    running = _find_running(state, gone)
+    candidates = _list_candidates(state, running)
+    staying = [number for number in state.primaries if number in running and _wins(state, running, number)]
+    outcomes = (_list_followers(running, number) for number in staying[:1] or candidates)
+    copies = min(outcomes, key=len, default=[m for m in running.values() if _replicates(m)])
     return Left(
-        votes=sum(map(_votes, alive)),
-        majority=_majority(members),
-        copies=sum(map(_acknowledges, alive)),
-        write_majority=_write_majority(members),
-        electable=sum(_may_lead(m) and m.newest for m in alive),
+        votes=sum(map(_votes, running.values())),
+        majority=_majority(state.members),
+        copies=sum(map(_votes, copies)),
+        write_majority=_write_majority(state.members),
+        electable=len(candidates),
+        default_met=_meets_default(state, copies),
     )
+
+
+def _meets_default(state: State, copies: list[M]) -> bool:
+    if state.default == "majority":
+        return sum(map(_votes, copies)) >= _write_majority(state.members)
+    if state.default == "two sites":
+        return len({m.site for m in copies} - {""}) >= 2
+    return len(copies) >= state.default
+
+
+def _breaks_default(member: M, left: Left) -> bool:
+    """Only the default is unmet without a member that may acknowledge writes now."""
+    may_acknowledge = _replicates(member) or (member.silent and not member.up)
+    return may_acknowledge and left.copies >= left.write_majority and not left.default_met
+
+
+def _remove(state: State, target: int) -> State:
+    """A member that is down and has no vote takes the place of the removed one, so that numbers stay valid."""
+    absent = M(up=False, votes=False, priority=False, newest=False)
+    return replace(state, members=(*state.members[:target], absent, *state.members[target + 1 :]))
+
+
+def _find_outdated(state: State) -> set[int]:
+    return {number for number, m in enumerate(state.members) if not m.lately}
+
+
+def _find_running(state: State, gone: Set[int] = frozenset()) -> dict[int, M]:
+    return {number: m for number, m in enumerate(state.members) if m.up and number not in gone}
+
+
+def _list_candidates(state: State, running: dict[int, M]) -> list[int]:
+    return [number for number, m in running.items() if _may_lead(m) and m.newest and _wins(state, running, number)]
+
+
+def _wins(state: State, running: dict[int, M], candidate: int) -> bool:
+    """It reaches a majority, or every voter that is left."""
+    cuts = running[candidate].cuts
+    reached = [n == candidate or not m.cuts & cuts for n, m in running.items() if _votes(m) and not m.locked]
+    return all(reached) or sum(reached) >= _majority(state.members)
+
+
+def _list_followers(running: dict[int, M], primary: int) -> list[M]:
+    """The members that a write reaches, passed on once in each round."""
+    reached = set() if running[primary].locked else {primary}
+    for _ in running:
+        reached |= {n for n, m in running.items() if any(_can_copy(m, running[source]) for source in reached)}
+    return [running[number] for number in reached]
+
+
+def _can_copy(member: M, source: M) -> bool:
+    return _replicates(member) and not member.cuts & source.cuts and (_votes(source) or not _votes(member))
+
+
+def _is_cut_off(member: M, members: tuple[M, ...]) -> bool:
+    return sum(m.up and bool(m.cuts & member.cuts) for m in members) > 1
+
+
+def _is_split(state: State, gone: Set[int] = frozenset()) -> bool:
+    running = _find_running(state, gone)
+    broken = any(_is_cut_off(m, tuple(running.values())) for m in running.values())
+    return broken and not any(_may_lead(m) and _wins(state, running, number) for number, m in running.items())
 
 
 def _votes(member: M) -> bool:
@@ -271,7 +362,11 @@ def _copies(member: M) -> bool:
 
 
 def _acknowledges(member: M) -> bool:
-    return member.up and _copies(member) and not (member.recovering or member.stale or member.delayed)
+    return _votes(member) and _replicates(member)
+
+
+def _replicates(member: M) -> bool:
+    return member.up and not (member.arbiter or member.recovering or member.stale or member.delayed or member.locked)
 
 
 def _default_changes(state: State, then: tuple[M, ...]) -> bool:
@@ -303,6 +398,8 @@ def _reconfigure(state: State) -> str:
         return "there is no single Primary"
     if state.operable is not True:
         return "our credentials lack the privilege"
+    if members[state.primaries[0]].locked:
+        return "the Primary is locked for a backup"
     if sum(m.up and m.lately for m in members if _votes(m)) < _majority(members):
         return "no majority is up to take the new configuration"
     return YES
@@ -313,17 +410,30 @@ def _not_primary(state: State, target: int) -> str:
 
 
 def _balancers(state: State, target: int) -> str:
-    if not state.servers[target].places:
+    if not _list_places(state, target):
         return "it is in no pool"
     return YES if _changeable(state) else "not every balancer can be changed"
 
 
 def _changeable(state: State) -> bool:
-    return all(balancer.up and balancer.lately and balancer.writable is True for balancer in state.balancers)
+    return all(b.up and b.lately and b.writable is True for b in _find_needed(state).values())
+
+
+def _find_needed(state: State) -> dict[str, B]:
+    """The load balancers by name; without those that are proved down, if another one is proved up."""
+    balancers = {f"lb{number + 1}": b for number, b in enumerate(state.balancers)}
+    if not any(b.up and b.lately for b in state.balancers):
+        return balancers
+    return {name: b for name, b in balancers.items() if b.up or b.silent or not b.lately}
+
+
+def _list_places(state: State, target: int) -> list[Place]:
+    needed = _find_needed(state)
+    return [place for place in state.servers[target].places if place.balancer in needed]
 
 
 def _others_left(state: State, target: int, concerned) -> str:  # type: ignore[no-untyped-def]
-    for place in state.servers[target].places:
+    for place in _list_places(state, target):
         if not concerned(place):
             continue
         others = (other for number, other in enumerate(state.servers) if number != target)

@@ -4,12 +4,13 @@ import random
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
-from itertools import combinations_with_replacement, product
+from itertools import combinations, combinations_with_replacement, product
 from math import factorial, prod
 from typing import Literal
 
 Seen = Literal["up", "down", "unknown"]
 Admin = Literal["ready", "drain", "maint"]
+Default = int | Literal["majority", "two sites"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -37,6 +38,12 @@ class M:
     """Its state was read recently enough for a change."""
     heard: bool = True
     """Its peers heard its heartbeat in the last seconds."""
+    locked: bool = False
+    """Locked for a backup."""
+    site: str = ""
+    """The value of its tag `site`, if it has one."""
+    cuts: frozenset[int] = frozenset()
+    """Numbers of broken links: two members with the same number cannot reach each other."""
     domain: str = ""
 
 
@@ -71,6 +78,8 @@ class B:
     """One load balancer."""
 
     up: bool = True
+    silent: bool = False
+    """If it is not up: does not answer, instead of refusing connections."""
     lately: bool = True
     writable: bool | None = True
     domain: str = ""
@@ -87,6 +96,8 @@ class State:
     """Our credentials may change the set."""
     default_set: bool | None = None
     """An administrator has set the default write concern; None: that is unknown."""
+    default: Default = "majority"
+    """The default write concern; anything but `majority` needs `default_set`."""
     servers: tuple[S, ...] = ()
     balancers: tuple[B, ...] = ()
 
@@ -125,6 +136,35 @@ def odd_sets(most: int) -> Iterator[tuple[State, int]]:
                 yield from _led(members)
 
 
+DEFAULTS: tuple[Default, ...] = ("majority", 1, 3, "two sites")
+LOCKED = replace(FULL, locked=True)
+SECONDARIES = (
+    FULL,
+    LOCKED,
+    replace(FULL, up=False, newest=False),
+    replace(FULL, priority=False),
+    replace(FULL, priority=False, votes=False),
+    replace(FULL, priority=False, newest=False, arbiter=True),
+)
+
+
+def constrained_sets(most: int) -> Iterator[tuple[State, int]]:
+    """Sets of 2 to `most` members with a Primary, under each default, with locks, and with up to two broken links."""
+    for count in range(1, most):
+        for primary, others in product((FULL, LOCKED), combinations_with_replacement(SECONDARIES, count)):
+            members = tuple(replace(m, site=f"site{number // 2}") for number, m in enumerate((primary, *others)))
+            links = list(combinations((number for number, m in enumerate(members) if m.up), 2))
+            for broken, default in product(((), *combinations(links, 1), *combinations(links, 2)), DEFAULTS):
+                yield State(members=_cut(members, broken), primaries=(0,), default_set=True, default=default), 1
+
+
+def _cut(members: tuple[M, ...], links: tuple[tuple[int, int], ...]) -> tuple[M, ...]:
+    return tuple(
+        replace(member, cuts=frozenset(link for link, ends in enumerate(links) if number in ends))
+        for number, member in enumerate(members)
+    )
+
+
 def _led(members: tuple[M, ...]) -> Iterator[tuple[State, int]]:
     """The set without a Primary, and also with one if a member can be Primary."""
     orders = factorial(len(members)) // prod(map(factorial, Counter(members).values()))
@@ -153,16 +193,27 @@ def pools(most: int) -> Iterator[tuple[State, int]]:
             yield State(servers=servers, balancers=(B(), B())), orders
 
 
+def impaired_pools(most: int) -> Iterator[tuple[State, int]]:
+    """Every pool of `pools` while a load balancer is down, was down some time ago, or is silent; and with both down."""
+    down = B(up=False)
+    pairs = ((B(), down), (down, B()), (B(), B(up=False, lately=False)), (B(), B(up=False, silent=True)), (down, down))
+    for (state, orders), balancers in product(pools(most), pairs):
+        yield replace(state, balancers=balancers), orders
+
+
 def drawn(dice: random.Random) -> State:
     """A random larger cluster: 6 or 7 members of every kind, 2 or 3 balancers, 1 or 2 backends, 2 to 6 servers."""
     members = tuple(_member(dice) for _ in range(dice.randint(6, 7)))
     balancers = tuple(_balancer(dice) for _ in range(dice.randint(2, 3)))
     backends = ("app", "web")[: dice.randint(1, 2)]
+    default_set = dice.choice((True, False, None))
+    links = tuple(link for link in combinations(range(len(members)), 2) if dice.random() < 0.02)
     return State(
-        members=members,
+        members=_cut(members, links),
         primaries=_primaries(dice, members),
         operable=_mostly(dice, True, (False, None)),
-        default_set=dice.choice((True, False, None)),
+        default_set=default_set,
+        default=dice.choice((*DEFAULTS, 4, 5)) if default_set else "majority",
         servers=tuple(_server(dice, len(balancers), backends) for _ in range(dice.randint(2, 6))),
         balancers=balancers,
     )
@@ -180,11 +231,13 @@ def _member(dice: random.Random) -> M:
         silent=likely(0.5),
         lately=likely(0.93),
         heard=likely(0.95),
+        locked=likely(0.03),
+        site=dice.choice(("", "a", "a", "b")),
         domain=dice.choice(("", "a", "b", "c")),
     )
     odd = dice.random()
     if odd < 0.05:
-        return replace(member, arbiter=True, priority=False, newest=False)
+        return replace(member, arbiter=True, priority=False, newest=False, locked=False)
     if odd < 0.10:
         return replace(member, hidden=True, priority=False)
     if odd < 0.15:
@@ -209,7 +262,8 @@ def _primaries(dice: random.Random, members: tuple[M, ...]) -> tuple[int, ...]:
 
 def _balancer(dice: random.Random) -> B:
     return B(
-        up=dice.random() < 0.95,
+        up=dice.random() < 0.88,
+        silent=dice.random() < 0.3,
         lately=dice.random() < 0.97,
         writable=_mostly(dice, True, (False, None)),
         domain=dice.choice(("", "a", "b", "c")),

@@ -1,15 +1,31 @@
 """A sample of `make model`: the program's plans and what-ifs against the reference model."""
 
 import random
+from itertools import islice
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from console.change.registry import action_named
 from tests.model.drive import Counts, ask_all, ask_one
 from tests.model.pictures import picture
 from tests.model.questions import QUESTIONS, Question
-from tests.model.states import FULL, KINDS, M, State, drawn, odd_sets, pools, sets
+from tests.model.states import (
+    FULL,
+    KINDS,
+    B,
+    M,
+    Place,
+    S,
+    State,
+    constrained_sets,
+    drawn,
+    impaired_pools,
+    odd_sets,
+    pools,
+    sets,
+)
 
 LOST = M(up=False, votes=True, priority=True, newest=False)
 
@@ -45,6 +61,27 @@ def test_every_pool_of_one_server_and_a_part_of_those_of_two() -> None:
         if number < 48 or number % 12 == 0:
             ask_all(state, stands_for, counts)
     assert agreed(counts)
+
+
+def test_a_part_of_the_sets_with_defaults_locks_and_broken_links() -> None:
+    counts: Counts = {}
+    for state, stands_for in islice(constrained_sets(4), 0, None, 67):
+        ask_all(state, stands_for, counts)
+    assert agreed(counts)
+
+
+def test_a_part_of_the_pools_with_a_lost_load_balancer() -> None:
+    counts: Counts = {}
+    for state, stands_for in islice(impaired_pools(2), 0, None, 47):
+        ask_all(state, stands_for, counts)
+    assert agreed(counts)
+
+
+@pytest.mark.parametrize("name", ["drain", "maint", "stop", "restart"])
+def test_a_change_without_one_load_balancer_needs_a_typed_confirmation(name: str) -> None:
+    server, action = S(places=tuple(Place(balancer=lb, backend="app") for lb in ("lb1", "lb2"))), action_named(name)
+    states = (State(servers=(server,) * 3, balancers=(B(), B(up=up))) for up in (True, False))
+    assert [action.plan(picture(state), "app1", action.values({})).confirm_words for state in states] == [None, "app1"]
 
 
 def test_random_larger_clusters() -> None:
