@@ -303,7 +303,7 @@ def _meets_default(state: State, copies: list[M]) -> bool:
 def _breaks_default(member: M, left: Left) -> bool:
     """Only the default is unmet without a member that may acknowledge writes now."""
     may_acknowledge = _replicates(member) or (member.silent and not member.up)
-    return may_acknowledge and left.copies >= left.write_majority and not left.default_met
+    return may_acknowledge and left.copies >= left.write_majority > 0 and not left.default_met
 
 
 def _remove(state: State, target: int) -> State:

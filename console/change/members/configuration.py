@@ -140,7 +140,7 @@ def check_default_without(member: Member, after: ReplicaSet) -> tuple[Check, ...
     It is only a warning if the member acknowledges nothing now, so that it can be repaired or replaced.
     """
     left = quorum(after)
-    if left.default_met or left.copies_up < left.write_majority:
+    if left.default_met or not 0 < left.write_majority <= left.copies_up:
         return ()
     return (
         Check(
