@@ -5,7 +5,7 @@ from collections import deque
 
 from msgspec.structs import replace
 
-from console.cluster.service.meter import MIN_REQUESTS, has_too_many_failures
+from console.cluster.service.meter import has_too_many_failures
 from console.cluster.snapshot import Probe, ProbeFailure, Result, Traffic
 from console.ports.protocols import ProbePort, ProbeReply
 
@@ -42,14 +42,13 @@ class Prober:
             succeeded_per_s=len(successes),  # at most, because rounds are a second or more apart
         )
         ends = [reply.certificate_expires_at for reply in replies if reply.certificate_expires_at]
-        probe = replace(self.unmeasured, traffic=traffic, certificate_expires_at=min(ends, default=None))
+        probe = replace(
+            self.unmeasured, traffic=traffic, sent=self._sent, certificate_expires_at=min(ends, default=None)
+        )
         if has_too_many_failures(traffic):
             result = Result.PARTLY if successes else Result.NO
             return replace(probe, result=result, failure=failures[-1].failure, reason=failures[-1].reason)
-        pending = bool(failures) or (not counted and self._sent < MIN_REQUESTS)
-        return replace(
-            probe, result=Result.YES, latency_ms=successes[0].latency_ms, traffic=replace(traffic, pending=pending)
-        )
+        return replace(probe, result=Result.YES, latency_ms=successes[0].latency_ms)
 
     async def _make_round(self, size: int) -> list[ProbeReply]:
         requests = [asyncio.create_task(self.port.look()) for _ in range(size)]

@@ -33,9 +33,12 @@ def read_counters(row: Row) -> Counters:
         return {"requests": add("stot"), "errors": add("econ", "eresp")}
     if row["type"] == FRONTEND:
         return {"requests": add(*ANSWERS), "errors": add("hrsp_5xx")}
+    # An answer that breaks off has been counted by its status already.
+    truncated = min(add("srv_abrt"), add("eresp"))
     # A backend counts the 502, 503 or 504 that HAProxy sends for these; a server counts no answer.
-    unanswered = add("econ", "eresp") if is_server else 0
-    return {"requests": add(*ANSWERS) + unanswered, "errors": add("hrsp_5xx") + unanswered, "arrivals": arrivals}
+    unanswered = add("econ", "eresp") - truncated if is_server else 0
+    errors = add("hrsp_5xx") + unanswered + truncated
+    return {"requests": add(*ANSWERS) + unanswered, "errors": errors, "arrivals": arrivals}
 
 
 def read_facts(

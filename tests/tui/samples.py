@@ -34,7 +34,7 @@ def _sample(sample: Sample, number: int, unknown: bool) -> Sample:
     return replace(
         sample,
         requests_s=180 * wave,
-        errors_s=spike / 20,
+        errors_s=sample.errors_s if sample.errors_s and number >= 177 else spike / 20,
         latency_ms=4.0 + spike * wave,
         lag_s=spike / 10,
         servers=tuple(

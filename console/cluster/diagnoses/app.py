@@ -39,7 +39,7 @@ SECTION = "Application servers and pools"
 def server_down(snapshot: Snapshot) -> Iterator[Finding]:
     """Its own health check fails, or has failed three times within a minute; info while it is in maintenance."""
     for server in snapshot.app_servers:
-        if server.health is Health.DOWN:
+        if _is_down(server):
             planned = bool(server.pools) and all(pool.admin is Admin.MAINT for pool in server.pools)
             says = f"{server.name} fails its own health check{' in maintenance' * planned}: {reason_of(server)}."
             yield (info if planned else warning)(server.name, says)
@@ -57,7 +57,7 @@ def server_down(snapshot: Snapshot) -> Iterator[Finding]:
 def server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """Its own health check gives no answer."""
     for server in snapshot.app_servers:
-        if server.health is Health.UNKNOWN and not awaited(server):
+        if server.health is Health.UNKNOWN and not awaited(server) and not _is_down(server):
             says = f"The health of {server.name} is unknown: {reason_of(server)}."
             yield warning(server.name, says)
 
@@ -265,6 +265,12 @@ def check_missing(snapshot: Snapshot) -> Iterator[Finding]:
         if unchecked:
             says = f"{server.name} has no health check in {places(unchecked)}: it gets traffic even when it is down."
             yield warning(server.name, says)
+
+
+def _is_down(server: AppServer) -> bool:
+    """A server that answers neither this console nor the check of any load balancer is down, too."""
+    checks = {entry.check for entry in server.known_pools}
+    return server.health is Health.DOWN or (is_silent(server) and checks == {Health.DOWN})
 
 
 def _balancers(pools: list[PoolMember]) -> str:

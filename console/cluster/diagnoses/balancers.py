@@ -40,12 +40,12 @@ def balancer_down(snapshot: Snapshot) -> Iterator[Finding]:
     from_silence=True,
 )
 def balancer_unknown(snapshot: Snapshot) -> Iterator[Finding]:
-    """It does not answer this console; it may still serve clients. Critical as for `balancer-down`."""
+    """It does not answer this console; it may still serve clients. Critical if no other one answers."""
     alone = not any(balancer.health is Health.UP or awaited(balancer) for balancer in snapshot.balancers)
     for balancer in snapshot.balancers:
         if balancer.health is Health.UNKNOWN and not awaited(balancer):
             says = f"The state of {balancer.name} is unknown: {reason_of(balancer)}."
-            yield (critical if alone or loses_clients(balancer.name, snapshot) else warning)(balancer.name, says)
+            yield (critical if alone else warning)(balancer.name, says)
 
 
 @diagnosis(

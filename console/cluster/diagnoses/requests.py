@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
+from console.cluster.diagnoses.pools import places
 from console.cluster.diagnoses.steps import add_spare_server, offer_action, restore_server, start_subject
 from console.cluster.finding import NextStep, Rank, critical, diagnosis, listed, warning
 from console.cluster.fresh import reason_of
@@ -46,9 +47,15 @@ def server_failing(snapshot: Snapshot) -> Iterator[Finding]:
         entries = [entry for entry in server.pools if entry.fault]
         harmful = any(fails_clients(entry, snapshot) for entry in entries)
         if harmful or any(entry.serving for entry in entries):
+            works_elsewhere = any(
+                e.traffic and e.traffic.succeeded and not e.traffic.failed for e in server.pools if not e.fault
+            )
+            where = f" in {places(entries)}" if works_elsewhere else ""
             healthy = server.health is Health.UP
             check = ", but passes its health check" if healthy else f"; its health check: {reason_of(server)}"
-            yield (critical if harmful else warning)(server.name, f"{server.name} {_describe_fault(entries)}{check}.")
+            yield (critical if harmful else warning)(
+                server.name, f"{server.name} {_describe_fault(entries)}{where}{check}."
+            )
 
 
 @diagnosis(
@@ -74,16 +81,24 @@ def pool_saturated(snapshot: Snapshot) -> Iterator[Finding]:
                 yield (critical if backend.fault else warning)(f"{balancer.name}/{backend.name}", message)
 
 
-@diagnosis("requests-failing", critical=Rank.OUTAGE + 66, step="read the log and the rules of the load balancer")
+@diagnosis(
+    "requests-failing",
+    critical=Rank.OUTAGE + 63,
+    step="read the logs of the load balancer and of its servers",
+    preferred_steps=(restore_server,),
+)
 def requests_failing(snapshot: Snapshot) -> Iterator[Finding]:
-    """Requests fail in a backend or a frontend, and no single server explains it."""
+    """Requests fail in a backend or a frontend, and no single server explains it: none fails, or all do."""
     for balancer in snapshot.balancers:
         backends = [backend for backend in balancer.facts.backends if backend.fault]
         for backend in backends:
             entries = _list_entries(snapshot, balancer, backend)
-            explained = any(entry.fault for entry in entries) or not any(entry.serving for entry in entries)
+            serving = [entry for entry in entries if entry.serving and not entry.backup]
+            all_fail = len(serving) > 1 and all(entry.fault for entry in serving)
+            explained = not all_fail and (any(entry.fault for entry in entries) or not serving)
             if not explained and not _is_saturated(snapshot, balancer, backend):
-                message = f"Backend {backend.name} on {balancer.name} {_describe_fault([backend])}."
+                shared = f" All {len(serving)} servers fail: check what they share, such as the database." * all_fail
+                message = f"Backend {backend.name} on {balancer.name} {_describe_fault([backend])}.{shared}"
                 yield critical(f"{balancer.name}/{backend.name}", message)
         for frontend in balancer.facts.frontends:
             if frontend.fault and not backends:

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from console.cluster.finding import listed
 from console.cluster.fresh import NOT_LOOKED_AT, awaited
+from console.cluster.service.meter import MIN_REQUESTS
 from console.cluster.service.probes import list_failing_addresses
 from console.cluster.serving import alike, pools_known, serving_in
 from console.cluster.snapshot import Answer, Balancer, Fault, Health, PoolMember, Probe, Result, Route, Snapshot
@@ -16,8 +17,7 @@ def judge_requests(snapshot: Snapshot) -> Answer:
     """The worst that any evidence shows: a failure in one kind is not cancelled by success in another."""
     failures = [*_judge_states(snapshot), *_judge_counters(snapshot), *_judge_probes(snapshot)]
     answer = max(failures, key=lambda failure: failure.result is Result.NO) if failures else _find_success(snapshot)
-    pending = any(b.facts.pending for b in snapshot.balancers) or any(p.traffic.pending for p in snapshot.probes)
-    return replace(answer, pending=pending)
+    return replace(answer, pending=_is_pending(snapshot))
 
 
 def fails_clients(entry: PoolMember, snapshot: Snapshot) -> bool:
@@ -34,6 +34,14 @@ def count_errors_per_s(balancer: Balancer) -> float | None:
     sides = balancer.facts.frontends, balancer.facts.backends
     rates = [[route.errors_s for route in side if route.errors_s is not None] for side in sides]
     return max((sum(side) for side in rates if side), default=None)
+
+
+def _is_pending(snapshot: Snapshot) -> bool:
+    """Without counters, a few successes of a probe do not show that every server answers."""
+    facts = [balancer.facts for balancer in snapshot.balancers if balancer.health is Health.UP]
+    needed = 1 if all(fact.counts_answers for fact in facts) else MIN_REQUESTS
+    probes = (probe for probe in snapshot.probes if probe.result is Result.YES)
+    return any(fact.pending for fact in facts) or any(probe.traffic.failed or probe.sent < needed for probe in probes)
 
 
 def _judge_states(snapshot: Snapshot) -> Iterator[Answer]:
@@ -91,6 +99,11 @@ def _judge_probes(snapshot: Snapshot) -> Iterator[Answer]:
 
 def _find_success(snapshot: Snapshot) -> Answer:
     """Yes with the strongest evidence, or why there is none."""
+    probed = {probe.balancer for probe in snapshot.probes if probe.result is Result.YES}
+    unseen = {b.name for b in snapshot.balancers if b.health is not Health.UP or not b.accepts_clients} - probed
+    if unseen and "" not in probed:
+        unread = any(map(awaited, snapshot.balancers))
+        return Answer(evidence=NOT_LOOKED_AT if unread else f"what the clients of {listed(unseen)} get is unknown")
     balancers = [balancer for balancer in snapshot.balancers if balancer.health is Health.UP]
     backends = [route for balancer in balancers for route in balancer.facts.backends if route.counts_answers]
     traffic = [route.traffic for route in backends if route.traffic and route.requests_s is not None]
@@ -104,11 +117,9 @@ def _find_success(snapshot: Snapshot) -> Answer:
     if probes := [probe for probe in snapshot.probes if probe.result is Result.YES]:
         figure = f"{max(probe.latency_ms or 0.0 for probe in probes):.0f} ms"
         return _make_answer(Result.YES, f"probes get answers from {listed(p.name for p in probes)}", probes, figure)
-    if any(map(awaited, snapshot.balancers)):
-        return Answer(evidence=NOT_LOOKED_AT)
     reason = "too few requests were counted" if backends else "the load balancers do not count answers"
     if not balancers:
-        reason = "no load balancer can be read" if snapshot.balancers else "the cluster file has no load balancer"
+        reason = "the cluster file has no load balancer"
     return Answer(evidence=reason if snapshot.probes else f"{reason}; add [[probes]] to the cluster file")
 
 

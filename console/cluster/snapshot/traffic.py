@@ -105,4 +105,6 @@ class Probe(Immutable, kw_only=True):
     certificate_expires_at: datetime | None = None
     latency_ms: Uncompared[float | None] = None
     traffic: Uncompared[Traffic] = Traffic()
+    sent: Uncompared[int] = 0
+    """Requests since this console started."""
     age_s: Uncompared[float | None] = None

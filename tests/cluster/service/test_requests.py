@@ -73,13 +73,19 @@ def with_queue(**changes: Any) -> Snapshot:
         (idle(), "not measured", "HEALTHY", None),
         (with_probes(idle(), WORKING), "yes", "HEALTHY", None),
         (with_probes(failing("app2"), WORKING), "partly", "CRITICAL", "server-failing"),
-        (failing(*SERVERS), "no", "NOT SERVING", "server-failing"),
+        (failing(*SERVERS), "no", "NOT SERVING", "requests-failing"),
+        (
+            with_pools(with_server(calm(), "app3", health=Health.UNKNOWN), "app3", check=Health.DOWN),
+            "yes",
+            "DEGRADED",
+            "server-down",
+        ),
         (with_pools(calm(), "app2", **ERRORS), "yes", "DEGRADED", "server-failing"),
         (with_pools(calm(), "app2", fault=Fault.STALLED), "partly", "CRITICAL", "server-failing"),
         (with_queue(), "yes", "DEGRADED", "pool-saturated"),
         (with_queue(**ERRORS), "partly", "CRITICAL", "pool-saturated"),
         (with_frontend(calm(), "lb1", "lb2", **ERRORS), "no", "NOT SERVING", "requests-failing"),
-        (with_frontend(calm(), "lb2", closed=True), "yes", "DEGRADED", "frontend-closed"),
+        (with_frontend(calm(), "lb2", closed=True), "not measured", "DEGRADED", "frontend-closed"),
         (with_frontend(calm(), "lb1", "lb2", closed=True), "no", "NOT SERVING", "frontend-closed"),
         (with_frontend(calm(), "lb2", saturated=True), "partly", "CRITICAL", "frontend-full"),
         (with_frontend(calm(), "lb2", sessions=80, limit=100), "yes", "HEALTHY", "frontend-nearly-full"),
@@ -148,6 +154,12 @@ def test_the_next_step_takes_the_failing_server_out(sticky: bool, action: str) -
 def test_a_failing_or_saturated_server_is_no_replacement(snapshot: Snapshot, refused: bool, grade: Grade) -> None:
     plan = drain.plan(snapshot, "app1", drain.ACTION.values({}))
     assert (bool(plan.refusals), plan.impact.grade) == (refused, grade)
+
+
+@pytest.mark.parametrize(("sent", "pending"), [(1, True), (12, False)])
+def test_one_answer_to_a_probe_is_not_enough_without_counters(sent: int, pending: bool) -> None:
+    uncounted = with_balancer(calm(), "lb1", facts=BalancerFacts())
+    assert with_probes(uncounted, replace(WORKING, sent=sent)).service.pending is pending
 
 
 def test_a_closed_load_balancer_is_no_spare() -> None:

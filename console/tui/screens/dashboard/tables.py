@@ -188,7 +188,8 @@ def _member(member: Member) -> Iterable[Cell]:
     yield member_state(member)
     yield Cell(f"{member.votes}" if member.voting else "none", "" if member.voting else QUIET)
     yield Cell(f"{member.priority:g}")
-    yield NO_VALUE if member.lag_s is None else Cell(f"{member.lag_s:.0f} s", WARN if member.lag_s > 10 else "")
+    lag = NO_VALUE if member.lag_s is None else Cell(f"{member.lag_s:.0f} s", WARN if member.lag_s > 10 else "")
+    yield Cell("locked", WARN) if member.backup_lock else lag
     window_s = reach_s(member)
     yield NO_VALUE if window_s is None else Cell(span(window_s))
     yield Cell(member.version) if member.version else NO_VALUE

@@ -137,7 +137,11 @@ def _member(member: Member, width: int) -> list[Content]:
         _fact("oplog window", span(reach_s(member))),
         _fact("syncs from", member.sync_source or "none"),
         _fact("sees as Primary", member.believes_primary or "none"),
-        _fact("accepts writes", "yes" if member.writable else "no"),
+        _fact(
+            "accepts writes", "no: locked for a backup" if member.backup_lock else "yes" if member.writable else "no"
+        ),
+        *([_fact("connections", f"{used.used} of {used.limit}")] if (used := member.connections) else []),
+        *([_fact("certificate", f"until {end:%Y-%m-%d}")] if (end := member.certificate_expires_at) else []),
         *([_fact("elected", began)] if began else []),
         _fact("term", _known(member.term)),
         _fact("config version", _known(member.config_version)),

@@ -19,6 +19,7 @@ from console.tui.screens.dashboard.tables import (
     COLUMNS_OF_BALANCERS,
     LOADING,
     NO_VALUE,
+    balancer_state,
     balancers_of,
     of,
     opinion,
@@ -160,7 +161,7 @@ def _undomained(sheet: Sheet, rows: list[Row]) -> Sheet:
 def _balancer(snapshot: Snapshot, balancer: Balancer) -> Iterator[Cell]:
     yield _in(balancer.domain)
     yield Cell(balancer.name)
-    yield HEALTH[balancer.health]
+    yield balancer_state(balancer)
     good, there = sends_to(snapshot, balancer)
     known = balancer.health is Health.UP
     yield Cell(f"{good} of {there}", "" if good == there else WARN if good else DOWN) if known else NO_VALUE
