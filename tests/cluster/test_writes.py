@@ -99,8 +99,11 @@ def test_the_cause_is_the_first_finding(names: str, values: dict[str, Any], resu
 
 
 def test_stalled_writes_name_the_lost_member_first() -> None:
-    snapshot = with_member(changed("db3", **UNREAD), "db2", sync_source=calm().replica_set.members[2].address)
+    snapshot = with_member(
+        changed("db3", **UNREAD, seen_by=()), "db2", sync_source=calm().replica_set.members[2].address
+    )
     messages = {finding.code: finding.says for finding in measured(snapshot, commit_wait_s=6.0).findings}
+    assert list(messages)[:2] == ["member-down", "writes-stalled"]
     assert messages["writes-stalled"].startswith("db3 is down; db2 still copies from db3. Writes are not")
 
 

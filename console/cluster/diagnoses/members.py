@@ -8,9 +8,9 @@ from console.cluster.diagnoses.steps import (
     correct_login,
     start_subject,
 )
-from console.cluster.finding import Rank, diagnosis, grouped, info, warning
+from console.cluster.finding import Rank, critical, diagnosis, grouped, info, listed, warning
 from console.cluster.progress import progress_words
-from console.cluster.service.writes import refuses_connections
+from console.cluster.service.writes import needs_majority, refuses_connections, stalled_s
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
 
 SECTION = "Members"
@@ -29,17 +29,27 @@ RESYNC = (
 
 @diagnosis(
     "member-down",
+    critical=Rank.OUTAGE + 34,
     warning=Rank.REDUNDANCY + 20,
     step="start mongod on {subject}",
     preferred_steps=(start_subject,),
     advice="start it",
 )
 def member_down(snapshot: Snapshot) -> Iterator[Finding]:
-    """No other member reaches it; and it refuses connections, or a majority reports it as down."""
+    """No other member reaches it; and it refuses connections, or a majority reports it as down.
+
+    Critical while writes wait for a secondary that still copies from it.
+    """
+    replica_set = snapshot.replica_set
+    blocked = stalled_s(replica_set) and needs_majority(replica_set)
     for member in _judged(snapshot):
         outside = snapshot.replica_set.known and not member.configured
         if member.health is Health.DOWN and not outside and not seen_up_by(snapshot, member):
-            yield warning(member.name, f"{member.name} is down{_because(member)}{_seen(member)}.")
+            message = f"{member.name} is down{_because(member)}{_seen(member)}."
+            if blocked and (waiting := [m.name for m in replica_set.members if m.sync_source == member.address]):
+                yield critical(member.name, f"{message} Writes wait: it is still the sync source of {listed(waiting)}.")
+            else:
+                yield warning(member.name, message)
 
 
 @diagnosis(
