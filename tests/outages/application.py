@@ -3,7 +3,7 @@
 The file NAME.mode in the folder selects how it answers. Its health check passes in every mode but `unhealthy`.
 """
 
-import itertools
+import random
 import socket
 import struct
 import sys
@@ -24,7 +24,7 @@ class Server(ThreadingTCPServer):
         super().__init__((address, int(port)), Handler)
         self.mode_file = Path(folder, f"{name}.mode")
         self.busy_file = Path(folder, f"{name}.busy")
-        self.numbers = itertools.count()
+        self.random = random.Random(0)
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -54,7 +54,7 @@ class Handler(BaseHTTPRequestHandler):
             case "500" | "503":
                 self._answer(int(mode))
             case "intermittent":
-                self._answer(500 if next(self.server.numbers) % 2 else 200)
+                self._answer(self.server.random.choice((200, 500)))
             case "slow":
                 time.sleep(1.0)
                 self._answer(200)

@@ -14,7 +14,7 @@ from tests.outages.results import Count, Measure, Result
 WARM_UP_S = 3.0
 REST_DEADLINE_S = 150.0
 CAUSE_DEADLINE_S = 30.0
-WARNING_DEADLINE_S = 75.0
+WARNING_DEADLINE_S = 100.0
 """What changes slowly, such as a certificate, may be read only once a minute."""
 
 

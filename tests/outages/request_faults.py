@@ -30,7 +30,7 @@ def break_all_servers(cluster: Cluster) -> None:
 
 
 @FAULTS.add(HAPROXY, "server-failing", "app3")
-def fail_every_second_request(cluster: Cluster) -> None:
+def fail_half_of_requests(cluster: Cluster) -> None:
     cluster.pool.set_mode("intermittent", "app3")
 
 
