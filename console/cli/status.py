@@ -18,6 +18,7 @@ from console.cluster.changes import Change, changes
 from console.cluster.diagnoses.own_state import unread
 from console.cluster.diagnoses.requirements import check as requirements
 from console.cluster.finding import in_order
+from console.cluster.service.sight import bridge_gap
 from console.cluster.snapshot import Severity, Snapshot
 from console.ports.clusterfile import ClusterFile
 from console.session import Session
@@ -137,7 +138,8 @@ async def changing(session: Session, seconds: float | None) -> AsyncIterator[tup
     echo(f"watching {session.cluster}{long}", err=True)
     with suppress(TimeoutError):
         async with asyncio.timeout(seconds), aclosing(session.follow()) as snapshots:
-            async for after in snapshots:
+            async for snapshot in snapshots:
+                after = bridge_gap(before, snapshot)
                 for change in changes(before, after):
                     yield after.at, change
                 before = after

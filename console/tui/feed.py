@@ -46,6 +46,8 @@ class Feed:
         """When this state began; None if it was so when this console started."""
         self.newest: Snapshot | None = None
         """The snapshot of the verdict."""
+        self._observed: Snapshot | None = None
+        """The snapshot of the last events."""
         self._shown_s = float("-inf")
         self._session: Session | None = None
         self._reversals: Reversals | None = None
@@ -98,10 +100,12 @@ class Feed:
     def show(self, snapshot: "Snapshot") -> None:
         """Record the changes in a new snapshot, and publish it to the screens."""
         from console.cluster.changes import changes
+        from console.cluster.service.sight import bridge_gap
         from console.cluster.verdict import Condition, verdict
 
+        before, self._observed = self._observed, bridge_gap(self._observed, snapshot)
         if self.noting:
-            for change in changes(self.newest, snapshot):
+            for change in changes(before, self._observed):
                 self.events.appendleft((snapshot.at, change))
         now = verdict(snapshot)
         if self.verdict is None or now.condition is not self.verdict.condition:

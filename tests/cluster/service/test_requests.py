@@ -8,8 +8,10 @@ import pytest
 
 from console.change.pools import drain
 from console.change.runbook.conditions import CONDITIONS
+from console.cluster.changes import changes
 from console.cluster.merging.observation_store import judged
 from console.cluster.next_step import next_step
+from console.cluster.service.sight import bridge_gap
 from console.cluster.snapshot import (
     BalancerFacts,
     ConsoleState,
@@ -132,6 +134,7 @@ def test_a_disturbed_console_does_not_blame_the_cluster(state: dict[str, Any], c
     snapshot = with_console(with_probes(unknown(), SILENT), **state)
     assert [finding.code for finding in snapshot.findings] == [code]
     assert (verdict(snapshot).condition, snapshot.service.failing) == ("UNKNOWN", False)
+    assert [change.after for change in changes(calm(), bridge_gap(calm(), snapshot))] == [code]
 
 
 @pytest.mark.parametrize(("sticky", "action"), [(False, "drain"), (True, "maint")])
