@@ -133,3 +133,7 @@ def test_no_election_is_promised_between_members_that_are_cut_off() -> None:
 @pytest.mark.parametrize(("w", "holds"), [(2, [True]), (3, [False]), ("majority", [])])
 def test_the_headroom_includes_another_default_than_majority(w: int | str, holds: list[bool]) -> None:
     assert [row.holds for row in headroom(with_default(calm(), w)) if "write concern" in row.what] == holds
+
+
+def test_no_election_is_promised_that_needs_the_vote_of_a_locked_member() -> None:
+    assert "db2 cannot vote while locked" in messages(with_locks(primary_lost(), "db2"), "no-primary")[0]

@@ -49,7 +49,7 @@ def no_primary(snapshot: Snapshot) -> Iterator[Finding]:
     replica_set = snapshot.replica_set
     if replica_set.has_primary is False and replica_set.voters_up >= replica_set.majority:
         outlook = f"The members elect a new one, usually within {replica_set.election_timeout_s + VOTING_S:g} s"
-        if obstacle := describe_split(replica_set):
+        if obstacle := describe_split(replica_set) or _describe_locked_votes(replica_set):
             outlook = f"No election can succeed: {obstacle}"
         says = f"There is no Primary: no member accepts writes. {_votes(replica_set)}. {outlook}."
         yield critical(snapshot.replica_set.title, says)
@@ -223,6 +223,14 @@ def _without_majority(replica_set: ReplicaSet) -> str:
         return "No Primary and no majority: writes are not possible"
     silent = " or ".join(m.name for m in replica_set.members if m.voting and m.may_vote and not m.up)
     return f"No majority can be reached: writes fail unless {silent} is Primary"
+
+
+def _describe_locked_votes(replica_set: ReplicaSet) -> str:
+    """The locked members, if a majority needs their votes; otherwise empty."""
+    locked = [member.name for member in replica_set.members if member.voting and member.up and member.backup_lock]
+    if replica_set.voters_up - len(locked) >= replica_set.majority:
+        return ""
+    return f"{listed(locked)} cannot vote while locked for a backup; run `db.fsyncUnlock()` there"
 
 
 def _votes(replica_set: ReplicaSet) -> str:
