@@ -19,6 +19,8 @@ from .workers import PROGRAM
 
 REUSED_S = 3.0
 """How long a result is reused while the socket fails in the same way."""
+READ_WITHIN_S = 6.0
+"""The shortest time limit: three commands over SSH take much longer than an answer on the socket."""
 FILES = """
 [ -S "$1" ] && echo socket
 [ -w "$1" ] && echo writable
@@ -41,7 +43,7 @@ class StopDetector:
         self._runtime = runtime
         self._shell = runtime.shell or (LocalShell() if runtime.local else None)
         self._config = config
-        self._deadline_s = deadline_s
+        self._deadline_s = max(deadline_s, READ_WITHIN_S)
         self._has_answered = False
         self._last: tuple[str, float, NotReached] | None = None
 

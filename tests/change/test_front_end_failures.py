@@ -14,7 +14,7 @@ from plugins.memory import WORLDS, World
 from tests.change.memory_session import memory_session
 
 YES = Confirmation("a test")
-BOUNDARIES = [(kind, step) for step in (1, 2, 3) for kind in (EventKind.DOING, EventKind.PROVED)]
+BOUNDARIES = [(kind, step) for step in (1, 2, 3, 4) for kind in (EventKind.DOING, EventKind.PROVED)]
 """Start and end of each step of a maint."""
 
 
@@ -70,11 +70,13 @@ async def test_a_console_that_fails_lets_the_current_step_finish(
     records = written(tmp_path, "failing")
     verified = [record.step for record in records if record.kind == "step.verified" and record.outcome == "success"]
     assert verified == list(range(1, len(verified) + 1))
-    assert len(verified) >= boundary[1] - (boundary == (EventKind.DOING, 2))  # a wait ends at once
+    assert len(verified) >= boundary[1] - (
+        boundary in ((EventKind.DOING, 2), (EventKind.DOING, 4))
+    )  # a wait ends at once
     assert world.admins("app2") == {Admin.MAINT if 3 in verified else Admin.DRAIN}
     end = records[-1]
     assert end.kind == "plan.finished"
-    if 3 in verified:
+    if 4 in verified:
         assert end.outcome == "done"
     else:
         assert (end.outcome, records[-2].kind, records[-2].detail["steps_done"]) == (

@@ -1,12 +1,16 @@
 """When a service counts as exited during its start."""
 
+import json
 import time
+from typing import Any
 
 import pytest
 from msgspec.structs import replace
 
-from console.change.nodes.failed_start import ExitDetector
+from console.change.nodes.failed_start import ExitDetector, read_last_lines
 from console.cluster.snapshot import Node, ServiceState
+from console.ports.instances import PluginInstances
+from plugins.mongodb.log import log_record
 from tests.cluster.pictures import calm
 
 
@@ -36,3 +40,24 @@ def test_an_exit_needs_evidence_from_after_the_start(
             node = Node(name="db1", address="", service=state, service_restarting=restarting, service_age_s=10 - at_s)
             results.append(detector.describe_exit(replace(calm(), nodes=(node,))))
     assert any(results) is exited
+
+
+class FailedMongod:
+    explained = staticmethod(log_record)
+
+    async def log(self, lines: int) -> str:
+        records = [("F", "Wrong mongod version"), *[("I", "Shutting down")] * 40]
+        stamp = {"$date": "2026-01-01T00:00:00.000+00:00"}
+        return "\n".join(json.dumps({"t": stamp, "s": level, "c": "CONTROL", "msg": text}) for level, text in records)
+
+    def log_command(self, lines: int) -> str:
+        return "tail mongod.log"
+
+
+async def test_the_error_before_the_last_lines_is_shown() -> None:
+    mongod: Any = FailedMongod()
+    reach = PluginInstances(balancers={}, hosts={}, replica_set=mongod, services={"db1": mongod})
+    assert await read_last_lines(reach, "db1", ()) == [
+        "log of db1: CONTROL  Wrong mongod version",
+        *["log of db1: CONTROL  Shutting down"] * 5,
+    ]
