@@ -122,7 +122,8 @@ async def read_commit_point(client: Client, results: Results) -> None:
     point, point_at, normal_s = _acknowledged_point(results)
     if point != results.previous.setdefault("point", point):
         results.previous |= {"point": point, "point moved": now}
-    waits_since = now
+    unproved = optimes["lastCommittedOpTime"].get("t") != status.get("term")
+    waits_since = term_start if unproved else now
     try:
         if point < optimes["appliedOpTime"]["ts"] and (now - point_at).total_seconds() >= normal_s:
             # The age of the point itself proves nothing: the set may have been idle until a moment ago.
@@ -130,9 +131,10 @@ async def read_commit_point(client: Client, results: Results) -> None:
             if oldest := await client["local"]["oplog.rs"].find_one({"ts": {"$gt": point}}, {"wall": 1}):
                 waits_since = oldest["wall"]
     finally:
-        wait_s = (now - max(waits_since, term_start)).total_seconds()
-        wait_s = wait_s if wait_s >= normal_s else 0.0
-        advances = not wait_s or now - results.previous.get("point moved", term_start) < MOVED_WITHIN
+        wait_s = max(0.0, (now - max(waits_since, term_start)).total_seconds())
+        # Until the first write of a term is acknowledged, a short wait is no sign of success.
+        wait_s = wait_s if wait_s >= normal_s or unproved else 0.0
+        advances = not wait_s or (not unproved and now - results.previous.get("point moved", term_start) < MOVED_WITHIN)
         results.replica_set = replace(results.replica_set, commit_wait_s=wait_s, commit_advances=advances)
 
 

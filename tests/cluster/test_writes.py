@@ -52,7 +52,8 @@ def test_votes_alone_are_no_evidence_that_writes_succeed() -> None:
     ("w", "facts", "result", "first"),
     [
         ("majority", {}, Result.YES, ""),
-        ("majority", {"commit_wait_s": 3.0}, Result.YES, ""),
+        ("majority", {"commit_wait_s": 3.0}, Result.NOT_MEASURED, ""),
+        ("majority", {"commit_wait_s": 3.0, "commit_advances": True}, Result.YES, ""),
         ("majority", {"commit_wait_s": 6.0}, Result.NO, "critical writes-stalled"),
         ("majority", {"commit_wait_s": 6.0, "commit_advances": True}, Result.PARTLY, "critical writes-stalled"),
         (2, {"commit_wait_s": 6.0, "write_probe": WriteProbe(latency_ms=4)}, Result.NO, "critical writes-stalled"),

@@ -102,4 +102,5 @@ def _without_failure(replica_set: ReplicaSet) -> Answer:
     behind = f"replication is {span(facts.commit_wait_s)} behind"
     if replica_set.write_concern and replica_set.write_concern.w == 1:
         return Answer(result=Result.YES, evidence=f"{primary.name} acknowledges writes alone (w: 1); {behind}")
-    return Answer(result=Result.NOT_MEASURED if stalled_s(replica_set) else Result.YES, evidence=behind)
+    acknowledged = facts.commit_advances and not stalled_s(replica_set)
+    return Answer(result=Result.YES if acknowledged else Result.NOT_MEASURED, evidence=behind)
