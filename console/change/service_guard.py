@@ -4,6 +4,7 @@ import asyncio
 import time
 
 from console.change.operation import Wait
+from console.change.registry import action_named
 from console.change.run import Run
 from console.cluster.snapshot import Result, Service, Snapshot
 from console.cluster.whatif import Grade
@@ -64,12 +65,14 @@ class ServiceGuard:
         return now_s - began_s < needed_s
 
     def _compare(self, snapshot: Snapshot) -> str:
-        if self._run.plan.impact.grade is Grade.UNSAFE:  # the operator has confirmed an outage
+        if not snapshot.service.failing or self._run.plan.impact.grade is Grade.UNSAFE:  # a confirmed outage
             return ""
         plan, answers = self._run.plan, snapshot.service.answers
         changes_follow = any(not isinstance(step.op, Wait) for step in plan.steps[self._run.step :])
         if not changes_follow and not plan.unsettles and not snapshot.member(plan.target):
             del answers["writes"]  # this run cannot be their cause, and has nothing left to hold back
+        if action_named(plan.action).repairs:  # an outage that grows, or becomes visible, must not stop its repair
+            answers = {name: now for name, now in answers.items() if self._before.answers[name].result is Result.YES}
         return "; ".join(
             f"{'some ' * (answer.result is Result.PARTLY)}{name} fail ({answer.evidence})"
             for name, answer in answers.items()

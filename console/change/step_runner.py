@@ -18,12 +18,14 @@ from console.change.nodes.operations import TurnService
 from console.change.operation import Op, Wait
 from console.change.plan import Step
 from console.change.pools.proofs import NoSessions
+from console.change.pools.servers import wait_idle
 from console.change.precondition import unexpected
 from console.change.proof import Proof, ProofResult
 from console.change.proof_reader import ProofReader
 from console.change.run import Run
 from console.change.sender import Answer, Sender
 from console.change.service_guard import ServiceGuard
+from console.cluster.snapshot import Admin
 
 LOOK_EVERY_S = 0.1
 """Interval between two evaluations of a proof."""
@@ -272,9 +274,9 @@ class StepRunner:
     async def _finish_requests(self, number: int) -> None:
         """Before a rollback stops a server that may have had traffic again, repeat the wait up to its deadline."""
         waits = [step for step in self._run.plan.steps[:number] if isinstance(step.proof, NoSessions)]
-        if not waits:
+        wait = waits[-1] if waits else self._plan_wait(self._run.plan.steps[number - 1].patience_s)
+        if wait is None:
             return
-        wait = waits[-1]
         await self._run.tell(EventKind.DOING, number, wait.does)
         reader = ProofReader(wait.proof, self._cluster, time.monotonic(), wait.patience_s)
         ends_s = time.monotonic() + wait.patience_s
@@ -282,6 +284,13 @@ class StepRunner:
             if time.monotonic() >= ends_s:
                 break
             await asyncio.sleep(LOOK_EVERY_S)
+
+    def _plan_wait(self, deadline_s: float) -> Step | None:
+        """For a plan without such a wait: one for the pools in which its target gets no new requests."""
+        snapshot = self._cluster.watch.snapshot()
+        server = snapshot.app_server(self._run.plan.target)
+        entries = tuple(entry for entry in server.known_pools if entry.admin is not Admin.READY) if server else ()
+        return wait_idle(snapshot, server, entries, deadline_s) if server and entries else None
 
     def _look(self, proof: Proof, began_s: float) -> ProofResult:
         """Evaluate the proof on data read after `began_s` only."""

@@ -23,6 +23,7 @@ from console.cli.settings import Settings
 from console.cli.signals import Leaves, Signals
 from console.cluster.changes import changes
 from console.cluster.events import together
+from console.cluster.service.sight import bridge_gap
 from console.cluster.text import clean
 from console.ports.clusterfile import ClusterFile
 from console.session import Session
@@ -118,7 +119,8 @@ class Prompt:
         session = here.session
         before = session.snapshot
         async with aclosing(session.follow()) as snapshots:
-            async for after in snapshots:
+            async for snapshot in snapshots:
+                after = bridge_gap(before, snapshot)
                 found = changes(before, after)
                 here.events.extend((after.at, change) for change in found)
                 for event in together(after.at, found):

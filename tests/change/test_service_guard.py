@@ -77,3 +77,22 @@ async def test_errors_during_an_announced_election_do_not_count(tmp_path: Path) 
     ):
         assert await session.start(session.plan("step-down", "db1"), YES).finished() is Outcome.DONE
         assert next(failures, None) is None
+
+
+async def test_the_rollback_of_a_start_waits_for_requests_in_flight(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        assert await session.start(session.plan("stop", "app2"), YES).finished() is Outcome.DONE
+        await session.look("app2")
+        async with send_traffic(session, world, lambda name: name == "app2"):
+            run = session.start(session.plan("start", "app2"), YES)
+            assert await run.finished() is Outcome.PARTIAL
+        world.set_sessions("app2", 3)
+        rollback = session.undo(run.id, YES)
+        async for event in rollback.follow():
+            if "has no sessions" in event.says:
+                break
+        await asyncio.sleep(0.5)
+        assert rollback.events[-1] is event
+        assert rollback.outcome is None
+        world.set_sessions("app2", 0)
+        assert await rollback.finished() is Outcome.DONE

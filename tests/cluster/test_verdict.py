@@ -72,6 +72,7 @@ def one_member_left(others: Health, *, primary: bool = False) -> Snapshot:
         (one_member_left(Health.UNKNOWN), Condition.NO_MAJORITY, "No majority can be reached: writes fail unless db2 "),
         (one_member_left(Health.DOWN, primary=True), Condition.NO_MAJORITY, "No majority: db1 steps down within 10 s"),
         (unknown(), Condition.UNKNOWN, "This console gets no answer from any node"),
+        (with_member(one_member_left(Health.DOWN), "db1", health=Health.DOWN), Condition.CRITICAL, ""),
         (empty(), Condition.UNKNOWN, "the cluster file defines nothing"),
         (replace(with_member(calm(), "db2", health=Health.DOWN), findings=()), Condition.DEGRADED, "db2 is down"),
         (replace(calm(), replica_set=ReplicaSet()), Condition.HEALTHY, "all nodes are up"),

@@ -68,6 +68,8 @@ def _failures(snapshot: Snapshot) -> Iterator[Answer]:
     """Causes before their symptoms."""
     replica_set = snapshot.replica_set
     primary, facts = replica_set.primary, replica_set.facts
+    if all(member.health is Health.DOWN for member in replica_set.members):
+        yield Answer(result=Result.NO, evidence="every member is down")
     if replica_set.has_primary is False:
         yield Answer(result=Result.NO, evidence="there is no Primary")
     if primary and primary.backup_lock:

@@ -10,6 +10,7 @@ from textual._time import get_time
 from textual.app import ComposeResult
 from textual.containers import Container
 from textual.content import Content
+from textual.worker import WorkType
 
 from console.ports.error import OperatorError
 from console.tui.commands import bindings
@@ -86,7 +87,7 @@ class Dashboard(NodesView):
         """Arrange the parts for the current snapshot; another screen may have ended or left a change."""
         self._arrange()
         if self._complete:
-            self.run_worker(self._read_interrupted, exclusive=True, group="interrupted")
+            self._update_interrupted()
 
     def on_screen_suspend(self) -> None:
         """End a pause: other screens show live data."""
@@ -117,7 +118,7 @@ class Dashboard(NodesView):
         changing = snapshot.lease.run if snapshot.lease else ""
         if changing != self._changing:  # the former run has ended, or was interrupted
             self._changing = changing
-            self.run_worker(self._read_interrupted, exclusive=True, group="interrupted")
+            self._update_interrupted()
 
     def _wait_on(self) -> None:
         self._waited_s += WAIT_EVERY_S
@@ -145,6 +146,11 @@ class Dashboard(NodesView):
         )
         self._complete = True
         self.query_one("#app").focus()
+
+    def _update_interrupted(self) -> None:
+        # Not a coroutine: that of a worker that is cancelled before its start would never be awaited.
+        work: WorkType[None] = self._read_interrupted
+        self.run_worker(work, exclusive=True, group="interrupted")
 
     async def _read_interrupted(self) -> None:
         from console.tui.leaving import interrupted
