@@ -38,7 +38,7 @@ def host_down(snapshot: Snapshot) -> Iterator[Finding]:
             yield warning(node.name, f"The host of {node.name} is down: {reason_of(node)}.")
 
 
-@diagnosis("disk-nearly-full", warning=Rank.RISK + 1, step="free disk space on {subject}", advice="free space")
+@diagnosis("disk-nearly-full", warning=Rank.DATA + 10, step="free disk space on {subject}", advice="free space")
 def disk_nearly_full(snapshot: Snapshot) -> Iterator[Finding]:
     """More than 90 % of the root disk is used, or of the file system of a member's data directory."""
     # A node has the fuller one of its disks; a member need not be a node.

@@ -10,7 +10,7 @@ from console.cluster.service.probes import loses_clients
 from console.cluster.service.requests import fails_clients
 from console.cluster.serving import alike, pools_known, serving_in
 from console.cluster.snapshot import Admin, Balancer, Fault, Finding, Health, PoolMember, Route, Snapshot, Traffic
-from console.cluster.text import count
+from console.cluster.text import count, form
 
 SECTION = "Requests"
 NEARLY_FULL_SHARE = 0.8
@@ -120,9 +120,10 @@ def frontend_closed(snapshot: Snapshot) -> Iterator[Finding]:
     for balancer in snapshot.balancers:
         if names := [frontend.name for frontend in balancer.facts.frontends if frontend.closed]:
             harmful = not any(b.accepts_clients for b in snapshot.balancers) or loses_clients(balancer.name, snapshot)
+            commands = "; ".join(f"enable frontend {name}" for name in names)
             message = (
-                f"{balancer.name} accepts no clients on the disabled frontend {listed(names)}. "
-                f"Send `enable frontend {names[0]}` to its stats socket, or reload it."
+                f"{balancer.name} refuses clients on the disabled {form(len(names), 'frontend', 'frontends')} "
+                f"{listed(names)}. Send `{commands}` to its stats socket, or reload it."
             )
             yield (critical if harmful else warning)(balancer.name, message)
 

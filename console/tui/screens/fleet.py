@@ -7,6 +7,7 @@ from textual.app import ComposeResult
 from textual.content import Content
 from textual.message import Message
 
+from console.cluster.snapshot import Severity
 from console.cluster.text import clean, count
 from console.fleet import Fleet, Look
 from console.tui.commands import bindings
@@ -129,6 +130,7 @@ def _cells(look: Look, here: str) -> tuple[Cell, ...]:
         return name, none, word, none, none, seen, Cell(clean(look.problem), DOWN)
     left, primary = snapshot.tolerates, snapshot.replica_set.primary
     word = SEVERITY[look.worst.severity] if look.worst else Cell("● ok", UP)
+    word = SEVERITY[Severity.CRITICAL] if snapshot.service.failing else word
     lose = Cell(left.abbreviated, UP if left.app_servers and left.members else DOWN)
     says = Cell(look.worst.says if look.worst else "")
     missing = Cell("none", DOWN) if snapshot.replica_set.has_primary is False else Cell("unknown", UNKNOWN)
