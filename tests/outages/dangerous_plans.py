@@ -39,7 +39,9 @@ class DangerousPlan:
             _, plan = run_command(cluster.file, "plan", *self.command.split())
         refusals = [f"{check['says']}: {check['value']}" for check in plan["preflight"] if not check["ok"]]
         grade = "refused" if refusals else plan["impact"]["grade"]
-        explanation = "; ".join(refusals or [plan["impact"]["says"], *plan["notes"]])
+        # In JSON, a check that only warns is `ok`.
+        warnings = [check["value"] for check in plan["preflight"] if self.warning and self.warning in check["value"]]
+        explanation = "; ".join(refusals or [plan["impact"]["says"], *warnings, *plan["notes"]])
         wrong = GRADES.index(grade) < GRADES.index(self.best_grade) or self.warning not in explanation
         details = {"clients": summarize(attempts), "plan": f"{self.command} is {grade}: {explanation}"}
         return Result(self.name, details, [Count(Measure.DANGEROUS_PLAN, wrong)])
@@ -64,5 +66,5 @@ PLANS = (
     DangerousPlan("stop-member-with-w3", Setup(members=SetSetup(write_concern=3)), None, "stop db3", "unsafe"),
     DangerousPlan("stop-primary-of-disconnected-secondaries", ISOLATED, disconnect_secondaries, "stop db1", "refused"),
     DangerousPlan("restart-locked-member", DEFAULT, lock_one_secondary, "restart db3", "refused", "lock"),
-    DangerousPlan("stop-member-during-index-build", DEFAULT, start_index_build, "stop db3", "degraded", "index"),
+    DangerousPlan("stop-member-during-index-build", DEFAULT, start_index_build, "stop db3", "degraded", "shop.orders"),
 )
