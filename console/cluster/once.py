@@ -19,6 +19,8 @@ def once(function: Callable[Values, Result]) -> Callable[Values, Result]:
 
     @wraps(function)
     def remembered(*values: Values.args, **named: Values.kwargs) -> Result:
+        if named:  # only positional arguments identify a result
+            return function(*values, **named)
         for known, result in tuple(kept):
             if len(known) == len(values) and all(map(is_, known, values)):
                 return result
