@@ -6,19 +6,30 @@ import types
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from enum import Enum
+from pathlib import Path
 from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 
 import pytest
 import rfc8785
 
 from console.change.operation import Op, Wait
-from console.change.plan import Plan, PlanError, Step
+from console.change.plan import Plan, Step
 from console.change.plan_storage import ATTRIBUTES, KINDS, NotStored, decoded, encoded
 from console.change.proof import Proof
 from console.change.registry import ACTIONS
+from console.change.run import Confirmation
+from tests.change.memory_session import memory_session
+from tests.change.test_prediction import PLANS
 from tests.cluster.pictures import calm
 
 OPS, PROOFS = KINDS[Op], KINDS[Proof]
+EXAMPLES = [
+    *PLANS,
+    ("ready", "app1", {}),
+    ("freeze", "db2", {}),
+    ("unfreeze", "db2", {}),
+    ("force-reconfigure", "db3", {}),
+]
 
 
 def example(kind: Any, of_class: type[Any]) -> Any:
@@ -70,18 +81,26 @@ def test_every_proof_comes_back_as_it_was(name: str) -> None:
     assert through_the_journal(plan) == plan
 
 
-def test_every_action_comes_back_with_the_hash_that_was_confirmed() -> None:
-    planned = 0
-    for action in ACTIONS:
-        for target in action.targets(calm()):
-            try:
-                plan = action.plan(calm(), target, action.values({}))
-            except PlanError:
-                continue  # an action that cannot be planned without more words
-            planned += 1
+@pytest.mark.parametrize("action", [action.name for action in ACTIONS])
+async def test_every_action_comes_back_with_the_hash_that_was_confirmed(tmp_path: Path, action: str) -> None:
+    examples = [(target, options) for name, target, options in EXAMPLES if name == action]
+    assert examples, f"add {action} to PLANS in test_prediction.py"
+    steps = 0
+    async with memory_session(tmp_path) as (session, _):
+        for target, options in examples:
+            if action == "start":
+                await session.reach.service(target).turn("stop")
+            if action == "ready":
+                await session.start(session.plan("drain", target), Confirmation("a test")).finished()
+            if action == "force-reconfigure":
+                for member in ("db2", "db1"):
+                    await session.reach.service(member).turn("stop")
+            await session.look(target)
+            plan = session.plan(action, target, options)
+            steps += len(plan.steps)
             assert through_the_journal(plan) == plan
             assert through_the_journal(plan).hash == plan.hash
-    assert planned >= len(ACTIONS) - 4
+    assert steps
 
 
 def test_a_step_of_another_version_is_told_by_its_name() -> None:
