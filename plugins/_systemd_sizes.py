@@ -96,7 +96,7 @@ class SystemdSize:
                 raise Unclear(
                     f"{self._commands.node}: {name} was set, but whether it persists is unknown: {problem}"
                 ) from None
-            if f"{name}={_whole_percent(value)}" not in kept:
+            if not any(_is_saved_as(value, line.partition("=")[2]) for line in kept if line.startswith(f"{name}=")):
                 return f"{limit} was not saved in {path}, and systemd reported no error: check for a full disk"
         return ""
 
@@ -142,9 +142,12 @@ class SystemdSize:
         return words
 
 
-def _whole_percent(value: str) -> str:
-    """The limits as systemd saves them: CPUQuota in whole percent."""
-    return f"{float(value.rstrip('%')):.0f}%" if value.endswith("%") else value
+def _is_saved_as(value: str, saved: str) -> bool:
+    """Older versions of systemd round CPUQuota to whole percent; newer ones save two decimals."""
+    if not value.endswith("%"):
+        return saved == value
+    percent = float(value.removesuffix("%"))
+    return saved in (f"{percent:.0f}%", f"{percent:.2f}%")
 
 
 def _configured(unit: dict[str, str]) -> Size:

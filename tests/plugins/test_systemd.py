@@ -239,3 +239,15 @@ async def test_the_cpus_that_a_unit_uses_are_measured_between_two_looks() -> Non
         host.files[f"{FILES}/cpu.stat"] = f"usage_usec {used_s}000000\n"
         seen.append((await sized.look()).cpus_used)
     assert seen == [None, 1.5]
+
+
+@pytest.mark.parametrize("decimals", [0, 2])
+@pytest.mark.parametrize("cpus", [2.0, 1.125])
+async def test_a_saved_cpu_quota_is_recognised_with_and_without_decimals(decimals: int, cpus: float) -> None:
+    host = Systemd()
+    host.quota_decimals = decimals
+    await size(host).resize(Size(cpus=cpus))
+    assert host.quota_us == cpus * 1_000_000
+    host.disk_full = True
+    with pytest.raises(Refused, match="CPUQuota=50% was not saved"):
+        await size(host).resize(Size(cpus=0.5))

@@ -15,6 +15,8 @@ class Systemd(ReplayHost):
         self.state, self.result, self.status = "active", "success", 0
         self.memory, self.quota_us = "infinity", 0
         self.starts = True
+        self.quota_decimals = 0
+        """Of the saved CPUQuota: 0 in systemd 252, 2 in 257."""
         self.disk_full = False
         """On a full disk the drop-in is lost, and systemctl reports no error (seen on Debian 12)."""
         super().__init__({"systemctl": self._systemctl, "journalctl": lambda _: said("cannot open its file\n")})
@@ -62,8 +64,9 @@ class Systemd(ReplayHost):
         for limit in limits:
             name, value = limit.split("=", 1)
             self._set(name, value)
+            saved = f"{float(value[:-1]):.{self.quota_decimals}f}%" if value.endswith("%") else value
             if not self.disk_full:
-                self.files[f"{folder}/{UNIT}.d/50-{name}.conf"] = f"# made by systemctl\n[Service]\n{limit}\n"
+                self.files[f"{folder}/{UNIT}.d/50-{name}.conf"] = f"# made by systemctl\n[Service]\n{name}={saved}\n"
 
     def _set(self, name: str, value: str) -> None:
         if name == "MemoryMax":
