@@ -11,10 +11,12 @@ def progress_words(progress: SyncProgress | None) -> str:
         return ""
     # Index builds and the oplog follow the last byte: the sync ends only when the state is SECONDARY.
     percent = min(99, 100 * progress.copied_bytes // progress.total_bytes)
-    size, unit = _unit(progress.total_bytes)
-    left = "" if progress.remaining_s is None else f", about {progress.remaining_s:.0f} s left"
+    # The total is an estimate from the start of the sync; beyond it, the remaining time is negative.
+    total_bytes, left_s = max(progress.total_bytes, progress.copied_bytes), round(progress.remaining_s or 0)
+    size, unit = _unit(total_bytes)
+    left = f", about {left_s} s left" if left_s > 0 else ""
     failed = f", {progress.failed_attempts} failed attempts" if progress.failed_attempts else ""
-    return f"{progress.copied_bytes / size:.1f} of {progress.total_bytes / size:.1f} {unit}, {percent} %{left}{failed}"
+    return f"{progress.copied_bytes / size:.1f} of {total_bytes / size:.1f} {unit}, {percent} %{left}{failed}"
 
 
 def bytes_words(count: int) -> str:
