@@ -61,9 +61,18 @@ def _no_host(line: ServerLine) -> str:
 
 
 def _skipped(texts: Mapping[str, str], upstreams: Container[str]) -> Iterator[str]:
-    """Servers that get requests without an upstream, and health checks."""
+    """Servers that get requests without an upstream or are in a state file, and health checks."""
     for file, text in texts.items():
+        blocks: list[str] = []
         for statement in statements(file, text):
+            if statement.closes != ";":
+                blocks = [*blocks, statement.name] if statement.closes == "{" else blocks[:-1]
+            if statement.name == "state" and len(statement.words) == 2 and blocks[-1:] == ["upstream"]:
+                yield (
+                    f"NGINX Plus keeps servers in the `state` file {statement.words[1][0]}, which is not read: "
+                    'use plugin = "nginx-plus" with the `url` of its API and state_file = true, '
+                    "and add a [[nodes]] table for each server"
+                )
             if statement.name == "health_check":
                 yield "`health_check` is not read: set the path in [health]"
             if not statement.name.endswith("_pass") or len(statement.words) != 2 or statement.closes != ";":

@@ -28,3 +28,11 @@ async def test_a_server_from_dns_records_is_reported() -> None:
     assert found.notes == (
         "a server of shop comes from DNS records (`service`), orders.example: add a [[nodes]] table for it",
     )
+
+
+async def test_a_state_file_is_reported_with_the_plugin_for_nginx_plus() -> None:
+    text = "upstream app { zone app 64k; state /var/lib/nginx/app.conf; } map $a $b { state 1; }"
+    found = await WrittenConfig.read("/etc/nginx/nginx.conf", OneFile(text, "lb1", "10.0.0.1"))
+    [note] = found.notes
+    assert "`state` file /var/lib/nginx/app.conf" in note
+    assert 'plugin = "nginx-plus"' in note
