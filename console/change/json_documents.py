@@ -24,7 +24,13 @@ def plan_document(plan: Plan) -> dict[str, Any]:
             "weighed": list(plan.impact.weighed),
         },
         "preflight": [
-            {"says": check.says, "ok": check.ok or check.warns, "value": check.value, "limit": check.limit}
+            {
+                "says": check.says,
+                "ok": check.ok or check.warns,
+                "warning": check.warns and not check.ok,
+                "value": check.value,
+                "limit": check.limit,
+            }
             for check in plan.checks
         ],
         "notes": list(plan.notes),
@@ -32,6 +38,7 @@ def plan_document(plan: Plan) -> dict[str, Any]:
             {
                 "does": step.does,
                 "command": step.command,
+                "only_if": step.expects.says if step.expects else None,
                 "proof": step.proof.says,
                 "undo": step.undone.says if step.undone else step.undo_says,
                 "patience_s": step.patience_s,
