@@ -24,7 +24,12 @@ from console.ports.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PORTS, NotProvided, PluginError
 
-MARKS = {BehaviourResult.HOLDS: "holds", BehaviourResult.BROKEN: "BROKEN", BehaviourResult.NOT_OFFERED: "not offered"}
+MARKS = {
+    BehaviourResult.NOT_TRIED: "not tested",
+    BehaviourResult.HOLDS: "holds",
+    BehaviourResult.BROKEN: "BROKEN",
+    BehaviourResult.NOT_OFFERED: "not offered",
+}
 
 
 @click.group(invoke_without_command=True)
@@ -138,11 +143,12 @@ async def _held(plugin: str, trial: Trial, as_json: bool) -> bool:
         echo(f"plugin {plugin}, port {trial.suite.port}, {trial.name}")
     async for outcome in outcomes(trial.suite, trial.subject, change=trial.change):
         broken = broken or outcome.verdict is BehaviourResult.BROKEN
-        untried += outcome.verdict is BehaviourResult.NOT_TRIED
+        needs_change = outcome.verdict is BehaviourResult.NOT_TRIED and not trial.change
+        untried += needs_change
         if as_json:
             where = {"plugin": plugin, "port": trial.suite.port, "name": trial.name}
             echo_json({**where, "says": outcome.says, "verdict": outcome.verdict, "why": outcome.why})
-        elif outcome.verdict is not BehaviourResult.NOT_TRIED:
+        elif not needs_change:
             echo(f"  {MARKS[outcome.verdict]:<11} {outcome.says}{f': {outcome.why}' if outcome.why else ''}")
     if untried and not as_json:
         echo(f"  not tested  {untried} that change something; `--change {trial.name}` runs them")

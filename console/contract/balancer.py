@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable, Mapping
 
 from console.cluster.snapshot import Admin, Health, PoolMember
 from console.contract.balancer_subject import BalancerSubject, Place
-from console.contract.behaviour import Suite, expect, refused, within
+from console.contract.behaviour import Inconclusive, Suite, expect, refused, within
 from console.contract.telling import raw_documents
 from console.ports.protocols import (
     AddsServers,
@@ -20,6 +20,8 @@ HOSTILE = ("{0}; disable frontend app", "{0}\nset server app/app1 state maint", 
 """Names that could be executed as a second command if they are not checked."""
 WEIGHT = 7
 """The weight of an added server."""
+SESSIONS_END_S = 2.0
+"""Shorter than the usual timeouts, which end a session too."""
 
 
 BALANCER: Suite[BalancerSubject] = Suite("balancer")
@@ -112,9 +114,12 @@ async def a_name_that_contains_another_command_is_refused(subject: BalancerSubje
 
 @BALANCER.behaviour(needs=(EndsSessions,), changes=True)
 async def sessions_can_be_ended(subject: BalancerSubject) -> None:
-    await subject.able.end_sessions(subject.backend, subject.server)
-    found = await subject.at()
-    expect(found.sessions == 0, f"expected 0 sessions, got {found.sessions}")
+    async with subject.open_session(subject):
+        before = await subject.at()
+        await subject.able.end_sessions(subject.backend, subject.server)
+        if not before.sessions:
+            raise Inconclusive(f"{subject.backend}/{subject.server} has no session; keep one open during the test")
+        await within(subject.at, lambda server: server.sessions == 0, "0 sessions", SESSIONS_END_S)
 
 
 @BALANCER.behaviour(needs=(AddsServers, SetsWeight), when=BalancerSubject.takes_servers)

@@ -1,6 +1,7 @@
 """The load balancer under test, and the servers that the tests may change."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import AbstractAsyncContextManager, nullcontext
 from typing import cast
 
 from msgspec import field
@@ -49,6 +50,8 @@ class BalancerSubject(Immutable, kw_only=True):
     counts: bool = True
     """It reports the sessions of a server."""
     least_weight: int = 0
+    open_session: Callable[["BalancerSubject"], AbstractAsyncContextManager[object]] = nullcontext
+    """Keeps a session to the server open; by default, the tests depend on those of other clients."""
     before: Mapping[Place, PoolMember] = field(default_factory=dict)
     """All servers before the first test, by backend and server."""
 

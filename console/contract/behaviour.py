@@ -24,6 +24,10 @@ class Broken(Exception):
     """The plugin does not have the behaviour; the message has the expected and the actual result."""
 
 
+class Inconclusive(Exception):
+    """The test cannot show whether the plugin has the behaviour; the message says what it needs."""
+
+
 class Restores(Protocol):
     """A plugin under test, and what the test may change."""
 
@@ -110,6 +114,8 @@ async def _tried(behaviour: Behaviour[Subject], subject: Subject) -> Outcome:
         if behaviour.when and not await behaviour.when(subject):
             return Outcome(behaviour.says, BehaviourResult.NOT_OFFERED)
         await behaviour.check(subject)
+    except Inconclusive as reason:
+        return Outcome(behaviour.says, BehaviourResult.NOT_TRIED, str(reason))
     except Exception as error:  # noqa: BLE001 - as above
         return Outcome(behaviour.says, BehaviourResult.BROKEN, _said(error))
     return Outcome(behaviour.says, BehaviourResult.HOLDS)

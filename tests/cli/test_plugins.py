@@ -115,10 +115,14 @@ def test_only_the_named_nodes_are_changed(tmp_path: Path) -> None:
     words = ("plugins", "test", "memory", "--cluster", str(path), "--change", "lb1", "--json")
     lines = [json.loads(line) for line in watchkeeper(tmp_path, *words)[1].splitlines()]
     verdicts = {
-        name: {line["verdict"] for line in lines if (line["port"], line["name"]) == ("balancer", name)}
+        name: {line["why"] or line["verdict"] for line in lines if (line["port"], line["name"]) == ("balancer", name)}
         for name in ("lb1", "lb2")
     }
-    assert verdicts == {"lb1": {"holds"}, "lb2": {"holds", "not tried"}}
+    assert verdicts == {
+        "lb1": {"holds", "app/app1 has no session; keep one open during the test"},
+        "lb2": {"holds", "the test makes changes"},
+    }
+    assert {line["verdict"] for line in lines if line["port"] == "balancer"} == {"holds", "not tried"}
 
 
 @pytest.mark.parametrize(

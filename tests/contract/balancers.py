@@ -4,10 +4,12 @@ import asyncio
 import re
 import subprocess
 import tempfile
+import tomllib
 from asyncio import StreamReader, StreamWriter
-from collections.abc import AsyncIterator, Iterator
-from contextlib import AsyncExitStack, asynccontextmanager, contextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, contextmanager, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -26,7 +28,7 @@ from console.ports.secrets import Secret
 from plugins.haproxy import HAProxy
 from plugins.haproxy.options import takes_cookie, version_of
 from plugins.haproxy_dataplane import DataPlane
-from plugins.memory import cluster_file
+from plugins.memory import cluster_file, world
 from plugins.nginx import Nginx
 from plugins.nginx_plus import NginxPlus
 from tests.conftest import RunningLab
@@ -37,13 +39,15 @@ from tests.contract.replay.server import replaying
 from tests.contract.subject import Held, case, of
 
 SERVERS = ("app1", "app2", "app3")
+UNFINISHED_REQUEST = b"POST /unfinished HTTP/1.1\r\nHost: test\r\nContent-Length: 9\r\n\r\n"
 
 
 @asynccontextmanager
 async def memory(request: pytest.FixtureRequest) -> AsyncIterator[Held[BalancerSubject]]:
     """A load balancer in memory."""
     port = _reach(cluster_file("balancers"), "memory.toml").balancer("lb1")
-    yield Held("memory", "memory", "a world in memory", _like_the_lab(port, "app2:8080"))
+    subject = replace(_like_the_lab(port, "app2:8080"), open_session=_open_memory_session)
+    yield Held("memory", "memory", "a world in memory", subject)
 
 
 @asynccontextmanager
@@ -51,11 +55,15 @@ async def lab_haproxy(request: pytest.FixtureRequest) -> AsyncIterator[Held[Bala
     """The HAProxy of the lab."""
     lab: RunningLab = request.getfixturevalue("lab")
     labs.await_green(lab.name, lab.state_dir)
-    reach = _reach(await asyncio.to_thread(Path(lab.status.cluster_file).read_text), str(lab.status.cluster_file))
+    text = await asyncio.to_thread(Path(lab.status.cluster_file).read_text)
+    reach = _reach(text, str(lab.status.cluster_file))
     port = reach.balancer("lb1")
     [address] = {s.address for s in (await port.look()).servers if s.server == "app2"}
     version = (await port.look()).version
-    subject = replace(_like_the_lab(port, address), pins_added=takes_cookie(version))
+    config = await asyncio.to_thread(Path(tomllib.loads(text)["balancers"][0]["config"]).read_text)
+    [frontend] = re.findall(r"frontend app-front\s+bind (\S+):(\d+)", config)
+    open_session = partial(_open_session, partial(asyncio.open_connection, *frontend))
+    subject = replace(_like_the_lab(port, address), pins_added=takes_cookie(version), open_session=open_session)
     yield Held("haproxy", "real", f"HAProxy {version}", subject)
     await reach.close()
 
@@ -79,8 +87,11 @@ global
 defaults
     mode http
     timeout connect 1s
-    timeout client 5s
-    timeout server 5s
+    timeout client 60s
+    timeout server 60s
+frontend front
+    bind {folder}/front
+    default_backend app
 backend app
 {check}{servers}
 backend web
@@ -92,7 +103,10 @@ backend web
         port = HAProxy(settings, Context(name="lb1"))
         await _up(port)
         version = (await port.look()).version
-        subject = replace(_like_the_lab(port, addresses[3]), pins_added=takes_cookie(version))
+        open_session = partial(_open_session, partial(asyncio.open_unix_connection, folder / "front"))
+        subject = replace(
+            _like_the_lab(port, addresses[3]), pins_added=takes_cookie(version), open_session=open_session
+        )
         lacks = frozenset({AddsServers} if version_of(version) < (2, 5, 0) else ())
         yield Held("haproxy", "real", f"HAProxy {version}", subject, lacks)
 
@@ -162,8 +176,9 @@ async def answering() -> AsyncIterator[str]:
     """`host:port` of a web server on loopback that is always healthy, and answers with its own address."""
 
     async def answer(reader: StreamReader, writer: StreamWriter) -> None:
-        with suppress(asyncio.IncompleteReadError):  # a health check that only connects
-            await reader.readuntil(b"\r\n\r\n")
+        with suppress(asyncio.IncompleteReadError, ConnectionError):  # a health check that only connects
+            if (await reader.readuntil(b"\r\n\r\n")).startswith(b"POST /unfinished"):
+                await reader.read()
         head = f"HTTP/1.1 200 OK\r\nContent-Length: {len(name)}\r\nConnection: close\r\n\r\n"
         writer.write(f"{head}{name}".encode())
         writer.close()
@@ -175,6 +190,37 @@ async def answering() -> AsyncIterator[str]:
         yield name
     finally:
         server.close()
+
+
+@asynccontextmanager
+async def _open_memory_session(subject: BalancerSubject) -> AsyncIterator[None]:
+    world("balancers").set_sessions(subject.server, 1)
+    try:
+        yield
+    finally:
+        world("balancers").set_sessions(subject.server, 0)
+
+
+@asynccontextmanager
+async def _open_session(
+    connect: Callable[[], Awaitable[tuple[StreamReader, StreamWriter]]], subject: BalancerSubject
+) -> AsyncIterator[None]:
+    """Start requests that never end, until the server has more than the lab's own traffic explains."""
+    with ExitStack() as connections:
+
+        async def start_request() -> int:
+            _, writer = await connect()
+            connections.callback(writer.close)
+            writer.write(UNFINISHED_REQUEST)
+            return (await subject.at()).sessions or 0
+
+        await within(start_request, lambda sessions: sessions >= 3, "open sessions")
+        yield
+
+    async def count_sessions() -> int:
+        return sum(server.sessions or 0 for server in (await subject.look()).servers)
+
+    await within(count_sessions, lambda sessions: sessions == 0, "the end of the other sessions")
 
 
 def _like_the_lab(port: BalancerPort, new_address: str) -> BalancerSubject:

@@ -1,13 +1,16 @@
 """The contract tests of load balancer plugins."""
 
 from collections.abc import AsyncIterator, Callable
+from contextlib import nullcontext
+from dataclasses import replace
+from unittest.mock import AsyncMock
 
 import pytest
 
-from console.contract import Behaviour
-from console.contract.balancer import BALANCER
+from console.contract import Behaviour, BehaviourResult, run
+from console.contract.balancer import BALANCER, sessions_can_be_ended
 from console.contract.balancer_subject import BalancerSubject
-from tests.contract.balancers import SUBJECTS, as_it_was
+from tests.contract.balancers import SUBJECTS, as_it_was, memory
 from tests.contract.subject import Held, held_to
 
 
@@ -24,3 +27,14 @@ async def test_a_balancer(
     record_property: Callable[[str, object], None],
 ) -> None:
     await held_to(balancer, behaviour, BALANCER, record_property)
+
+
+async def test_a_plugin_that_ends_no_sessions_does_not_pass(
+    request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    behaviour = Behaviour("ends sessions", sessions_can_be_ended)
+    async with memory(request) as held:
+        monkeypatch.setattr(held.subject.port, "end_sessions", AsyncMock())
+        assert (await run(behaviour, held.subject, change=True)).verdict is BehaviourResult.BROKEN
+        idle = replace(held.subject, open_session=nullcontext)
+        assert (await run(behaviour, idle, change=True)).verdict is BehaviourResult.NOT_TRIED

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import time
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import suppress
+from contextlib import closing, suppress
 from pathlib import Path
 
 import pytest
@@ -56,7 +56,15 @@ backend table
     option httpchk
     http-check expect string ok
     server app1 127.0.0.1:{well.getsockname()[1]} check
+frontend front
+    mode tcp
+    timeout client 1h
+    bind {folder}/front
+    default_backend plain
 backend plain
+    mode tcp
+    timeout connect 1h
+    timeout server 1h
     server app1 127.0.0.1:{well.getsockname()[1]}
 """)
         with folder.joinpath("log").open("wb") as log:
@@ -157,8 +165,15 @@ async def test_haproxys_no_is_told_in_its_own_words(haproxy: HAProxy) -> None:
         await haproxy.set_admin("nope", "app1", Admin.DRAIN)
 
 
-async def test_sessions_can_be_ended(haproxy: HAProxy) -> None:
-    await haproxy.end_sessions("app", "app1")
+async def test_sessions_can_be_ended(haproxy: HAProxy, folder: Path) -> None:
+    reader, writer = await asyncio.open_unix_connection(folder / "front")
+    with closing(writer):
+        await seen(haproxy, lambda view: server(view, "plain", "app1").sessions == 1)
+        await haproxy.end_sessions("app", "app1")
+        assert server(await haproxy.look(), "plain", "app1").sessions == 1
+        await haproxy.end_sessions("plain", "app1")
+        await seen(haproxy, lambda view: server(view, "plain", "app1").sessions == 0)
+        assert await reader.read() == b""
 
 
 async def test_a_missing_socket_is_unknown_and_says_so(folder: Path) -> None:
