@@ -101,7 +101,7 @@ class CommandSize:
         read: list[str]
         """Command that prints `key=value` lines: cpus, memory_bytes, cache_bytes, workers, in_use_bytes.
 
-        If there are limits, also most_cpus, most_memory_bytes, most_cache_bytes, most_workers.
+        If there are limits, also max_cpus, max_memory_bytes, max_cache_bytes, max_workers; `most_` means `max_`.
         """
         set: list[str] = []
         """Command with `{cpus}`, `{memory_bytes}`, `{cache_bytes}`, `{workers}`: numbers, or empty if unchanged."""
@@ -133,7 +133,7 @@ class CommandSize:
         return SizeView(
             node=self._node,
             size=sized,
-            most=_size(values, "most_"),
+            most=_size(values, "most_", "max_"),
             in_use_bytes=_whole(values.get("in_use_bytes")),
             live=self._settings.live,
             forbidden=forbidden,
@@ -186,12 +186,17 @@ def _parsed(text: str) -> dict[str, float]:
     return found
 
 
-def _size(values: Mapping[str, float], prefix: str = "") -> Size:
+def _size(values: Mapping[str, float], *prefixes: str) -> Size:
+    """The size in the keys with the first of these prefixes that is present; by default, without a prefix."""
+
+    def find(name: str) -> float | None:
+        return next((values[prefix + name] for prefix in prefixes or ("",) if prefix + name in values), None)
+
     return Size(
-        cpus=values.get(f"{prefix}cpus"),
-        memory_bytes=_whole(values.get(f"{prefix}memory_bytes")),
-        cache_bytes=_whole(values.get(f"{prefix}cache_bytes")),
-        workers=_whole(values.get(f"{prefix}workers")),
+        cpus=find("cpus"),
+        memory_bytes=_whole(find("memory_bytes")),
+        cache_bytes=_whole(find("cache_bytes")),
+        workers=_whole(find("workers")),
     )
 
 

@@ -9,7 +9,7 @@ import msgspec
 from msgspec import inspect
 
 from console.cluster.text import meant
-from console.ports.typed import UnknownValue, understood
+from console.ports.typed import ALIASES, UnknownValue, understood
 from console.ports.wrong_type import expected
 
 T = TypeVar("T")
@@ -37,16 +37,27 @@ def convert(raw: object, into: type[T], at: str, hook: Callable[[type, Any], Any
         raise Mistake(path, says) from None
 
 
+def spell_as_written(path: str, raw: object) -> str:
+    """A path such as `$.stages[0].says`, ending with the alias of its key if the file uses one."""
+    parent, _, key = path.rpartition(".")
+    with suppress(LookupError, TypeError):  # the path leads to no table
+        table = _value_at(raw, parent)
+        return next((f"{parent}.{name}" for name in (key, *ALIASES.get(key, ())) if name in table), path)
+    return path
+
+
 def _explained(message: str, raw: object, into: type, at: str) -> tuple[str, str]:
     """The path and the problem, from msgspec's error message."""
     what, _, where = message.partition(" - at `")
-    path = at + where.rstrip("`").removeprefix("$")
+    where = spell_as_written(where.rstrip("`"), raw)
+    path = at + where.removeprefix("$")
     if unknown := re.fullmatch(r"Object contains unknown field `(.*)`", what):
         key, names = unknown[1], _keys_at(into, where)
         if key in _field_names(into):  # TOML adds a key to the table above it
             hint = "it belongs to another table; a key of the whole file must be above the first table"
         else:
-            hint = meant(key, names).rstrip() or f"known keys are: {', '.join(names)}"
+            aliases = [alias for name in names for alias in ALIASES.get(name, ())]
+            hint = meant(key, [*names, *aliases]).rstrip() or f"known keys are: {', '.join(names)}"
         return f"{path}.{key}", f"unknown key; {hint}"
     if missing := re.fullmatch(r"Object missing required field `(.*)`", what):
         return f"{path}.{missing[1]}", "missing; it is required"

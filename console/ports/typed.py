@@ -17,6 +17,13 @@ UNITS: Mapping[str, tuple[Callable[[str], int | float], str]] = {
     "_bytes": (lambda text: int(ByteSize(text)), bytesize.EXPECTED),
 }
 """Types of numbers by the end of their key."""
+ALIASES: Mapping[str, tuple[str, ...]] = {
+    "says": ("description",),
+    "patience_s": ("timeout", "timeout_s"),
+    "deadline_s": ("timeout", "timeout_s"),
+    "most_bytes": ("max_bytes",),
+}
+"""Other names of a key, in each table that has this key and not the other name."""
 
 
 class UnknownValue(ValueError):
@@ -38,11 +45,7 @@ def _value(raw: Any, kind: inspect.Type, at: str, key: str) -> Any:
         return _value(raw, others[0], at, key) if len(others) == 1 else raw
     match raw, kind:
         case dict(), inspect.StructType():
-            types = {field.encode_name: field.type for field in kind.fields}
-            return {
-                name: _value(value, types[name], f"{at}.{name}", name) if name in types else value
-                for name, value in raw.items()
-            }
+            return _read_table(raw, kind, at)
         case list(), inspect.ListType():
             return [_value(value, kind.item_type, f"{at}[{number}]", key) for number, value in enumerate(raw)]
         case str() | int() | float(), inspect.LiteralType():
@@ -52,6 +55,21 @@ def _value(raw: Any, kind: inspect.Type, at: str, key: str) -> Any:
         case str(), inspect.IntType() | inspect.FloatType():
             return _number(raw, at, key)
     return raw
+
+
+def _read_table(raw: Mapping[str, Any], kind: inspect.StructType, at: str) -> dict[str, Any]:
+    types = {field.encode_name: field.type for field in kind.fields}
+    keys = {alias: key for key in types for alias in ALIASES.get(key, ()) if alias not in types}
+    if not kind.forbid_unknown_fields:
+        keys = {}  # the table ignores other keys, also when it is decoded without this module
+    table: dict[str, Any] = {}
+    spellings: dict[str, str] = {}
+    for name, value in raw.items():
+        key = keys.get(name, name)
+        if spellings.setdefault(key, name) != name:
+            raise UnknownValue(f"{at}.{name}", f"means the same as `{spellings[key]}`; delete one of them")
+        table[key] = _value(value, types[key], f"{at}.{name}", key) if key in types else value
+    return table
 
 
 def _name(raw: str, names: Sequence[str], at: str) -> str:

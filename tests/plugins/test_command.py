@@ -149,3 +149,8 @@ async def test_a_command_that_never_ends_is_cut(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr("plugins._node_commands.REACH_S", 0.0)
     with pytest.raises(Unclear, match=r"did not finish within 0\.1 s"):
         await service(Endless(), deadline_s=0.1).turn("start")
+
+
+async def test_limits_may_begin_with_max() -> None:
+    view = await size(Scripted(stdout="cpus=2\nmax_cpus=16\nmax_workers=9\nmost_workers=8\n")).look()
+    assert (view.size, view.most) == (Size(cpus=2.0), Size(cpus=16.0, workers=8))

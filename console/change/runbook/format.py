@@ -28,7 +28,7 @@ from console.change.runbook.toml_lines import line_of, place
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import meant
 from console.ports.bounded import head
-from console.ports.decode import Mistake, convert
+from console.ports.decode import Mistake, convert, spell_as_written
 from console.ports.permissions import changeable_by_anyone
 from console.ports.textfile import decoded, parsed
 
@@ -156,18 +156,20 @@ class Runbook:
         words: tuple[Words, ...] = ()
         places: dict[str, int] = {}
         tables = text
+        raw: object = None
         try:
             if path.suffix == SUFFIX:
                 tables, words = parted(text)
             places = {one.path: one.line for one in words}
-            table = convert(parsed(tables), RunbookTable, "$")
+            raw = parsed(tables)
+            table = convert(raw, RunbookTable, "$")
             places |= fill(table, words)
             _validate(table)
         except ValueError as error:
             raise RunbookError(f"{path}: {error}") from None
         except Mistake as mistake:
-            line = places.get(mistake.path) or line_of(tables, mistake.path)
-            raise _located(path, line, mistake) from None
+            at = spell_as_written(mistake.path, raw)
+            raise _located(path, places.get(at) or line_of(tables, at), Mistake(at, mistake.says)) from None
         return cls(name, table, path, text)
 
     def mistake(self, at: str, says: str) -> RunbookError:

@@ -10,6 +10,7 @@ from console.change.registry import ACTIONS
 from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS
 from console.change.runbook.format import BELONGS, KINDS, RunbookTable
 from console.change.runbook.selectors import SELECTORS
+from console.ports.typed import ALIASES
 
 Schema = dict[str, Any]
 DIALECT = "https://json-schema.org/draft/2020-12/schema"
@@ -72,6 +73,8 @@ def schema() -> Schema:
         for property in table["properties"].values():
             if property.get("default") in ("", None, [], {}):
                 property.pop("default", None)  # editors should not offer an empty default
+        fields = table["properties"]
+        fields |= {alias: fields[field] for field in fields for alias in ALIASES.get(field, ())}
     tables["RunbookTable"]["properties"]["stages"]["minItems"] = 1
     until = tables["RehearsalTable"]["properties"]["until"]
     until["enum"] = sorted(CONDITIONS)
