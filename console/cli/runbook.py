@@ -132,7 +132,13 @@ def run(
 @click.argument("run_id", metavar="[RUN]", default="")
 @CONFIRM
 @click.option("--as-it-is", is_flag=True, help="Resume even if the cluster is in a worse state than before.")
-@click.option("--unwind", is_flag=True, help="Roll back the completed stages, in reverse order, instead of resuming.")
+@click.option(
+    "--roll-back",
+    "--unwind",
+    "unwind",
+    is_flag=True,
+    help="Roll back the completed stages, in reverse order, instead of resuming.",
+)
 @JSON_LINES
 @shared
 def resume(run_id: str, confirm: str | None, as_it_is: bool, unwind: bool, as_json: bool) -> None:

@@ -10,6 +10,7 @@ from jsonschema import Draft202012Validator
 from console.change.runbook import Runbook
 from console.change.runbook.error import RunbookError
 from console.change.runbook.schema import schema
+from console.cli.runbook import resume
 from console.ports.decode import convert
 from plugins.syslog import Syslog
 
@@ -53,3 +54,8 @@ def test_a_key_of_a_plugin_is_never_taken_for_an_alias() -> None:
         deadline_s: int
 
     assert convert({"timeout": "1", "deadline_s": 2}, Settings, "$") == Settings(1, 2)
+
+
+@pytest.mark.parametrize("option", ["--roll-back", "--unwind"])
+def test_both_options_roll_a_runbook_back(option: str) -> None:
+    assert resume.make_context("resume", ["1a2b3c4d", option]).params["unwind"] is True
