@@ -1,5 +1,6 @@
 """Classifies a failed call: member down or unreachable, command refused or result unknown."""
 
+import re
 import socket
 from errno import ECONNREFUSED, ECONNRESET
 
@@ -30,6 +31,8 @@ REJECTED = "TLS: the certificate of the member was rejected"
 EXPIRED = f"{REJECTED}: certificate has expired"
 NO_SUCH_NAME = ("[errno -", "nodename nor servname", "name resolution")
 """Parts of getaddrinfo's messages; its error numbers are negative on Linux."""
+ADDRESS = re.compile(r"(?<![\w.-])(?!_ssl\.c:)[\w.-]+:\d+\b|\('[^']*', \d+\)")
+"""`host:port` or `('host', port)` in a message; a name may contain any word, such as "ssl" in "expresslane"."""
 UNRESOLVED = "the host name cannot be resolved from this machine"
 RECONFIGURE_REFUSALS = {
     UNAUTHORIZED: "MongoDB refused the operator's credentials",
@@ -50,6 +53,7 @@ def connection_problem(error: BaseException, deadline_s: float) -> tuple[Health,
     causes = list(_causes(error))
     # PyMongo's monitor drops the cause of an error, and adds the configured timeouts to every message.
     text = " ".join(str(cause).partition(" (configured timeouts")[0] for cause in causes).lower()
+    text = ADDRESS.sub("", text)
     if any(isinstance(cause, socket.gaierror) for cause in causes) or any(words in text for words in NO_SUCH_NAME):
         return Health.UNKNOWN, UNRESOLVED
     if "eof occurred" not in text and ("ssl" in text or "certificate" in text):

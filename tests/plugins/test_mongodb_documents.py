@@ -16,7 +16,13 @@ from pymongo.errors import (
 from console.cluster.snapshot import Health, MemberState
 from console.ports.protocols import Refused, Unclear
 from plugins.mongodb.documents import Facts, member_view, oplog_full_s, oplog_window_s, term, unseen, write_concern
-from plugins.mongodb.errors import command_problem, connection_problem, is_connection_problem, step_down_problem
+from plugins.mongodb.errors import (
+    EXPIRED,
+    command_problem,
+    connection_problem,
+    is_connection_problem,
+    step_down_problem,
+)
 from plugins.mongodb.peers import peers
 from plugins.mongodb.raw import COMMANDS
 from plugins.mongodb.release import release
@@ -289,3 +295,17 @@ def test_tickets_are_shown_where_the_release_has_them() -> None:
 @pytest.mark.parametrize("size", [0, -300])
 def test_an_oplog_that_has_lost_its_size_in_a_crash_is_not_taken_for_full(size: int) -> None:
     assert oplog_full_s(1.0, {"size": size, "maxSize": 2**30}, {}) > 86_400
+
+
+@pytest.mark.parametrize("host", ["db2.expresslane.test", "ssl", "certificates.test", "preset-1", "refused.test"])
+@pytest.mark.parametrize(
+    ("message", "reason"),
+    [
+        ("[Errno 111] Connect call failed ('127.0.1.2', 27017)", "connection refused"),
+        ("timed out", "no answer within 1.5 s"),
+        ("[SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: certificate has expired (_ssl.c:992)", EXPIRED),
+    ],
+)
+def test_words_in_a_host_name_do_not_change_the_reason(host: str, message: str, reason: str) -> None:
+    error = ServerSelectionTimeoutError(f"{host}:27017: {message}, <ServerDescription ('{host}', 27017)>")
+    assert connection_problem(error, 1.5)[1] == reason
