@@ -35,6 +35,7 @@ from .errors import (
 )
 from .measurements import MEASUREMENTS
 from .measuring import Measuring
+from .release import describe_unsupported
 from .rights import Allowed
 from .roles import monitoring_grant
 
@@ -272,5 +273,7 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
         return Health.UNKNOWN, f"{CLOSED} before any answer: the member may {hint} in `uri`"
 
     def _refusal(self, error: BaseException) -> str:
+        if unsupported := describe_unsupported((self._hello or {}).get("maxWireVersion")):
+            return unsupported
         user = self._login.shown(self._options)
         return command_problem(error, user) if isinstance(error, PyMongoError) else str(error)

@@ -1,9 +1,13 @@
 """The release of a server that does not report its version without a login."""
 
+from pymongo.common import MIN_SUPPORTED_SERVER_VERSION, MIN_SUPPORTED_WIRE_VERSION
+
 from .configuration import Document
 
 LONG_TERM = {"4.4": 9, "5.0": 13, "6.0": 17, "7.0": 21, "8.0": 25, "9.0": 29}
 """`maxWireVersion` of the first release in each series; it increases by one with each release."""
+OLD_RELEASES = {6: "3.6", 7: "4.0", 8: "4.2"}
+"""By `maxWireVersion`."""
 
 
 def release(hello: Document) -> str:
@@ -13,3 +17,11 @@ def release(hello: Document) -> str:
         return ""
     series, first = max((pair for pair in LONG_TERM.items() if pair[1] <= spoken), key=lambda pair: pair[1])
     return f"{series.partition('.')[0]}.{spoken - first}" if spoken > LONG_TERM["5.0"] - 1 else "4.4"
+
+
+def describe_unsupported(wire_version: int | None) -> str:
+    """Why a server with this `maxWireVersion` cannot be read; empty if it is new enough, or has not answered."""
+    if not wire_version or wire_version >= MIN_SUPPORTED_WIRE_VERSION:
+        return ""
+    version = OLD_RELEASES.get(wire_version, f"before {MIN_SUPPORTED_SERVER_VERSION}")
+    return f"MongoDB {version} is not supported: upgrade it to {MIN_SUPPORTED_SERVER_VERSION} or newer"

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from pymongo import MongoClient
-from pymongo.errors import PyMongoError
+from pymongo.errors import ConfigurationError, PyMongoError
 
 from console.cluster.observed import split
 from console.ports.protocols.written import WrittenServer, WrittenSet
@@ -14,6 +14,7 @@ from . import uri as uris
 from .client import Login, anonymous
 from .configuration import Document
 from .errors import connection_problem
+from .release import describe_unsupported
 from .uri import DEFAULT_PORT, SetUri
 
 ANSWERS_S = 3.0
@@ -65,7 +66,11 @@ def _hello(found: SetUri) -> tuple[Document, list[str]]:
         try:
             client: MongoClient[dict[str, Any]] = MongoClient(uris.address(host, port), directConnection=True, **given)
             with client:
-                return {**client.admin.command("hello"), "asked": host}, []
+                try:
+                    return {**client.admin.command("hello"), "asked": host}, []
+                except ConfigurationError as error:
+                    [server] = client.topology_description.server_descriptions().values()
+                    problem = describe_unsupported(server.max_wire_version) or str(error)
         except (PyMongoError, OSError, ValueError) as error:
             problem = connection_problem(error, timeout_ms / 1000)[1]
     where = " or ".join(found.addresses)
