@@ -52,7 +52,7 @@ class MongoDB(Reconfiguring):
         self._tasks: list[asyncio.Task[None]] = []
         self._closing = asyncio.Event()
         self._probed = asyncio.Event()
-        self._users = Users(settings, self._uri.options, self._addresses, self._watches)
+        self._users = Users(settings, self._uri, self._addresses, self._watches)
         self._allowed: Allowed | None = None
         """The changes that the operator's user may make, as last read."""
         self._prober: WriteProber | None = None
@@ -98,7 +98,7 @@ class MongoDB(Reconfiguring):
             self._prober = WriteProber(
                 self._find_writable,
                 partial(self._users.operator_client, reach_s=LEASE_DEADLINE_S, socketTimeoutMS=timeout_ms),
-                partial(writing_grant, settings.operator.login if settings.operator else None, self._uri.options),
+                partial(writing_grant, self._users.operator_login, self._uri.options),
             )
 
     def _find_writable(self) -> MemberWatch | None:
@@ -191,7 +191,7 @@ class MongoDB(Reconfiguring):
         watch = MemberWatch(
             address,
             self._uri.options,
-            settings.login,
+            self._users.monitor_login,
             settings.deadline_s,
             self._publish,
             self._any_answered,

@@ -33,6 +33,9 @@ class MemberAnswers:
         self._options = options
         self._login = login
         self._deadline_s = deadline_s
+        self._listener = listener
+        self._database = login.database(options)
+        """Where the main client looks for the user."""
         self._main = self._connected(login, event_listeners=[listener], **WATCHED)
         self._anonymous: Client | None = None
         self._hello: Document | None = None
@@ -57,6 +60,8 @@ class MemberAnswers:
         try:
             hello = await client.admin.command("hello")
         except OperationFailure as error:
+            if error.code == AUTHENTICATION_FAILED and await self._switch_database(client):
+                return await self._ask_hello()
             last = self._hello or {}
             if error.timeout or (last.get("setName") and self._met(last, client)):
                 raise
@@ -66,6 +71,15 @@ class MemberAnswers:
         self._hello, self._ping_ms = hello, 1000 * took_s
         self.clock_ahead_s = clock_ahead_s(hello, at + timedelta(seconds=took_s / 2))
         return hello
+
+    async def _switch_database(self, refused: Client) -> bool:
+        """Replace the main client if the user is in another database; whether there is a new client to try."""
+        await self._login.locate(self.address, self._options, self._deadline_s)
+        if (database := self._login.database(self._options)) != self._database:
+            previous, self._database = self._main, database
+            self._main = self._connected(self._login, event_listeners=[self._listener], **WATCHED)
+            await previous.close()
+        return refused is not self._anonymous and refused is not self._main
 
     async def _ask(self, hello: Document, *, again: bool) -> None:
         """Read the status, and the configuration if it has changed or is to be read again."""

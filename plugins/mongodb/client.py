@@ -7,12 +7,14 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
+from msgspec.structs import replace
 from pymongo import AsyncMongoClient, MongoClient
 from pymongo.errors import PyMongoError
 
 from console.cluster.immutable import Immutable
 from console.ports.secrets import Secret
 
+from .errors import AUTHENTICATION_FAILED, CALL_ERRORS, error_code
 from .uri import FILES
 
 logging.getLogger("pymongo").setLevel(logging.WARNING)  # its lower log levels contain commands and addresses
@@ -54,6 +56,34 @@ class Login(Immutable, kw_only=True):
     password: Secret | None = None
     certificate_key_file: str = ""
     """The certificate and key of this user, instead of those in the URI."""
+    databases: list[str] | None = None
+    """Where the user may be, if the URI leaves that open. The first is used; `locate` removes the wrong ones."""
+
+    def with_fallback(self, database: str, options: Options) -> "Login":
+        """The login whose user may be in the database of the URI's path, if it is not in `admin`."""
+        given = self.applied(options)
+        uses_scram = self.password and given.get("authmechanism", "SCRAM").startswith("SCRAM")
+        if database in ("", "admin") or "authsource" in given or not uses_scram:
+            return self
+        return replace(self, databases=["admin", database])
+
+    async def locate(self, address: str, options: Options, deadline_s: float) -> None:
+        """Try the possible databases on a member, unless the right one is known."""
+        if not self.databases or len(self.databases) == 1:
+            return
+        for database in tuple(self.databases):
+            login = replace(self, databases=[database])
+            try:
+                async with direct_client(
+                    address, options, login, deadline_s, timeoutMS=int(deadline_s * 1000)
+                ) as client:
+                    await client.admin.command("ping")
+            except CALL_ERRORS as error:
+                if error_code(error) != AUTHENTICATION_FAILED:
+                    return
+            else:
+                self.databases[:] = [database]
+                return
 
     def shown(self, options: Options) -> str:
         """The username to show; empty without a login."""
@@ -70,6 +100,8 @@ class Login(Immutable, kw_only=True):
             found.pop("authmechanism")
             if found.get("authsource") == "$external":
                 found.pop("authsource")
+        if self.databases:
+            found["authsource"] = self.databases[0]
         if self.username:
             found["username"] = self.username
         if self.password:

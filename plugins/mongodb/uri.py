@@ -41,6 +41,8 @@ class SetUri(Immutable, kw_only=True):
     username: str = ""
     password: str = ""
     set_name: str = ""
+    database: str = ""
+    """The database in the path."""
 
     @property
     def addresses(self) -> tuple[str, ...]:
@@ -81,6 +83,7 @@ def read(uri: str) -> SetUri:
         username=parsed["username"] or "",
         password=parsed["password"] or "",
         set_name=str(options.get("replicaset", "")),
+        database=parsed["database"] or "",
     )
 
 
@@ -100,12 +103,13 @@ def resolved(uri: str) -> SetUri:
         options={"authsource": found["authsource"], **known.options} if "authsource" in found else known.options,
         username=known.username,
         password=known.password,
+        database=known.database,
         set_name=known.set_name or str(found.get("replicaset", "")),
     )
 
 
 def without_user(uri: str, hosts: Sequence[tuple[str, int]], set_name: str) -> str:
-    """The URI with these hosts and all options as written; a mongodb+srv:// URI keeps its name."""
+    """The URI with these hosts, and its database and options as written; a mongodb+srv:// URI keeps its name."""
     head, _, query = uri.partition("?")
     scheme, _, rest = head.partition("://")
     where = ",".join(address(host, port) for host, port in hosts)
@@ -114,7 +118,8 @@ def without_user(uri: str, hosts: Sequence[tuple[str, int]], set_name: str) -> s
     options = [option for option in re.split("[&;]", query) if option and not option.lower().startswith("replicaset=")]
     if set_name:
         options.insert(0, f"replicaSet={set_name}")
-    return f"{scheme}://{where}/{'?' if options else ''}{'&'.join(options)}"
+    database = rest.partition("/")[2]
+    return f"{scheme}://{where}/{database}{'?' if options else ''}{'&'.join(options)}"
 
 
 def _options(query: str) -> dict[str, Any]:

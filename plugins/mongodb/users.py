@@ -3,16 +3,18 @@
 import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
+from functools import partial
 
 from pymongo.errors import PyMongoError
 
 from console.cluster.snapshot import Health
 from console.ports.protocols import Refused, Right
 
-from .client import Client, Login, Options, direct_client
+from .client import Client, Login, direct_client
 from .member import MemberWatch
 from .rights import Allowed, Granted, allowed, changing, first_answer, watching, without_access_control
 from .settings import SetSettings
+from .uri import SetUri
 
 NO_OPERATOR = "no operator user: add [replica_set.operator] with a user that has the role clusterManager"
 
@@ -21,19 +23,23 @@ class Users:
     """The monitoring user and the optional operator; a member without access control needs neither."""
 
     def __init__(
-        self, settings: SetSettings, options: Options, addresses: Sequence[str], watches: Mapping[str, MemberWatch]
+        self, settings: SetSettings, uri: SetUri, addresses: Sequence[str], watches: Mapping[str, MemberWatch]
     ) -> None:
         self._settings = settings
-        self._options = options
+        self._options = uri.options
         self._addresses = addresses
         self._watches = watches
-        self._watcher = settings.login
-        self._operator = settings.operator.login if settings.operator else None
+        self.monitor_login = settings.login.with_fallback(uri.database, uri.options)
+        self.operator_login = (
+            settings.operator.login.with_fallback(uri.database, uri.options) if settings.operator else None
+        )
 
     def monitor(self, address: str, login: bool) -> Client:
         """A client for one address, with the monitoring user's login or without a login."""
         watch = self._watches.get(address)
-        return self._client(address, self._watcher if login and not (watch and watch.access_control is False) else None)
+        return self._client(
+            address, self.monitor_login if login and not (watch and watch.access_control is False) else None
+        )
 
     @asynccontextmanager
     async def operator(self, address: str, deadline_s: float) -> AsyncIterator[Client]:
@@ -53,15 +59,16 @@ class Users:
         watch = self._watches.get(address)
         if watch and not await watch.asks_for_login():
             return direct_client(address, self._options, None, reach_s, **timeouts)
-        if self._operator is None:
+        if self.operator_login is None:
             raise Refused(NO_OPERATOR)
-        return direct_client(address, self._options, self._operator, reach_s, **timeouts)
+        await self.operator_login.locate(address, self._options, reach_s)
+        return direct_client(address, self._options, self.operator_login, reach_s, **timeouts)
 
     async def allowed(self) -> Allowed | None:
         """The changes that the operator may make; None if no member answers."""
-        if self._operator is None:
+        if self.operator_login is None:
             return Allowed(changes=False, configures=False)
-        granted = await self._granted(self._operator)
+        granted = await self._granted(self.operator_login)
         return None if isinstance(granted, PyMongoError) else allowed(granted)
 
     async def access_control(self) -> bool | None:
@@ -74,7 +81,7 @@ class Users:
         """The rights of both users, read from any member that answers."""
         if await self.access_control() is False:
             return without_access_control()
-        watcher, operator, options = self._watcher, self._operator, self._options
+        watcher, operator, options = self.monitor_login, self.operator_login, self._options
         return (
             watching(watcher.shown(options), await self._granted(watcher) if watcher.exists(options) else None),
             *changing(operator.shown(options) if operator else "", await self._granted(operator) if operator else None),
@@ -82,7 +89,12 @@ class Users:
 
     async def _granted(self, login: Login) -> Granted | PyMongoError:
         """The privileges of one user, or the error if no member answers."""
-        return await first_answer(lambda address: self._client(address, login), self._addresses)
+        connect, database = partial(self._client, login=login), login.database(self._options)
+        granted = await first_answer(connect, self._addresses)
+        if isinstance(granted, PyMongoError):
+            deadline_s = self._settings.deadline_s
+            await asyncio.gather(*(login.locate(address, self._options, deadline_s) for address in self._addresses))
+        return granted if login.database(self._options) == database else await first_answer(connect, self._addresses)
 
     def _client(self, address: str, login: Login | None) -> Client:
         deadline_s = self._settings.deadline_s

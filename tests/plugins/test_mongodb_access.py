@@ -75,10 +75,11 @@ async def test_the_localhost_exception_is_not_taken_for_a_set_without_access_con
 
 @pytest.fixture(scope="module")
 def keyed_set(new_set: MongodSet) -> MongodSet:
-    """The same replica set with a user in the database `ops`, and one in `admin`."""
+    """The same replica set with users in the database `ops`, and one in `admin`."""
     with new_set.client(new_set.ports[0]) as client:
         client["ops"].command("createUser", "monitor", pwd="look", roles=MONITOR)
         client["admin"].command("createUser", "operator", pwd="change", roles=OPERATOR)
+        client["ops"].command("createUser", "deputy", pwd="change", roles=OPERATOR)
     return new_set
 
 
@@ -91,6 +92,30 @@ async def test_the_options_of_the_uri_say_where_the_user_is_kept(keyed_set: Mong
     assert elsewhere.itself.health is Health.UNKNOWN
     assert elsewhere.itself.reason.startswith("MongoDB refused the user 'monitor': wrong password")
     assert (arbiter.itself.state, arbiter.itself.health, arbiter.itself.reason) == (MemberState.ARBITER, Health.UP, "")
+
+
+@pytest.mark.parametrize(
+    ("user", "password", "operator"), [("monitor", "look", "operator"), ("operator", "change", "deputy")]
+)
+async def test_each_user_may_be_in_admin_or_in_the_database_of_the_path(
+    keyed_set: MongodSet, user: str, password: str, operator: str
+) -> None:
+    uri = keyed_set.uri().replace("/?", "/ops?")
+    second = Operator(username=operator, password=Secret("change"))
+    async with console(uri, username=user, password=Secret(password), operator=second) as port:
+        view, _ = await port.look()
+        assert (view.itself.health, view.operable) == (Health.UP, True)
+        assert (await port.lease.acquire(claim(user))).rid == user
+        await port.lease.release(user)
+
+
+@pytest.mark.parametrize(("options", "password"), [({"authSource": "admin"}, "look"), ({}, "wrong")])
+async def test_the_path_does_not_replace_auth_source_or_hide_a_wrong_password(
+    keyed_set: MongodSet, options: dict[str, str], password: str
+) -> None:
+    uri = keyed_set.uri(**options).replace("/?", "/ops?")
+    view, _ = await seen(uri, username="monitor", password=Secret(password))
+    assert view.itself.reason.startswith("MongoDB refused the user 'monitor': wrong password")
 
 
 async def test_a_wrong_password_is_the_reason_within_the_default_deadline(keyed_set: MongodSet) -> None:

@@ -138,6 +138,7 @@ def test_without_dns_a_set_is_refused_unless_the_cluster_file_names_its_members(
             [("b", 7)],
             "mongodb+srv://db.example.com/?replicaSet=rs0&authSource=ops",
         ),
+        ("mongodb://wk:pw@a/shop?tls=true", [], "mongodb://a/shop?replicaSet=rs0&tls=true"),
         ("mongodb://a", [], "mongodb://a/?replicaSet=rs0"),
     ],
 )
