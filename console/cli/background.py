@@ -14,6 +14,7 @@ import click
 from console.cli.signals import Signals
 
 T = TypeVar("T")
+CANCEL_TIMEOUT_S = 5.0
 
 
 class BackgroundLoop:
@@ -94,7 +95,18 @@ class BackgroundLoop:
         return await answered
 
     def close(self) -> None:
-        """Stop the loop; all work in it must have ended."""
+        """Cancel what is left, such as connections to nodes that do not answer, and stop the loop."""
+        asyncio.run_coroutine_threadsafe(_cancel_other_tasks(), self._loop).result()
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._loop.close()
+
+
+async def _cancel_other_tasks() -> None:
+    """A task that outlives its loop prints a traceback at exit; a cancelled one may start others to clean up."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(CANCEL_TIMEOUT_S):
+            while tasks := [task for task in asyncio.all_tasks() if task is not asyncio.current_task()]:
+                for task in tasks:
+                    task.cancel()
+                await asyncio.wait(tasks)

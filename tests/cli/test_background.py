@@ -5,6 +5,7 @@ import os
 import signal
 import threading
 from collections.abc import Iterator
+from contextlib import closing
 
 import click
 import pytest
@@ -82,3 +83,17 @@ def test_an_exception_in_the_background_is_raised_in_the_main_thread(beside: Bac
 
     with pytest.raises(LookupError, match="lost"):
         beside.run(work())
+
+
+def test_unfinished_work_and_what_it_starts_end_before_the_loop_is_closed() -> None:
+    tasks: list[asyncio.Task[None]] = []
+
+    async def wait_for_node() -> None:
+        try:
+            await asyncio.Event().wait()
+        finally:
+            tasks.append(asyncio.create_task(asyncio.sleep(3600)))
+
+    with closing(Signals()) as signals, closing(BackgroundLoop(signals)) as background:
+        background.begin(wait_for_node())
+    assert [task.cancelled() for task in tasks] == [True]
