@@ -2,9 +2,11 @@
 
 import argparse
 import sys
+from collections.abc import Sequence
 
 from console.change.registry import ACTIONS
 from tests.model.drive import (
+    Counts,
     Result,
     examine_constrained_sets,
     examine_impaired_pools,
@@ -19,7 +21,7 @@ NEEDLESS_LIMIT = 0.01
 
 
 def main() -> int:
-    """Exit code 0 if no unsafe plan was allowed and at most 1 % of the safe ones were refused."""
+    """Print the table, and return the exit code."""
     options = argparse.ArgumentParser(prog="make model")
     options.add_argument(
         "--members", type=int, default=5, help="largest size of the replica sets; all of them are tested"
@@ -32,25 +34,35 @@ def main() -> int:
     options.add_argument("--seed", type=int, default=1)
     given = options.parse_args()
     print(f"{'':<36}{'asked':>12}{'plans':>10}{'allowed':>12}{'unsafe allowed':>16}{'safe refused':>14}")
-    ok = [
-        _told(f"sets of 1 to {given.members} members, all", whole_sets(given.members)),
-        _told(f"sets of 1 to {given.odd} members with one that acknowledges no write, all", whole_odd_sets(given.odd)),
-        _told(
+    results = [
+        _print_result(f"sets of 1 to {given.members} members, all", whole_sets(given.members)),
+        _print_result(
+            f"sets of 1 to {given.odd} members with one that acknowledges no write, all", whole_odd_sets(given.odd)
+        ),
+        _print_result(
             f"sets of 2 to {given.odd} members with defaults, locks, broken links", examine_constrained_sets(given.odd)
         ),
-        _told(f"pools of 1 to {given.servers} servers, all", whole_pools(given.servers)),
-        _told("pools of 1 to 2 servers with a lost load balancer, all", examine_impaired_pools(2)),
-        _told(f"random clusters, seed {given.seed}", random_clusters(given.random, given.seed)),
+        _print_result(f"pools of 1 to {given.servers} servers, all", whole_pools(given.servers)),
+        _print_result("pools of 1 to 2 servers with a lost load balancer, all", examine_impaired_pools(2)),
+        _print_result(f"random clusters, seed {given.seed}", random_clusters(given.random, given.seed)),
     ]
-    missing = {q.action for q in TABLE if not q.graded} - {action.name for action in ACTIONS}
-    unasked = {action.name for action in ACTIONS} - {q.action for q in TABLE}
-    if missing or unasked:
-        print(f"not asked: {', '.join(sorted(missing | unasked))}")
     print("asked: states times targets; of states that differ only in order, one is planned and all are counted")
-    return 0 if all(ok) else 1
+    print(f"states evaluated: {sum(result.classes for result in results):,}")
+    return choose_exit_code([result.counts for result in results])
 
 
-def _told(title: str, result: Result) -> bool:
+def choose_exit_code(tables: Sequence[Counts]) -> int:
+    """0 if every action was asked, no unsafe plan was allowed and at most 1 % of the safe ones were refused."""
+    counts = [(name, count) for table in tables for name, count in table.items()]
+    asked = {name for name, count in counts if count.asked}
+    expected = {action.name for action in ACTIONS} | {question.action for question in TABLE if not question.graded}
+    if unasked := expected - {question.action for question in TABLE if question.name in asked}:
+        print(f"not asked: {', '.join(sorted(unasked))}")
+        return 1
+    return int(any(count.unsafe or count.needless > NEEDLESS_LIMIT * count.asked for _, count in counts))
+
+
+def _print_result(title: str, result: Result) -> Result:
     again = f", {result.again:,} of them also without a Primary," if result.again else ""
     print(f"\n{title}: {result.states:,} states{again} in {result.classes:,} classes, {result.took_s:.0f} s")
     for name, count in result.counts.items():
@@ -61,7 +73,7 @@ def _told(title: str, result: Result) -> bool:
         for kind, first in count.first.items():
             print(f"      first {kind}: {first}")
     sys.stdout.flush()
-    return all(not c.unsafe and c.needless <= NEEDLESS_LIMIT * c.asked for c in result.counts.values())
+    return result
 
 
 if __name__ == "__main__":
