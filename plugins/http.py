@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
-from typing import Literal
+from typing import Annotated, Literal
 from urllib.parse import quote
 
 import msgspec
@@ -32,7 +32,7 @@ URL_CHARACTERS = "/?&=%:;,@!$'()*+~[]"
 class Where(Connection, kw_only=True, forbid_unknown_fields=True):
     """The settings of every HTTP health check."""
 
-    port: int | None = None
+    port: Annotated[int, msgspec.Meta(ge=1, le=65535)] | None = None
     scheme: Literal["http", "https"] = "http"
     path: str = "/"
     host: str = ""

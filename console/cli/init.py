@@ -18,11 +18,10 @@ from console.cli.init_secrets import store_token
 from console.cli.settings import Mistake, settings, shared
 from console.cli.status import waited
 from console.cluster.text import clean, count
-from console.ports.clusterfile import ClusterFile
+from console.ports.clusterfile import SIZE_LIMIT_BYTES, ClusterFile
 from console.ports.init_template import InitTemplate, text_of
 from console.ports.protocols.written import ReadsSet, WrittenSet
 from console.ports.query_secrets import mask_query
-from console.ports.textfile import SIZE_LIMIT_BYTES
 
 T = TypeVar("T")
 FILE = "[NAME=]FILE|[NAME=]ssh://[USER@]HOST[:PORT]/FILE"

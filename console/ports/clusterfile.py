@@ -3,6 +3,7 @@
 import re
 from collections import defaultdict
 from collections.abc import Mapping
+from functools import cache, cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeVar
 
@@ -17,10 +18,13 @@ from console.ports.permissions import changeable_by_anyone
 from console.ports.plugins import Context, PluginError, Plugins
 from console.ports.query_secrets import find_query_secrets
 from console.ports.secrets import Secret, resolve
-from console.ports.textfile import SIZE_LIMIT_BYTES, decoded, parsed
+from console.ports.textfile import decoded, parsed
 
 if TYPE_CHECKING:
     from console.ports.protocols import Shells
+
+SIZE_LIMIT_BYTES = 4 * 2**20
+"""Enough for 5,000 nodes with 800 bytes each."""
 
 
 class ClusterFileError(OperatorError):
@@ -117,6 +121,7 @@ class ClusterFile:
         self.secrets: list[Secret] = []
         """Every secret that a plugin was given; the journal must not contain them."""
         self.plugins = plugins
+        self._load_plugin = cache(plugins.load)
         self._text = ""
 
     @classmethod
@@ -166,7 +171,7 @@ class ClusterFile:
         """There is a `[shell]` table, and the node is not excluded with `ssh = \"\"`."""
         return self.table.shell is not None and node.ssh != ""
 
-    @property
+    @cached_property
     def layout(self) -> Layout:
         """The configured nodes and load balancers, in text that is safe to show."""
         twins = self.table.twins
@@ -197,10 +202,14 @@ class ClusterFile:
         )
         return cleaned(layout)
 
-    @property
+    @cached_property
     def hosts(self) -> dict[str, str]:
         """The shell name of each node that has a shell."""
         return {node.name: node.ssh or node.name for node in self.table.nodes if self.has_shell(node)}
+
+    @cached_property
+    def _addresses(self) -> dict[str, str]:
+        return {node.name: node.address for node in self.table.nodes}
 
     def make(self, port: str, table: Mapping[str, Any], at: str, name: str, shells: "Shells | None") -> Any:
         """The plugin that a table names, with its settings decoded. Raises ClusterFileError with the path."""
@@ -212,13 +221,13 @@ class ClusterFile:
         if not isinstance(plugin, str):
             raise ClusterFileError(f"{self.path}: {at}.plugin: expected the name of a plugin")
         try:
-            provider = self.plugins.load(plugin, port)
+            provider = self._load_plugin(plugin, port)
         except PluginError as error:
             raise ClusterFileError(f"{self.path}: {at}.plugin: {error}") from None
         context = Context(
             name=name,
             shells=shells,
-            nodes={node.name: node.address for node in self.table.nodes},
+            nodes=self._addresses,
             lines=self.layout.nodes,
             hosts=self.hosts if shells else {},
         )
@@ -263,8 +272,9 @@ def _check_probes(table: ClusterTable) -> None:
 
 
 def _unique(at: str, names: list[str]) -> None:
+    first_index: dict[str, int] = {}
     for index, name in enumerate(names):
         if not name:
             raise ClusterFileError(f"{at}[{index}].name: missing; it is required")
-        if name in names[:index]:
-            raise ClusterFileError(f"{at}[{index}].name: '{name}' is already the name of {at}[{names.index(name)}]")
+        if first_index.setdefault(name, index) != index:
+            raise ClusterFileError(f"{at}[{index}].name: '{name}' is already the name of {at}[{first_index[name]}]")

@@ -10,8 +10,14 @@ from console.ports.toml_fixes import fix
 SIZE_LIMIT_BYTES = 1024 * 1024
 NESTING_LIMIT = 20
 """Tables and lists within each other; the deepest setting of this console has 6."""
-DOTS_LIMIT = 1000
-"""Dots in one line: the time to read a dotted key grows with the square of its parts."""
+TOO_DEEP = f"tables and lists are nested more than {NESTING_LIMIT} deep: remove brackets or dots"
+STRUCTURE_LIMIT = 100_000
+"""Opening brackets and dots in a file: each may begin a table, for which the parser needs about 1 KiB."""
+DEEP_KEY = re.compile(rf"\.(?:[\w \t-]+\.){{{NESTING_LIMIT - 1}}}")
+"""The parser's time and memory for a dotted key grow with the square of its parts."""
+ESCAPE = re.compile(r'\\[\\"]')
+STRING_OR_COMMENT = re.compile(r"""(?s)"{3}.*?(?:"{3,5}|\Z)|'{3}.*?(?:'{3,5}|\Z)|"[^"\n]*"?|'[^'\n]*'?|#[^\n]*""")
+"""In a text without ESCAPE."""
 MARKS = (
     (codecs.BOM_UTF8, "utf-8"),
     (codecs.BOM_UTF32_LE, "utf-32-le"),
@@ -63,9 +69,7 @@ def parsed(text: str) -> dict[str, Any]:
     No-break spaces are read as spaces, because nobody can see the difference.
     """
     text = text.translate(dict.fromkeys(map(ord, NO_BREAK), " "))
-    for number, line in enumerate(text.split("\n"), 1):
-        if line.count(".") > DOTS_LIMIT:
-            raise TextError(f"line {number} has more than {DOTS_LIMIT} dots: split it")
+    _check_structure(text)
     try:
         tables = tomllib.loads(text)
         level: list[Any] = [tables]
@@ -78,7 +82,20 @@ def parsed(text: str) -> dict[str, Any]:
         pass
     except ValueError as error:  # a TOMLDecodeError, or a number with thousands of digits
         raise TextError(f"not valid TOML: {error}{_hint(text, str(error))}") from None
-    raise TextError(f"tables and lists are nested more than {NESTING_LIMIT} deep: remove brackets or dots")
+    raise TextError(TOO_DEEP)
+
+
+def _check_structure(text: str) -> None:
+    """Raises TextError for a text that would need too much time or memory to parse."""
+    structure = STRING_OR_COMMENT.sub(lambda match: "_" + "\n" * match[0].count("\n"), ESCAPE.sub("_", text))
+    if key := DEEP_KEY.search(structure):
+        line = structure.count("\n", 0, key.start()) + 1
+        raise TextError(f"line {line}: {TOO_DEEP}")
+    if sum(map(structure.count, "[{.")) > STRUCTURE_LIMIT:
+        raise TextError(
+            f"more than {STRUCTURE_LIMIT:,} opening brackets and dots outside of quotes: "
+            "check that this is the right file, or shorten it"
+        )
 
 
 def _decoded(number: int, line: bytes, comments: str) -> str:

@@ -112,12 +112,12 @@ def test_a_repeated_name_adds_a_file_to_the_load_balancer(tmp_path: Path) -> Non
 
 
 def test_a_cluster_file_that_could_not_be_read_again_is_not_written(tmp_path: Path) -> None:
-    servers = "".join(f" server {'a' * 5000}{number} 10.0.1.{number}:8080\n" for number in range(250))
+    servers = "".join(f" server {'a' * 16_700}{number} 10.0.1.{number}:8080\n" for number in range(250))
     (tmp_path / "haproxy.cfg").write_text(f"backend shop\n{servers}")
     options = ("--name", "x", "--environment", "test", "--haproxy", str(tmp_path / "haproxy.cfg"))
     done = begun(*options, folder=tmp_path)
     assert done.exit_code == 2
-    assert "The servers need more than 1024 KiB, the limit of a cluster file" in done.output
+    assert "The servers need more than 4096 KiB, the limit of a cluster file" in done.output
     assert not list(tmp_path.glob("**/*.toml"))
 
 

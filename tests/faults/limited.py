@@ -45,6 +45,11 @@ def written(path: Path, text: str) -> Path:
     return path
 
 
+def make_keys(count: int, dots: int) -> str:
+    """TOML with dotted keys."""
+    return "".join(f"k{number}{'.a' * dots}=1\n" for number in range(count))
+
+
 def cluster(path: Path) -> object:
     """Read a cluster file."""
     return ClusterFile.read(path, Plugins(()))
@@ -76,13 +81,15 @@ def limit_memory() -> None:
 
 def main(folder: Path) -> None:
     """Print the answer to each input."""
-    file, brackets, dots = huge(folder / "huge.toml"), "[" * 500_000, "a." * 500_000
+    file, brackets, dots = huge(folder / "huge.toml"), "[" * 100_000, "a." * 500_000
     shell = LocalShell()
     inputs: dict[str, Callable[[], object]] = {
         "record": lambda: journal(folder / "state"),
         "cluster file": lambda: cluster(file),
         "nested lists": lambda: cluster(written(folder / "nested.toml", f"name = {brackets}")),
         "dotted key": lambda: cluster(written(folder / "dots.toml", f"{dots}a = 1")),
+        "many long keys": lambda: cluster(written(folder / "dots.toml", make_keys(500, 998))),
+        "many short keys": lambda: cluster(written(folder / "dots.toml", make_keys(80_000, 18))),
         "runbook": lambda: Runbook.read(file),
         "keys": lambda: Keymap.read(huge(folder / "keys.toml").parent).mistakes[0],
         "theme": lambda: ThemeLibrary.of([huge(folder / "themes" / "mine.toml").parent]).failures[0],

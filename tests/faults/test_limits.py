@@ -11,9 +11,11 @@ ROOT = Path(__file__).parent.parent.parent
 SHORTEN = "check that this is the right file, or shorten it"
 SAID = {
     "record": "record 1 was changed",
-    "cluster file": f"larger than 1024 KiB: {SHORTEN}",
+    "cluster file": f"larger than 4096 KiB: {SHORTEN}",
     "nested lists": "tables and lists are nested more than 20 deep: remove brackets or dots",
-    "dotted key": "line 1 has more than 1000 dots: split it",
+    "dotted key": "line 1: tables and lists are nested more than 20 deep",
+    "many long keys": "line 1: tables and lists are nested more than 20 deep",
+    "many short keys": "more than 100,000 opening brackets and dots",
     "runbook": f"larger than 32 KiB: {SHORTEN}",
     "keys": f"larger than 1024 KiB: {SHORTEN}; the default keys are used",
     "theme": f"larger than 1024 KiB: {SHORTEN}",

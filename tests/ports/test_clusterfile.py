@@ -1,12 +1,14 @@
 """The cluster file: a mistake is one sentence with its path and the nearest valid name."""
 
+import cProfile
 from pathlib import Path
 
 import pytest
 
 from console.ports.clusterfile import ClusterFile, ClusterFileError
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins
+from console.ports.plugins import Plugins, bundled
+from tests.ports.large_cluster import make_cluster_text
 
 PLUGIN = """
 import msgspec
@@ -156,7 +158,7 @@ def test_a_missing_file_is_an_error_message(tmp_path: Path, plugins: Plugins) ->
 
 def test_a_huge_file_is_refused_before_it_is_read(tmp_path: Path, plugins: Plugins) -> None:
     path = tmp_path / "huge.toml"
-    path.write_bytes(b"#" * (1024 * 1024 + 1))
+    path.write_bytes(b"#" * (4 * 2**20 + 1))
     with pytest.raises(ClusterFileError, match="larger than"):
         ClusterFile.read(path, plugins)
 
@@ -166,3 +168,28 @@ def test_a_binary_file_is_an_error_message(tmp_path: Path, plugins: Plugins) -> 
     path.write_bytes(b"name = '\xff'")
     with pytest.raises(ClusterFileError, match="line 1: not UTF-8"):
         ClusterFile.read(path, plugins)
+
+
+def make_instances(folder: Path, text: str) -> PluginInstances:
+    (folder / "cluster.toml").write_text(text)
+    return PluginInstances.of(ClusterFile.read(folder / "cluster.toml", Plugins((bundled("plugins"),))))
+
+
+def test_the_work_grows_linearly_and_5000_nodes_fit(tmp_path: Path) -> None:
+    def count_calls(node_count: int) -> int:
+        with cProfile.Profile() as profile:
+            make_instances(tmp_path, make_cluster_text(node_count))
+        return sum(entry.callcount for entry in profile.getstats())
+
+    count_calls(1)  # imports the plugins
+    assert count_calls(200) < 11 * count_calls(20)
+    assert len(make_instances(tmp_path, make_cluster_text(5000)).sizes) == 5000
+
+
+@pytest.mark.parametrize("plugin", ["http", "tcp"])
+@pytest.mark.parametrize("port", [-1, 65536, 10**19 - 1])
+def test_a_port_out_of_range_is_refused(tmp_path: Path, plugin: str, port: int) -> None:
+    text = f'name = "shop"\n[health]\nplugin = "{plugin}"\nport = '
+    assert make_instances(tmp_path, f"{text}65535").health
+    with pytest.raises(ClusterFileError, match=r"\$\.health.*port"):
+        make_instances(tmp_path, f"{text}{port}")

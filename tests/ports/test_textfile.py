@@ -151,3 +151,22 @@ def test_a_cluster_file_in_an_older_encoding_is_refused_with_its_line(tmp_path: 
     path.write_bytes(cluster_file("zürich").encode("latin-1"))
     with pytest.raises(ClusterFileError, match=r"cluster\.toml: line 1: not UTF-8; save the file as UTF-8"):
         ClusterFile.read(path, Plugins((bundled("plugins"),)))
+
+
+@pytest.mark.parametrize("part", [".a", ' . "a"', ".'#'", r'."\""', r".'\'", '.""'])
+def test_a_key_with_too_many_parts_is_refused_with_its_line(part: str) -> None:
+    before = 'text = """\n""""  # it\'s\n'
+    assert "key" in parsed(f"{before}key{part * 19} = 1")
+    with pytest.raises(TextError, match="line 3: tables and lists are nested more than 20 deep"):
+        parsed(f"{before}key{part * 20} = 1")
+
+
+@pytest.mark.parametrize("value", ['"%s"', "'%s'", '"""\n%s"""', "'''\n%s'''", r'"\"%s"', "1 # %s"])
+def test_dots_in_strings_and_comments_are_not_limited(value: str) -> None:
+    assert "key" in parsed("key = " + value % ("a." * 100_001))
+
+
+def test_the_number_of_tables_and_lists_is_limited() -> None:
+    assert len(parsed(f"key = [{'{},' * 99_999}]")["key"]) == 99_999
+    with pytest.raises(TextError, match="more than 100,000 opening brackets and dots"):
+        parsed(f"key = [{'{},' * 100_000}]")
