@@ -85,6 +85,8 @@ class Session:
         reach = await asyncio.to_thread(PluginInstances.of, file)
         journal, problem = (None, "this session is read-only") if read_only else _journal(file, state_dir)
         try:
+            if journal:  # before the cluster is read: the first time may take long enough to make its data stale
+                await asyncio.to_thread(journal.update_checkpoint)
             paces = ONCE if once else file.table.watch
             async with Watch(reach, ObservationStore(file.layout), paces, observes=once) as watch:
                 session = Session(file, reach, watch, journal, problem, state_dir)
@@ -210,13 +212,13 @@ class Session:
 
     def stopped_runbooks(self) -> "list[Progress]":
         """Runbook runs on this cluster that can be resumed. Raises JournalError."""
-        return self._stopped_runbooks(self.journal.records() if self.journal else ())
+        return self._stopped_runbooks(self.journal.read_open_records() if self.journal else ())
 
     def interrupted(self) -> "tuple[list[Unfinished], list[Progress]]":
         """Both of these, from one reading of the journal. Raises JournalError."""
         from console.change.journal.unfinished import unfinished
 
-        records = list(self.journal.records()) if self.journal else []
+        records = self.journal.read_open_records() if self.journal else []
         return self._unfinished(unfinished(records)), self._stopped_runbooks(records)
 
     def interrupted_plan(self, run: str) -> "Plan":

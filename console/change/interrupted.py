@@ -26,7 +26,7 @@ LOOK_EVERY_S = 0.1
 
 def find(journal: Journal, run: str) -> Unfinished:
     """A run that can be resumed, rolled back or closed. Raises PlanError or JournalError."""
-    found, cluster = run_named(journal.records(), run), journal.cluster
+    found, cluster = run_named(journal.read_run(run), run), journal.cluster
     if found is None or found.cluster != cluster:
         there = [one.run for one in journal.unfinished() if one.cluster == cluster]
         raise PlanError(f"no run '{run}' on {cluster} in this journal; interrupted runs: {', '.join(there) or 'none'}")
@@ -38,7 +38,7 @@ def find(journal: Journal, run: str) -> Unfinished:
 def stored_plan(journal: Journal, found: Unfinished) -> Plan:
     """The plan as it was confirmed. Raises PlanError if the journal does not have all of it."""
     try:
-        return decoded(confirmed_plan(journal.records(), found.run))
+        return decoded(confirmed_plan(journal.read_run(found.run), found.run))
     except NotStored as problem:
         raise PlanError(f"{problem}. Check {found.target}, then run `watchkeeper journal close {found.run}`") from None
 

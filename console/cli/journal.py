@@ -62,7 +62,7 @@ def show(as_json: bool = False, last: int = 50, changes: bool = False) -> None:
             for change in reversed(past_changes(opened.records())[:last]):
                 _say_change(change, as_json)
             return
-        for record in list(opened.records())[-last:]:
+        for record in opened.newest(last):
             _say(record, as_json)
     finally:
         opened.close()
@@ -109,7 +109,7 @@ def unfinished(as_json: bool) -> None:
                 echo_json(run)
             else:
                 echo(clean(run.says, limit=1000))
-        if left := sum(run.resumable for run in progress(opened.records())):
+        if left := sum(run.resumable for run in progress(opened.read_open_records())):
             runs = count(left, "runbook run")
             echo(f"{runs} can be resumed; to list {form(left, 'it', 'them')}: `watchkeeper runbook resume`", err=True)
     finally:

@@ -18,7 +18,7 @@ from console.change.runbook.evidence_reader import evidence
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import runbook_named, runbook_paths
 from console.change.runbook.operator import Operator
-from console.change.runbook.progress import Progress, named, progress
+from console.change.runbook.progress import Progress, progress, read_progress
 from console.change.runbook.report import markdown
 from console.change.runbook.schema import encoded
 from console.cli.change import a_reason
@@ -149,11 +149,11 @@ def resume(run_id: str, confirm: str | None, as_it_is: bool, unwind: bool, as_js
     journal = Journal.open(settings().state_dir, settings().file().table.name, read_only=True)
     try:
         if not run_id:
-            for one in progress(journal.records()):
+            for one in progress(journal.read_open_records()):
                 if not one.over:
                     echo(one.says)
             return
-        left: Progress = named(journal.records(), run_id)
+        left: Progress = read_progress(journal, run_id)
     finally:
         journal.close()
 

@@ -24,6 +24,12 @@ class FixedJournal(Journal):
     def newest(self, count: int) -> Iterator[Record]:
         return iter(list(self.records())[-count:])
 
+    def read_open_records(self) -> list[Record]:
+        return list(self.records())
+
+    def read_run(self, run: str) -> list[Record]:
+        return [record for record in self.records() if record.run == run]
+
     def unfinished(self) -> list[Unfinished]:
         return list(self._left)
 

@@ -3,7 +3,7 @@ succeed silently, and some SQLite releases have the WAL-reset bug."""
 
 import json
 import sqlite3
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -95,6 +95,27 @@ def last(path: Path) -> int:
     with closing(connect(path, read_only=True)) as connection:
         row = connection.execute(HEAD).fetchone()
         return int(row[0]) if row else 0
+
+
+def find_start(path: Path, row_count: int) -> int:
+    """The seq after which the newest `row_count` rows follow. Raises sqlite3.Error."""
+    with closing(connect(path, read_only=True)) as connection:
+        query = "SELECT seq FROM record ORDER BY seq DESC LIMIT 1 OFFSET ?"
+        row = connection.execute(query, (min(row_count, 2**62),)).fetchone()
+        return int(row[0]) if row else 0
+
+
+def read_rows(path: Path, seqs: Iterable[int]) -> Iterator[Row]:
+    """The rows with these numbers, without missing ones. Raises sqlite3.Error."""
+    with closing(connect(path, read_only=True)) as connection:
+        for seq in seqs:
+            yield from connection.execute(f"SELECT seq, {COLUMNS} FROM record WHERE seq = ?", (seq,)).fetchall()
+
+
+def find_rows(path: Path, text: str) -> Iterator[Row]:
+    """The rows whose body contains this JSON string. Raises sqlite3.Error."""
+    encoded = json.dumps(text, ensure_ascii=False).encode("utf-8", "replace")
+    return (row for row in rows(path, 0) if encoded in row[2])
 
 
 def rows(path: Path, after: int = BEFORE_ALL) -> Iterator[Row]:

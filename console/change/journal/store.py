@@ -15,7 +15,8 @@ from typing import Any
 from console.change.journal.anchor import FILE as ANCHOR
 from console.change.journal.anchor import Anchor, write_syslog
 from console.change.journal.body import encode, plain, redacted
-from console.change.journal.database import HEAD, body_of, connect, last, prepare, rows
+from console.change.journal.checkpoint import read_open_records
+from console.change.journal.database import HEAD, body_of, connect, find_start, prepare, rows
 from console.change.journal.files import (
     RESERVE,
     RESERVE_BYTES,
@@ -25,6 +26,7 @@ from console.change.journal.files import (
     make_folder,
     network_filesystem,
 )
+from console.change.journal.open_runs import find_run_records
 from console.change.journal.record import GENESIS, JournalError, Record, chain, decode, writer
 from console.change.journal.unfinished import Unfinished, unfinished
 
@@ -141,23 +143,34 @@ class Journal:
 
     def records(self, after: int = 0) -> Iterator[Record]:
         """Every record after a seq, with corrupt ones marked. Raises JournalError."""
-        try:
+        with self._explain_read_errors():
             for row in rows(self.path, after):
                 yield decode(*row)
-        except sqlite3.Error as error:
-            raise JournalError(f"Cannot read journal {self.path}: {error}. Run `watchkeeper journal verify`") from None
 
     def newest(self, count: int) -> Iterator[Record]:
         """The newest `count` records in order, as `records`. Raises JournalError."""
-        try:
-            after = last(self.path) - count
-        except sqlite3.Error as error:
-            raise JournalError(f"Cannot read journal {self.path}: {error}. Run `watchkeeper journal verify`") from None
-        return self.records(after)
+        with self._explain_read_errors():
+            return self.records(find_start(self.path, count))
+
+    def read_open_records(self) -> list[Record]:
+        """The records of unfinished runs and runbooks of any age, in order. Raises JournalError."""
+        with self._explain_read_errors():
+            return read_open_records(self.path, save=not self.read_only_because)
+
+    def update_checkpoint(self) -> None:
+        """Read the records after the checkpoint in advance; an error is reported when they are needed."""
+        with suppress(JournalError):
+            self.read_open_records()
+
+    def read_run(self, run: str) -> list[Record]:
+        """The records of a run; only for a finished one the whole journal is searched. Raises JournalError."""
+        records = [record for record in self.read_open_records() if record.run == run]
+        with self._explain_read_errors():
+            return records or find_run_records(self.path, run)
 
     def unfinished(self) -> list[Unfinished]:
         """Interrupted and running runs. Raises JournalError."""
-        return unfinished(self.records())
+        return unfinished(self.read_open_records())
 
     def redact(self, secret: str) -> None:
         """Replace this value by `***` in all records."""
@@ -210,6 +223,13 @@ class Journal:
     def _hash_at(self, seq: int) -> str:
         row = self._connection.execute("SELECT hash FROM record WHERE seq = ?", (seq,)).fetchone()
         return bytes(row[0]).hex() if row else ""
+
+    @contextmanager
+    def _explain_read_errors(self) -> Iterator[None]:
+        try:
+            yield
+        except sqlite3.Error as error:
+            raise JournalError(f"Cannot read journal {self.path}: {error}. Run `watchkeeper journal verify`") from None
 
     @contextmanager
     def _exclusive(self) -> Iterator[None]:

@@ -7,8 +7,11 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from console.change.journal.anchor import Anchor
-from console.change.journal.database import Row, rows
-from console.change.journal.record import GENESIS, chain, decode
+from console.change.journal.checkpoint import FILE as CHECKPOINT
+from console.change.journal.checkpoint import read_checkpoint
+from console.change.journal.database import last, read_rows, rows
+from console.change.journal.open_runs import OpenRuns
+from console.change.journal.record import GENESIS, Record, chain, decode
 from console.cluster.immutable import Immutable
 from console.ports.protocols import JournalCopy, NotKept, ReadsBack
 
@@ -47,15 +50,14 @@ class VerificationResult(Immutable):
 
 def verify(path: Path) -> VerificationResult:
     """Check every record against the chain, and the head against the anchor. Never raises."""
+    anchor = Anchor.read(path.parent)  # first, because another console may append records in the meantime
     try:
-        found = list(rows(path))
+        result = _verify_records(path)
+        if not result.records and anchor is None:
+            return result
+        return replace(result, problems=(*result.problems, *_anchor_problems(path, anchor)))
     except (sqlite3.Error, OSError) as error:
         return VerificationResult(0, "", (Problem(0, "unreadable", f"cannot read journal {path}: {error}"),))
-    anchor = Anchor.read(path.parent)
-    if not found and anchor is None:
-        return VerificationResult(0, "", ())
-    problems = [*_chain_problems(found), *_anchor_problems(found, anchor)]
-    return VerificationResult(len(found), found[-1][3].hex() if found else "", tuple(problems))
 
 
 async def verify_copies(
@@ -63,51 +65,72 @@ async def verify_copies(
 ) -> VerificationResult:
     """Compare the journal with its readable copies, and add the problems found."""
     try:
-        found = list(rows(path))
+        first = next(rows(path), None)
     except (sqlite3.Error, OSError):
         return verdict
-    digests = {row[0]: row[3].hex() for row in found}
-    journal_id = str(decode(*found[0]).body.get("journal_id", "")) if found else ""
-    last, problems = max(digests, default=0), list(verdict.problems)
+    journal_id = str(decode(*first).body.get("journal_id", "")) if first else ""
+    problems = list(verdict.problems)
     for name, copy in copies.items():
         if not isinstance(copy, ReadsBack):
             continue
         try:
             head = await copy.head(journal_id)
+            digest, last_seq = _read_hash(path, head[0]) if head else None, last(path)
+        except sqlite3.Error as error:
+            problems.append(Problem(0, "unreadable", f"cannot read journal {path}: {error}"))
+            break
         except NotKept as problem:
             problems.append(Problem(0, "no-anchor", f"cannot read copy {name}: {problem}"))
             continue
-        if head and head[0] not in digests:
-            says = f"the newest records were deleted: copy {name} has record {head[0]}, the journal ends at {last}"
-            problems.append(Problem(last + 1, "cut", says))
-        elif head and digests[head[0]] != head[1]:
+        if head and digest is None:
+            says = f"the newest records were deleted: copy {name} has record {head[0]}, the journal ends at {last_seq}"
+            problems.append(Problem(last_seq + 1, "cut", says))
+        elif head and digest != head[1]:
             says = f"the chain was rewritten: record {head[0]} differs from that in copy {name}"
             problems.append(Problem(head[0], "rewritten", says))
     return replace(verdict, problems=tuple(problems))
 
 
-def _chain_problems(found: list[Row]) -> Iterator[Problem]:
-    moved = {row[0]: own for row in found if (own := _own_seq(row)) not in (None, row[0])}
-    expected_seq, expected_prev = 1, GENESIS
-    for seq, prev, body, digest in found:
+def _verify_records(path: Path) -> VerificationResult:
+    """Check the chain and the checkpoint, one record at a time. Raises sqlite3.Error."""
+    checkpoint_seq, open_records = read_checkpoint(path)
+    runs, problems = OpenRuns(path), list[Problem]()
+    total, digest = 0, b""
+    expected_seq, expected_prev, previous_moved = 1, GENESIS, False
+    for seq, prev, body, digest in rows(path):
+        total += 1
         if seq < 1:
-            yield Problem(seq, "reordered", f"record {seq} was not written by a console: numbers start at 1")
+            problems.append(Problem(seq, "reordered", f"record {seq} was not written by a console: numbers start at 1"))
             continue
+        record = decode(seq, prev, body, digest)
         if seq != expected_seq:
-            yield Problem(expected_seq, "removed", _removed(expected_seq, seq))
-        if seq in moved:
-            says = f"record {seq} was moved: it was written as record {moved[seq]}"
-            yield Problem(seq, "reordered", says)
-        elif chain(prev, body) != digest:
-            yield Problem(seq, "changed", f"record {seq} was changed: its content does not match its hash")
-        elif prev != expected_prev and seq == expected_seq and seq - 1 not in moved:
-            yield Problem(seq, "rewritten", _rewritten(seq))
-        expected_seq, expected_prev = seq + 1, digest
+            problems.append(Problem(expected_seq, "removed", _removed(expected_seq, seq)))
+        own_seq = _own_seq(record)
+        if moved := own_seq not in (None, seq):
+            problems.append(Problem(seq, "reordered", f"record {seq} was moved: it was written as record {own_seq}"))
+        elif record.corrupt and chain(prev, body) != digest:
+            problems.append(Problem(seq, "changed", f"record {seq} was changed: its content does not match its hash"))
+        elif prev != expected_prev and seq == expected_seq and not previous_moved:
+            problems.append(Problem(seq, "rewritten", _rewritten(seq)))
+        if seq <= checkpoint_seq and not problems:
+            runs.add(record)
+        expected_seq, expected_prev, previous_moved = seq + 1, digest, moved
+    if not problems and runs.records != open_records:
+        message = f"{path.with_name(CHECKPOINT)} was changed and may hide interrupted runs: delete this file"
+        problems.append(Problem(checkpoint_seq, "changed", message))
+    return VerificationResult(total, digest.hex(), tuple(problems))
 
 
-def _own_seq(row: Row) -> int | None:
+def _read_hash(path: Path, seq: int) -> str | None:
+    """None if there is no such record. Raises sqlite3.Error."""
+    try:
+        return next((row[3].hex() for row in read_rows(path, [seq])), None)
+    except OverflowError:
+        return None
+
+
+def _own_seq(record: Record) -> int | None:
     """The seq in the record itself; None if the record is corrupt."""
-    record = decode(*row)
     own = record.body.get("seq")
     return own if isinstance(own, int) and not record.corrupt else None
 
@@ -124,16 +147,16 @@ def _removed(first: int, next_there: int) -> str:
     return f"{which} missing: the record after {first - 1 or 'the start'} is {next_there}"
 
 
-def _anchor_problems(found: list[Row], anchor: Anchor | None) -> Iterator[Problem]:
+def _anchor_problems(path: Path, anchor: Anchor | None) -> Iterator[Problem]:
     if anchor is None:
         yield Problem(0, "no-anchor", "no readable anchor file: deleted newest records cannot be detected")
         return
-    last = found[-1][0] if found else 0
-    if last < anchor.seq:
-        says = f"the newest records were deleted: the anchor has record {anchor.seq}, the journal ends at {last}"
-        yield Problem(last + 1, "cut", says)
+    last_seq = last(path)
+    if last_seq < anchor.seq:
+        says = f"the newest records were deleted: the anchor has record {anchor.seq}, the journal ends at {last_seq}"
+        yield Problem(last_seq + 1, "cut", says)
         return
-    digest = next((row[3].hex() for row in found if row[0] == anchor.seq), "")
+    digest = _read_hash(path, anchor.seq)
     if digest and digest != anchor.hash:
         says = f"the chain was rewritten: record {anchor.seq} differs from that in the anchor"
         yield Problem(anchor.seq, "rewritten", says)

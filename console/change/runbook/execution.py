@@ -32,6 +32,8 @@ from console.change.runbook.progress import (
     UNWINDING,
     Progress,
     named,
+    read_changes,
+    read_progress,
 )
 from console.change.runbook.selectors import unavailable
 from console.change.runbook.stage import Problem, RollingBack, StageRun, Stopped
@@ -70,7 +72,7 @@ class RunbookRun:
     async def resume(cls, world: World, operator: Operator, id: str) -> "RunbookRun":
         """Resume a run that has not finished. Raises JournalError or PlanError."""
         journal = writable(world)
-        left = named(journal.records(), id)
+        left = read_progress(journal, id)
         if left.cluster != journal.cluster:
             raise PlanError(f"{left.says}. It cannot be resumed on {journal.cluster}: select its cluster")
         if left.over:
@@ -150,7 +152,7 @@ class RunbookRun:
 
     async def _roll_back(self) -> AsyncIterator[Moment]:
         """Roll back in reverse order: an interrupted run as such, a completed one with the reverse action."""
-        records = list(self._context.journal.records())
+        records = read_changes(self._context.journal, self.progress)
         for left in rollbacks(self.progress, records):
             if left.task is None:
                 yield Moment(kind="left out", says=left.says)
@@ -163,7 +165,7 @@ class RunbookRun:
         begun = {target: (key, id) for (key, target), id in self.progress.runs.items()}
         if not begun:
             return
-        began_s, records = time.monotonic(), list(self._context.journal.records())
+        began_s, records = time.monotonic(), read_changes(self._context.journal, self.progress)
         completed = completed_runs(records)
         # An interrupted change is resumed by its own stage.
         newest = {target: one for target, one in begun.items() if one[1] in completed}

@@ -9,7 +9,8 @@ from typing import Any
 import msgspec
 
 from console.change.action import Value
-from console.change.journal import Record
+from console.change.journal import Journal, Record
+from console.change.journal.open_runs import FINAL_RUNBOOK_OUTCOMES
 from console.change.journal.process import alive
 from console.change.plan import PlanError
 from console.change.reversal import Reversal
@@ -26,8 +27,6 @@ PROBLEM, ANSWERED, PAUSED, CONTINUED, ASKED, APPROVED, UNWINDING = (
 REPEATED = "runbook.repeated"
 """A completed change is no longer in effect: its stage, and the checks after it, are repeated."""
 COMPLETED = ("done", "skipped", "left out")
-OVER = ("done", "unwound")
-"""Final outcomes: such a run cannot be resumed."""
 
 
 class Progress(msgspec.Struct, kw_only=True):
@@ -40,6 +39,8 @@ class Progress(msgspec.Struct, kw_only=True):
     who: str
     reason: str
     began: datetime
+    first_seq: int = 0
+    """Number of its first record."""
     targets: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     """Targets of each `each` that was reached, by its key."""
     ended: dict[str, str] = msgspec.field(default_factory=dict)
@@ -68,7 +69,7 @@ class Progress(msgspec.Struct, kw_only=True):
     @property
     def over(self) -> bool:
         """Whether it has ended and cannot be resumed."""
-        return self.outcome in OVER
+        return self.outcome in FINAL_RUNBOOK_OUTCOMES
 
     def passed(self, key: str) -> bool:
         """Whether the stage is completed, skipped or left out."""
@@ -130,6 +131,20 @@ def named(records: Iterable[Record], id: str) -> Progress:
     return there[id]
 
 
+def read_progress(journal: Journal, id: str) -> Progress:
+    """As `named`; the whole journal is read only if the run is not unfinished. Raises PlanError or JournalError."""
+    unfinished = (run for run in progress(journal.read_open_records()) if run.id == id)
+    return next(unfinished, None) or named(journal.records(), id)
+
+
+def read_changes(journal: Journal, run: Progress) -> list[Record]:
+    """The records of the changes of a run, also of older ones that it has resumed. Raises JournalError."""
+    ids = set(run.runs.values())
+    records = [record for record in journal.records(run.first_seq) if record.run in ids]
+    older_ids = ids - {record.run for record in records if record.kind == "plan.confirmed"}
+    return [record for id in older_ids for record in journal.read_run(id) if record.seq <= run.first_seq] + records
+
+
 def runbook_of(began: Record) -> Runbook:
     """The runbook of a run. Raises RunbookError if this version cannot read it."""
     detail = began.detail
@@ -152,6 +167,7 @@ def _new(id: str, record: Record) -> Progress | None:
         who=record.who,
         reason=record.reason or "",
         began=record.at,
+        first_seq=record.seq,
         owner=record.body,
     )
 

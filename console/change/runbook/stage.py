@@ -19,7 +19,7 @@ from console.change.runbook.context import RunbookContext
 from console.change.runbook.format import FIELD
 from console.change.runbook.observation import differences, seen
 from console.change.runbook.operator import YES, Answer, AskKind, Asks, Moment, Task, Way
-from console.change.runbook.progress import APPROVED, ASKED, REACHED, STARTED
+from console.change.runbook.progress import APPROVED, ASKED, REACHED, STARTED, read_changes
 from console.change.runbook.selectors import SELECTORS
 from console.cluster.snapshot import Snapshot
 
@@ -197,7 +197,7 @@ class StageRun:
     def _has_run(self, task: Task, target: str) -> bool:
         """Whether the change was done before an interruption. Raises JournalError."""
         id = self._context.progress.runs.get((task.key, target), "")
-        run = run_named(self._context.journal.records(), id) if id else None
+        run = run_named(read_changes(self._context.journal, self._context.progress), id) if id else None
         return run is not None and run.ended == "done"
 
     async def _targets(self, task: Task) -> tuple[str, ...]:

@@ -12,6 +12,7 @@ import pytest
 from console.change.journal import FILE, Journal
 from console.change.journal.database import TABLE
 from plugins.memory import cluster_file
+from tests.change.journal.long_journal import append_bodies
 
 LIBRARY = os.environ.get("OLD_SQLITE", "")
 # Lazy binding: a Python that was built with a newer SQLite refers to functions that the old one lacks.
@@ -44,6 +45,11 @@ def test_changes_are_journaled_with_the_oldest_sqlite(tmp_path: Path, strict: bo
 
     assert "SQLite 3.26" in run("config test")
     assert "Drain app2: done" in run("run drain app2 --reason test --yes")
+    append_bodies(tmp_path / FILE, [{"event.kind": "plan.confirmed", "plan.id": "old"}, *[{}] * 100])
+    assert "Drain app3: done" in run("run drain app3 --reason test --yes")
+    assert (tmp_path / "journal.checkpoint").exists()
+    assert "run old" in run("journal unfinished")
+    assert len(run("journal show --last 5").splitlines()) == 5
     assert '"ok":true' in run("journal verify --json")
     with closing(Journal.open(tmp_path, "memory")) as journal:
         assert "plan.finished" in [record.kind for record in journal.records()]

@@ -1,0 +1,73 @@
+"""The checkpoint file lists the records of unfinished runs, so that those of finished runs are read only once.
+
+It is only a cache. Records after it are always read, whichever version wrote them; without a checkpoint that matches
+the journal, all records are read.
+"""
+
+import hashlib
+from collections.abc import Iterable
+from contextlib import suppress
+from pathlib import Path
+
+import msgspec
+
+from console.change.journal.database import read_rows, rows
+from console.change.journal.files import locked, replace_text
+from console.change.journal.open_runs import OpenRuns
+from console.change.journal.record import Record, decode
+from console.cluster.immutable import Immutable
+from console.ports.bounded import head
+
+FILE = "journal.checkpoint"
+VERSION = 1
+"""Increase it when OpenRuns selects other records."""
+LIMIT_BYTES = 4 * 2**20
+INTERVAL_RECORDS = 100
+"""The file is written again after this number of new records."""
+
+
+class Checkpoint(Immutable):
+    """The content of the file."""
+
+    version: int
+    seq: int
+    """The newest record that it covers."""
+    open_seqs: tuple[int, ...]
+    digest: str
+    """Of the hashes of all these records."""
+
+
+def read_open_records(path: Path, *, save: bool) -> list[Record]:
+    """The records of all unfinished runs and runbooks; `save` updates the checkpoint. Raises sqlite3.Error."""
+    start, records = read_checkpoint(path)
+    runs, newest, intact = OpenRuns(path, records), None, True
+    for expected_seq, row in enumerate(rows(path, start), start + 1):
+        newest = decode(*row)
+        # A damaged or missing record may begin a run, and may be restored from a backup.
+        intact = intact and newest.seq == expected_seq and not newest.corrupt
+        runs.add(newest)
+    records = runs.records
+    if save and intact and newest and newest.seq - start >= INTERVAL_RECORDS:
+        seqs = tuple(record.seq for record in records)
+        checkpoint = Checkpoint(VERSION, newest.seq, seqs, _hash_records([*records, newest]))
+        with suppress(OSError), locked(path.parent):  # an older checkpoint stays valid
+            replace_text(path.with_name(FILE), msgspec.json.encode(checkpoint).decode())
+    return records
+
+
+def read_checkpoint(path: Path) -> tuple[int, list[Record]]:
+    """The position and the records of a journal's checkpoint; 0 and none if it is unusable. Raises sqlite3.Error."""
+    try:
+        checkpoint = msgspec.json.decode(head(path.with_name(FILE), LIMIT_BYTES), type=Checkpoint)
+        seqs = [*checkpoint.open_seqs, checkpoint.seq]
+        records = [decode(*row) for row in read_rows(path, seqs)]
+    except (OSError, ValueError, OverflowError, RecursionError, msgspec.DecodeError):
+        return 0, []
+    complete = [record.seq for record in records if not record.corrupt] == seqs
+    if checkpoint.version == VERSION and complete and checkpoint.digest == _hash_records(records):
+        return checkpoint.seq, records[:-1]
+    return 0, []
+
+
+def _hash_records(records: Iterable[Record]) -> str:
+    return hashlib.sha256(" ".join(record.hash for record in records).encode()).hexdigest()

@@ -1,0 +1,77 @@
+"""Selects the records of unfinished runs and runbooks while the journal is read, and forgets all others."""
+
+from collections.abc import Iterable
+from pathlib import Path
+
+from console.change.journal.database import find_rows
+from console.change.journal.record import Record, decode
+from console.change.journal.unfinished import ENDS, OWNED, unfinished
+
+FINAL_RUNBOOK_OUTCOMES = ("done", "unwound")
+"""A runbook with such an outcome cannot be resumed."""
+FIRST_KINDS = ("plan.confirmed", "runbook.began")
+
+
+class OpenRuns:
+    """The unfinished runs and runbooks at one position in the journal."""
+
+    def __init__(self, path: Path, records: Iterable[Record] = ()) -> None:
+        self._path = path
+        self._runs: dict[str, list[Record]] = {}
+        self._runbooks: dict[str, list[Record]] = {}
+        for record in records:
+            self._select_group(record).setdefault(_read_id(record), []).append(record)
+
+    @property
+    def records(self) -> list[Record]:
+        """Their records, in the order of the journal."""
+        runs = (*self._runs.values(), *self._runbooks.values())
+        return sorted((record for run in runs for record in run), key=lambda record: record.seq)
+
+    def add(self, record: Record) -> None:
+        """Apply the next record of the journal. Raises sqlite3.Error."""
+        group, run = self._select_group(record), _read_id(record)
+        if record.corrupt or not run:
+            return
+        if run in group or record.kind in FIRST_KINDS:
+            group.setdefault(run, []).append(record)
+        elif _reopens(record):
+            history = (earlier for earlier in find_run_records(self._path, run) if earlier.seq < record.seq)
+            group[run] = [*(earlier for earlier in history if self._select_group(earlier) is group), record]
+        else:
+            return
+        if _ends_runbook(record):
+            del group[run]
+        elif record.kind in ENDS:
+            self._drop_finished(group[run][0].target)
+
+    def _select_group(self, record: Record) -> dict[str, list[Record]]:
+        return self._runbooks if record.kind.startswith("runbook.") else self._runs
+
+    def _drop_finished(self, target: str | None) -> None:
+        """The end of a run can also complete earlier runs with its target."""
+        runs = [run for run, records in self._runs.items() if records[0].target == target]
+        records = sorted((record for run in runs for record in self._runs[run]), key=lambda record: record.seq)
+        for run in set(runs) - {remaining.run for remaining in unfinished(records)}:
+            del self._runs[run]
+
+
+def find_run_records(path: Path, run: str) -> list[Record]:
+    """Search the whole journal for the intact records of a run or runbook. Raises sqlite3.Error."""
+    records = (decode(*row) for row in find_rows(path, run))
+    return [record for record in records if _read_id(record) == run and not record.corrupt]
+
+
+def _read_id(record: Record) -> str:
+    return str(record.detail.get("runbook_run", "")) if record.kind.startswith("runbook.") else record.run or ""
+
+
+def _ends_runbook(record: Record) -> bool:
+    return record.kind == "runbook.finished" and record.detail.get("outcome") in FINAL_RUNBOOK_OUTCOMES
+
+
+def _reopens(record: Record) -> bool:
+    """Whether a run that counted as finished may be unfinished after this record."""
+    if record.kind == "plan.finished":
+        return record.outcome in ("partial", "unknown")
+    return record.kind in (*OWNED, "runbook.resumed", "runbook.finished") and not _ends_runbook(record)
