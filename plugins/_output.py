@@ -1,17 +1,21 @@
 """Reads the output of a command up to a size limit, and finds the line to show in it."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import Protocol
 
 from console.cluster.text import clean
 from console.ports.protocols import Completed
 
 LIMIT_BYTES = 256 * 1024
-HALF_BYTES = LIMIT_BYTES // 2
 TRUNCATED = "\n(truncated here: the output is larger than 256 KiB)\n"
 """Replaces the middle of a longer output; it counts towards the limit, so a size can always be compared."""
 CHUNK_BYTES = 64 * 1024
 SHOWN_CHARACTERS = 200
 """Of a line in a message."""
+_limit_bytes = ContextVar("output_limit_bytes", default=LIMIT_BYTES)
+"""Not a parameter of `Shell.run`, because the shells of existing plugins would not accept it."""
 
 
 class Stream(Protocol):
@@ -22,16 +26,28 @@ class Stream(Protocol):
         ...
 
 
+@contextmanager
+def allow_output(limit_bytes: int) -> Iterator[None]:
+    """Raise the limit for the commands that the current task runs within this block."""
+    token = _limit_bytes.set(limit_bytes)
+    try:
+        yield
+    finally:
+        _limit_bytes.reset(token)
+
+
 async def text_of(stream: Stream) -> str:
     """The output as text; of a longer one the beginning and the end, which has the newest lines and the errors."""
+    limit_bytes = _limit_bytes.get()
+    half_bytes = limit_bytes // 2
     kept, truncated = bytearray(), False
     while chunk := await stream.read(CHUNK_BYTES):  # to the end: a command whose output is not read would block
         kept += chunk
-        if len(kept) > LIMIT_BYTES:
+        if len(kept) > limit_bytes:
             truncated = True
-            del kept[HALF_BYTES:-HALF_BYTES]
+            del kept[half_bytes:-half_bytes]
     if truncated:
-        kept[HALF_BYTES - len(TRUNCATED) : HALF_BYTES] = TRUNCATED.encode()
+        kept[half_bytes - len(TRUNCATED) : half_bytes] = TRUNCATED.encode()
     return kept.decode("utf-8", "replace")
 
 

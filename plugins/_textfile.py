@@ -8,8 +8,9 @@ from pathlib import PurePosixPath
 
 from console.cluster.immutable import Immutable
 from console.cluster.text import clean, whole
+from console.ports.files import LIMIT_BYTES
 from console.ports.protocols import Completed, Refused, Shell, ShellError, Unclear
-from plugins._output import message_of
+from plugins._output import allow_output, message_of
 from plugins._sudo import Needed, as_run, sudoers_line, sudoers_rule, unallowed
 
 COMMAND_S = 10.0
@@ -31,7 +32,10 @@ class TextFile(Immutable):
     async def read(self) -> str:
         """The whole text. Raises Refused if it could not be written back unchanged."""
         size = await self._must("stat", "-L", "-c", "%s", "--", self.path)
-        text = await self._must("cat", "--", self.path)
+        if (whole(size.strip()) or 0) > LIMIT_BYTES:
+            raise Refused(f"cannot edit {self.path} on {self.host}: it is larger than {LIMIT_BYTES // 1024} KiB")
+        with allow_output(LIMIT_BYTES):
+            text = await self._must("cat", "--", self.path)
         if "\ufffd" in text or len(text.encode()) != whole(size.strip()):
             raise Refused(f"cannot edit {self.path} on {self.host}: it is not UTF-8 text, or is too large")
         return text

@@ -7,7 +7,7 @@ from pathlib import Path
 from console.ports.bounded import head
 from console.ports.protocols import ShellError
 from console.ports.textfile import decoded
-from plugins._output import TRUNCATED
+from plugins._output import TRUNCATED, allow_output
 
 from .facts import BackendFacts
 from .proxies import Proxy
@@ -22,7 +22,8 @@ async def read_config(path: str, runtime: Runtime, deadline_s: float) -> Mapping
     try:
         async with asyncio.timeout(deadline_s):
             if runtime.shell:
-                done = await runtime.shell.run(["cat", "--", path], timeout_s=deadline_s)
+                with allow_output(FILE_LIMIT_BYTES):
+                    done = await runtime.shell.run(["cat", "--", path], timeout_s=deadline_s)
                 complete = done.status == 0 and TRUNCATED not in done.stdout
                 return parse_config(done.stdout) if complete else None
             return parse_config(await asyncio.to_thread(_read, Path(path))) if runtime.local else None

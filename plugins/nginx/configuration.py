@@ -10,8 +10,9 @@ from msgspec.structs import replace
 
 from console.cluster.immutable import Immutable
 from console.cluster.text import clean
+from console.ports.files import LIMIT_BYTES
 from console.ports.protocols import Completed, Permission, Refused, Shell, ShellError, Unclear, Use
-from plugins._output import message_of
+from plugins._output import TRUNCATED, allow_output, message_of
 from plugins._sudo import Needed, as_run, literal, permissions
 from plugins._textfile import TextFile
 
@@ -23,8 +24,6 @@ READ_EVERY_S = 30.0
 CHECK_S = 20.0
 """Seconds for nginx to check its configuration, which includes resolving the names of all servers."""
 SHOWN_CHARACTERS = 60
-DUMP_LIMIT = 250 * 1024
-"""A longer dump may have been cut off by the shell."""
 DATED = ("stat", "-L", "-c", "%.9Z %n", "--")
 """The command that prints when files were changed."""
 ANY_FILES = "( /[^ ]+)+"
@@ -95,14 +94,19 @@ class Configuration:
             changed_s = await self._changed_s(known.files)
             if changed_s == known.changed_s:
                 return known
-        dump = await self._nginx("-T")
+        with allow_output(LIMIT_BYTES):
+            dump = await self._nginx("-T")
         if dump.status:
             raise NotSeen(f"`nginx -T` failed: {message_of(dump)}")
-        if len(dump.stdout) > DUMP_LIMIT:
-            raise NotSeen(f"the configuration is larger than {DUMP_LIMIT // 1024} KiB")
+        if TRUNCATED in dump.stdout:
+            raise NotSeen(f"the configuration is larger than {LIMIT_BYTES // 1024} KiB, as `nginx -T` prints it")
         try:
             files = files_of(dump.stdout)
-            found = Written(files, await self._changed_s(files), upstreams_of(files))
+            changed_s = await self._changed_s(files)
+            if known and known.files == files:
+                found = replace(known, changed_s=changed_s)
+            else:
+                found = Written(files, changed_s, await asyncio.to_thread(upstreams_of, files))
         except (ParseError, KeyError) as problem:
             raise NotSeen(f"cannot read the configuration: {problem}") from None
         self._written, self._read_at_s = found, time.monotonic()
@@ -165,18 +169,18 @@ class Configuration:
                 raise Refused(f"{self._host}: {problem}; nothing was changed") from None
             if late := self.not_loaded(process, written):
                 raise Refused(f"{self._host}: {said_not_loaded(late)}; nothing was changed")
-            file = self._file(pick(self._upstream(written.files, name)).file)
+            file = self._file(pick(await self._upstream(written.files, name)).file)
             before = await file.read()
-            after = change(before, pick(self._upstream({**written.files, file.path: before}, name)))
+            after = change(before, pick(await self._upstream({**written.files, file.path: before}, name)))
             if after != before:
                 await file.replace(before, after)
                 await self._take(file, within_s)
             self._written = None
 
-    def _upstream(self, files: dict[str, str], name: str) -> Upstream:
+    async def _upstream(self, files: dict[str, str], name: str) -> Upstream:
         """Raises Refused."""
         try:
-            upstream = upstreams_of(files).get(name)
+            upstream = (await asyncio.to_thread(upstreams_of, files)).get(name)
         except ParseError as problem:
             raise Refused(f"{self._host}: {problem}; nothing was changed") from None
         if upstream is None or not upstream.servers:

@@ -135,7 +135,8 @@ def files_of(dump: str) -> dict[str, str]:
 
 def upstreams_of(files: Mapping[str, str]) -> dict[str, Upstream]:
     """Every upstream block with its servers, what it includes among them. Raises ParseError."""
-    folder = PurePosixPath(next(iter(files))).parent
+    main = next(iter(files))
+    folder = PurePosixPath(main).parent
     found: dict[str, Upstream] = {}
 
     def read(file: str, inside: Upstream | None, deep: int) -> None:
@@ -158,7 +159,8 @@ def upstreams_of(files: Mapping[str, str]) -> dict[str, Upstream]:
                 _directive(upstream, file, statement)
 
     for file in files:
-        read(file, None, 0)
+        if file == main or "upstream" in files[file]:  # skips long lists of addresses or redirects
+            read(file, None, 0)
     return found
 
 
