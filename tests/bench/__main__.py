@@ -9,6 +9,7 @@ from typing import Any
 from console import lab
 from tests.bench import size
 from tests.bench.detection import killed_primary, listening, paused_secondary
+from tests.bench.growth import measure_growth
 from tests.bench.idle import idle
 from tests.bench.line import bytes_of, echoes
 from tests.bench.start import starts
@@ -32,6 +33,8 @@ def main() -> None:
             lab.down(NAME, state_dir)
     for what, figure in size.rows(SIZE_RUNS):
         _row("size", what, figure)
+    for what, figure in measure_growth():
+        _row("growth", what, figure)
 
 
 def _terminal(cluster_file: str, state_dir: Path) -> None:
