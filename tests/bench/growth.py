@@ -37,7 +37,7 @@ Rows = Iterator[tuple[str, str]]
 
 
 def measure_growth(record_counts: Sequence[int] = RECORD_COUNTS) -> Rows:
-    """Each case and its cost; a million records need about 1.5 GB in the temporary directory."""
+    """Each case and its cost; a million records need about 2 GB in the temporary directory."""
     with tempfile.TemporaryDirectory(prefix="wk") as folder:
         yield from _measure_cluster_files(Path(folder))
         yield from _measure_journals(Path(folder), record_counts)
