@@ -3,6 +3,7 @@
 from enum import StrEnum
 
 from console.cluster.finding import harms_now
+from console.cluster.fresh import awaited
 from console.cluster.immutable import Immutable
 from console.cluster.service.sight import is_disturbed
 from console.cluster.snapshot import Admin, AppServer, Balancer, Finding, Health, Member, Result, Severity, Snapshot
@@ -51,9 +52,9 @@ def verdict(snapshot: Snapshot) -> Verdict:
         return Verdict(outage, says)
     if is_disturbed(snapshot):
         return Verdict(Condition.UNKNOWN, says)
+    if not worst and (tier := _find_unread_tier(snapshot)):
+        return Verdict(Condition.READING, f"reading {tier} for the first time")
     if servers and not any(server.serving for server in servers):
-        if any(balancer.age_s is None for balancer in snapshot.balancers) and not worst:
-            return Verdict(Condition.READING, "reading the load balancers for the first time")
         return Verdict(_judge_without_servers(snapshot), says)
     if replica_set.members and replica_set.has_primary is None:
         return Verdict(Condition.UNKNOWN, says or "the replica set has not been read yet")
@@ -71,6 +72,18 @@ def _find_outage(snapshot: Snapshot, worst: Finding | None) -> Condition | None:
     if snapshot.service.requests.result is Result.NO:
         return Condition.NOT_SERVING
     return Condition.CRITICAL if snapshot.service.failing else None
+
+
+def _find_unread_tier(snapshot: Snapshot) -> str:
+    """A tier whose first read must end before anything can be said; empty if there is none."""
+    servers, replica_set = snapshot.app_servers, snapshot.replica_set
+    if servers and not any(server.serving for server in servers):
+        if any(balancer.age_s is None for balancer in snapshot.balancers):
+            return "the load balancers"
+        # Servers without a health check are never read, so this applies only until the first sample of the load.
+        if any(map(awaited, servers)) and not snapshot.load.over_s:
+            return "the application servers"
+    return "" if replica_set.known or replica_set.has_primary else "the replica set"
 
 
 def _judge_without_servers(snapshot: Snapshot) -> Condition:

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.snapshot import Health, MemberState, ReplicaSet, Snapshot
+from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 from console.cluster.verdict import Condition, verdict
 from tests.cluster.pictures import (
     begun,
@@ -61,6 +61,12 @@ def one_member_left(others: Health, *, primary: bool = False) -> Snapshot:
         (begun(), Condition.READING, "reading"),
         (before_the_load_balancers(), Condition.READING, "reading the load balancers"),
         (before_the_replica_set(), Condition.READING, "reading the replica set"),
+        (
+            replace(calm(), replica_set=ReplicaSet(known=False, members=(Member(name="db1", address="db1"),))),
+            Condition.READING,
+            "reading the replica set",
+        ),
+        (replace(calm(), app_servers=begun().app_servers), Condition.READING, "reading the application servers"),
         (before_one_balancer(), Condition.READING, "reading 1 node"),
         (calm(), Condition.HEALTHY, "all nodes are up"),
         (draining(), Condition.HEALTHY, "1 of 3 application servers out of service by plan"),
