@@ -132,7 +132,7 @@ def oplog_full_s(window_s: float | None, stats: Document, status: Document) -> f
     used, most = stats.get("size"), stats.get("maxSize")
     if window_s is None or used is None or not most:
         return window_s
-    used = max(used, SMALLEST_ENTRY_BYTES)  # after a crash, the size lacks the newest entries and can be 0
+    used = used if used > 0 else SMALLEST_ENTRY_BYTES  # after a crash, the size lacks the newest entries and can be 0
     retained_s = 3600 * float(status.get("oplogTruncation", {}).get("oplogMinRetentionHours", 0))
     return max(retained_s, max(1.0, window_s) * max(1.0, float(most) / float(used)))  # entries have whole seconds
 
