@@ -1,6 +1,7 @@
 import shutil
 import signal
 import tempfile
+import warnings
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -18,6 +19,11 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if item.get_closest_marker("live") or item.get_closest_marker("hosts"):
             item.add_marker(pytest.mark.filterwarnings("default:unclosed <socket:ResourceWarning"))
+
+
+def pytest_unconfigure() -> None:
+    """Such a socket may be collected only after the last test."""
+    warnings.filterwarnings("default", "unclosed <socket", ResourceWarning)
 
 
 @dataclass(frozen=True)
