@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
-from typing import Annotated, Literal
+from typing import Literal
 from urllib.parse import quote
 
 import msgspec
@@ -32,7 +32,7 @@ URL_CHARACTERS = "/?&=%:;,@!$'()*+~[]"
 class Where(Connection, kw_only=True, forbid_unknown_fields=True):
     """The settings of every HTTP health check."""
 
-    port: Annotated[int, msgspec.Meta(ge=1, le=65535)] | None = None
+    port: int | None = None
     scheme: Literal["http", "https"] = "http"
     path: str = "/"
     host: str = ""
@@ -40,8 +40,10 @@ class Where(Connection, kw_only=True, forbid_unknown_fields=True):
     deadline_s: float = 2.0
 
     def __post_init__(self) -> None:
-        """Raises ValueError for an invalid path or deadline."""
+        """Raises ValueError for an invalid port, path or deadline."""
         super().__post_init__()
+        if self.port and not 0 < self.port < 65536:
+            raise ValueError("port: expected a number from 1 to 65535")
         if not self.path.startswith("/"):
             raise ValueError(f"path {mask_query(self.path)!r} must begin with '/'")
 
