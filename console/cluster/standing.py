@@ -117,6 +117,8 @@ def quorum(replica_set: ReplicaSet) -> Quorum:
 def serving(snapshot: Snapshot, without: str = "") -> int:
     """Serving application servers, in the backend that has fewest; when the failure domain `without` is lost."""
     lost = {balancer.name for balancer in snapshot.balancers if without and balancer.domain == without}
+    if without:  # a load balancer that takes no clients cannot replace a lost one
+        lost |= {balancer.name for balancer in snapshot.balancers if not balancer.accepts_clients}
     left = (count for (balancer, _), count in serving_in(snapshot, without).items() if balancer not in lost)
     return min(left, default=0)
 

@@ -7,7 +7,7 @@ from typing import TypeVar
 from console.cluster.diagnoses.app import contradicting
 from console.cluster.finding import grouped, listed
 from console.cluster.immutable import Immutable
-from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, PeerView, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, PeerView, Result, Snapshot
 from console.cluster.standing import Quorum, quorum, serves, serving
 from console.cluster.suppose import set_without
 from console.cluster.text import count
@@ -118,10 +118,13 @@ def _domain(
         return Domain(**there, says="no failure domain configured")  # type: ignore[arg-type]
     left, now = serving(snapshot, without=name), serving(snapshot)
     before, after = quorum(snapshot.replica_set), quorum(set_without(snapshot.replica_set, set(members)))
-    service = left > 0 if now else None
+    failing = snapshot.service.requests.result is Result.NO
+    service = left > 0 if now and not failing else None
     writes = after.writes_stand if before.writes_stand else None
     stopped = False in (snapshot.replica_set.has_primary, before.default_acknowledged) and not before.writes_stand
     stands = _stands(service, writes, stopped=stopped)
+    if failing and writes is not None:
+        stands = f"requests fail now, writes {'continue' if writes else 'stop'}"
     if service and writes and snapshot.replica_set.has_primary is False:
         stands = "service continues, writes can resume"
     in_service = f"{left} of {len(snapshot.app_servers)} servers in service"

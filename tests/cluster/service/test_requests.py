@@ -25,6 +25,7 @@ from console.cluster.snapshot import (
     Snapshot,
     Traffic,
 )
+from console.cluster.topology import domains
 from console.cluster.verdict import verdict
 from console.cluster.whatif import Grade
 from tests.cluster.pictures import AT, calm, failing, unknown, with_balancer, with_frontend, with_pools, with_server
@@ -163,6 +164,11 @@ def test_a_failing_or_saturated_server_is_no_replacement(snapshot: Snapshot, ref
 def test_one_answer_to_a_probe_is_not_enough_without_counters(sent: int, pending: bool) -> None:
     uncounted = with_balancer(calm(), "lb1", facts=BalancerFacts())
     assert with_probes(uncounted, replace(WORKING, sent=sent)).service.pending is pending
+
+
+def test_service_does_not_continue_on_a_closed_load_balancer() -> None:
+    assert [domain.service for domain in domains(with_frontend(calm(), "lb2", closed=True))] == [False, True, True]
+    assert domains(with_frontend(calm(), "lb1", "lb2", closed=True))[0].says.startswith("requests fail now")
 
 
 def test_a_closed_load_balancer_is_no_spare() -> None:
