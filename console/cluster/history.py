@@ -165,7 +165,7 @@ def total(rates: Iterable[float | None]) -> float | None:
 
 def _total_errors_s(snapshot: Snapshot, pools: Iterable[PoolMember]) -> float | None:
     """With the errors of the load balancers themselves, where they are counted."""
-    totals = total(map(count_errors_per_s, snapshot.balancers)), total(pool.errors_s for pool in pools)
+    totals = total(map(count_errors_per_s, snapshot.balancers)), total([pool.errors_s for pool in pools])
     return max((errors_s for errors_s in totals if errors_s is not None), default=None)
 
 

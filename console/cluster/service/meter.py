@@ -34,7 +34,9 @@ class _Reading(NamedTuple):
 
 def has_too_many_failures(traffic: Traffic) -> bool:
     """Whether the failures are more than the few that every service has."""
-    return any(traffic.failed >= count and traffic.failed_share >= share for count, share in FAILURE_LIMITS)
+    return traffic.failed > 0 and any(
+        traffic.failed >= count and traffic.failed_share >= share for count, share in FAILURE_LIMITS
+    )
 
 
 class Meter:
@@ -89,8 +91,9 @@ class Meter:
     def _compute_rates(self, window_s: float) -> tuple[float, float] | None:
         """Requests and errors per second."""
         newest = self._readings[-1]
-        older = (reading for reading in reversed(self._readings) if reading.at_s <= newest.at_s - window_s)
-        oldest = next(older, self._readings[0])
+        for oldest in reversed(self._readings):
+            if oldest.at_s <= newest.at_s - window_s:
+                break
         over_s = newest.at_s - oldest.at_s
         if over_s < MIN_WINDOW_S:
             return None
