@@ -22,7 +22,7 @@ programs:  ## MongoDB and nginx from conda-forge, which the lab and the tests us
 	micromamba create --yes --quiet --prefix $(CURDIR)/$(PROGRAMS) --channel conda-forge mongodb=8.0.23 nginx=1.31.1
 
 test: $(READY)  ## the tests that need no cluster, without the comparison of every screen: some minutes, most of them waiting
-	$(BIN)/pytest -m "not live and not hosts" --ignore tests/screens --numprocesses 6 --dist worksteal --reruns 1
+	$(BIN)/pytest -m "not live and not hosts" --ignore tests/screens --numprocesses 6 --reruns 1
 
 test-screens: $(READY)  ## every screen compared with its approved picture
 	$(BIN)/pytest tests/screens --numprocesses 2

@@ -21,6 +21,16 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
             item.add_marker(pytest.mark.filterwarnings("default:unclosed <socket:ResourceWarning"))
 
 
+@pytest.fixture(autouse=True)
+def hide_machine_load(request: pytest.FixtureRequest) -> Iterator[None]:
+    """A simulated node is silent because its test says so, never because this machine is busy."""
+    with pytest.MonkeyPatch.context() as patch:
+        if not (request.node.get_closest_marker("live") or request.node.get_closest_marker("hosts")):
+            patch.setattr("console.ports.starvation.MOST_S", float("inf"))
+            patch.setattr("console.ports.starvation.STARVED_SHARE", float("inf"))
+        yield
+
+
 def pytest_unconfigure() -> None:
     """Such a socket may be collected only after the last test."""
     warnings.filterwarnings("default", "unclosed <socket", ResourceWarning)

@@ -209,11 +209,12 @@ def test_an_answer_to_a_running_change_is_an_option_of_its_line(
     WORLDS["parity"] = world = World()
     world.set_sessions("app2", 2)
     ends = threading.Timer(3, world.set_sessions, ("app2", 0))
-    ends.start()
+    if choice in ("wait", "extend"):  # the other choices need the sessions until the deadline
+        ends.start()
     by_lines(
         tmp_path / "lines", "parity", [f"drain app2 --deadline 1 --at-deadline {choice} --reason x --yes"], monkeypatch
     )
-    ends.join()
+    ends.cancel()
     assert world.commands == by_key
     assert len(by_key) == {"wait": 4, "extend": 4}.get(choice, 8)
 

@@ -188,9 +188,9 @@ async def test_after_a_forced_reconfiguration_a_returning_member_is_a_finding(sh
             run = session.start(plan, confirmation)
             assert await asyncio.wait_for(run.finished(), 120) is Outcome.DONE, [event.says for event in run.events]
             lab.heal(lost[0])
-            outside = "member-outside"
-            snapshot = await until(session, lambda now: outside in [finding.code for finding in now.findings])
-            assert [finding.subject for finding in snapshot.findings if finding.code == outside] == [lost[0]]
+            running = ("member-outside", "warning")  # the member that is still down is only an info
+            snapshot = await until(session, lambda now: running in [(f.code, f.severity) for f in now.findings])
+            assert [f.subject for f in snapshot.findings if (f.code, f.severity) == running] == [lost[0]]
             assert snapshot.replica_set.primary
             assert snapshot.replica_set.primary.name == "db3"
     finally:
