@@ -5,9 +5,9 @@ from collections.abc import AsyncGenerator, Callable, Iterable, Mapping
 from datetime import UTC, datetime
 from pathlib import Path
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Finding, Severity, Snapshot
-from console.ports.clusterfile import ClusterFile, ClusterFileError
+from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.session import Session
 
 PACE_S = 10.0

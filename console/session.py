@@ -12,30 +12,30 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from console.cluster.diagnoses.finding import in_order
 from console.cluster.diagnoses.own_state import cluster_file_changed
-from console.cluster.finding import in_order
-from console.cluster.history import Sample
+from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Snapshot
-from console.ports import logs, raw
-from console.ports.clusterfile import ClusterFile, WatchTable
+from console.ports.config.clusterfile import ClusterFile, WatchTable
+from console.ports.inspection import logs, raw
+from console.ports.inspection.logs import Log
+from console.ports.inspection.raw import Raw
 from console.ports.instances import PluginInstances
-from console.ports.logs import Log
 from console.ports.protocols import KeepsLease, LeaseStore, ProbesWrites, TellsSizing
-from console.ports.raw import Raw
-from console.ports.resolver import Resolver
-from console.ports.watch import Watch
+from console.ports.system.resolver import Resolver
+from console.ports.watch.polling import Watch
 
 if TYPE_CHECKING:
-    from console.change.action import Action, Value
-    from console.change.aftercare import Aftercare, Before
-    from console.change.execution import Mode
+    from console.change.engine.execution import Mode
+    from console.change.engine.live_cluster import LiveCluster
+    from console.change.engine.reconcile import StepObservation
+    from console.change.engine.run import Confirmation, Execute, Run
     from console.change.journal import Copier, CopyState, Journal, Record, Unfinished
-    from console.change.live_cluster import LiveCluster
-    from console.change.plan import Plan
-    from console.change.reconcile import StepObservation
-    from console.change.run import Confirmation, Execute, Run
+    from console.change.model.action import Action, Value
+    from console.change.model.plan import Plan
+    from console.change.reports.aftercare import Aftercare, Before
     from console.change.runbook.progress import Progress
     from console.ports.connections import Row
 
@@ -102,7 +102,7 @@ class Session:
     @property
     def actions(self) -> "tuple[Action, ...]":
         """Every action."""
-        from console.change.registry import ACTIONS
+        from console.change.planning.registry import ACTIONS
 
         return ACTIONS
 
@@ -187,8 +187,8 @@ class Session:
 
     def start(self, plan: "Plan", confirmation: "Confirmation") -> "Run":
         """Run a plan. A refusal is an event of the run, not an exception."""
-        from console.change.aftercare import Before
-        from console.change.execution import Mode
+        from console.change.engine.execution import Mode
+        from console.change.reports.aftercare import Before
 
         before = Before(snapshot=self.snapshot, samples=self.history)
         started = self._execute(Mode.START, plan, confirmation)
@@ -200,8 +200,8 @@ class Session:
         run, before = self._before or (None, None)
         if run is None or before is None or run is not self.run or run.ended_s is None:
             return None
-        from console.change.aftercare import aftercare
-        from console.change.events import Outcome
+        from console.change.model.events import Outcome
+        from console.change.reports.aftercare import aftercare
 
         changed = run.outcome is Outcome.DONE and bool(run.plan.steps)
         return aftercare(run.plan, before, self.history, run.ended_s) if changed else None
@@ -223,7 +223,7 @@ class Session:
 
     def interrupted_plan(self, run: str) -> "Plan":
         """The stored plan of an interrupted run. Raises PlanError or JournalError."""
-        from console.change import interrupted
+        from console.change.engine import interrupted
         from console.change.pools.down_balancers import adapt_stored_plan
 
         journal = self._live_cluster().journal
@@ -231,25 +231,25 @@ class Session:
 
     async def reconcile(self, run: str) -> "tuple[StepObservation, ...]":
         """Check which steps of an interrupted run are in effect, and record it. Raises PlanError or JournalError."""
-        from console.change import interrupted
+        from console.change.engine import interrupted
 
         return await interrupted.reconcile(self._live_cluster(), run)
 
     def resume(self, run: str, confirmation: "Confirmation") -> "Run":
         """Resume an interrupted run after its last completed step. Raises PlanError or JournalError."""
-        from console.change.execution import Mode
+        from console.change.engine.execution import Mode
 
         return self._execute(Mode.RESUME, self.interrupted_plan(run), confirmation, run)
 
     def undo(self, run: str, confirmation: "Confirmation") -> "Run":
         """Roll back the started steps of an interrupted run, in reverse order. Raises PlanError or JournalError."""
-        from console.change.execution import Mode
+        from console.change.engine.execution import Mode
 
         return self._execute(Mode.ROLL_BACK, self.interrupted_plan(run), confirmation, run)
 
     async def close_run(self, run: str, reason: str) -> None:
         """Close an interrupted run, and leave the cluster as it is. Raises PlanError or JournalError."""
-        from console.change import interrupted
+        from console.change.engine import interrupted
 
         await interrupted.close(self._live_cluster(), run, reason)
 
@@ -324,9 +324,9 @@ class Session:
 
     def _execute(self, mode: "Mode", plan: "Plan", confirmation: "Confirmation", run: str | None = None) -> "Run":
         """Start to execute a plan; a refusal is an event of the run, not an exception."""
-        from console.change.execution import execute
+        from console.change.engine.execution import execute
+        from console.change.engine.run import Run
         from console.change.journal import JournalError
-        from console.change.run import Run
 
         if self.run is not None and self.run.outcome is None:
             return Run(plan, _refusing(f"another change is running: {self.run.plan.title}"))
@@ -347,14 +347,14 @@ class Session:
 
     def plan_in(self, snapshot: Snapshot, name: str, target: str, parameters: "Mapping[str, Value]") -> "Plan":
         """What an action would do in an observed or predicted snapshot. Raises PlanError."""
-        from console.change.planning import make_plan
+        from console.change.planning.planner import make_plan
 
         return make_plan(self.reach, snapshot, name, target, parameters)
 
     def _live_cluster(self) -> "LiveCluster":
         """The parts of this session that a run uses. Raises JournalError if changes are not possible."""
+        from console.change.engine.live_cluster import LiveCluster
         from console.change.journal import JournalError
-        from console.change.live_cluster import LiveCluster
 
         if self.journal is None:
             raise JournalError(f"changes are not possible: {self.journal_problem}")
@@ -390,7 +390,7 @@ def _copier(journal: "Journal | None", reach: PluginInstances) -> "Copier | None
 
 
 def _refusing(reason: str) -> "Execute":
-    from console.change.events import Outcome
+    from console.change.model.events import Outcome
 
     async def refuse(_: "Run") -> "tuple[Outcome, str]":
         return Outcome.REFUSED, reason

@@ -12,9 +12,9 @@ from console.cluster.text import clean
 from console.cluster.views import ServiceView, SizeView
 from console.ports.plugins import Context
 from console.ports.protocols import Permission, Refused, ShellError, Use, Verb
-from plugins._node_commands import Commands, Unread
-from plugins._output import SHOWN_CHARACTERS, first_line
-from plugins._sudo import Needed, literal
+from plugins._shared.host.node_commands import Commands, Unread
+from plugins._shared.host.output import SHOWN_CHARACTERS, first_line
+from plugins._shared.host.sudo import Needed, literal
 
 FIELD = re.compile(r"{([a-z_]*)}")
 FIELDS = Size.__struct_fields__

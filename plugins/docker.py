@@ -1,7 +1,7 @@
 """Docker: a container as the service and size of a node."""
 
-from plugins._container_sizes import ContainerSize, period_us
-from plugins._containers import ContainerService
+from plugins._shared.containers.service import ContainerService
+from plugins._shared.containers.sizes import ContainerSize, period_us
 
 
 class DockerService(ContainerService):

@@ -14,11 +14,11 @@ from console.cluster.text import clean, whole
 from console.cluster.views import HealthView
 from console.ports.plugins import Context
 from console.ports.protocols import RawDocument
-from console.ports.query_secrets import find_query_secrets, mask_query
 from console.ports.secrets import Secret
-from plugins._http import BODY_LIMIT_BYTES, Answer, Connection, Unfit, transport_problem, trust
-from plugins._http_stream import Request, answer_to
-from plugins._raw import asked, http_text
+from console.ports.system.query_secrets import find_query_secrets, mask_query
+from plugins._shared.http.settings import BODY_LIMIT_BYTES, Answer, Connection, Unfit, transport_problem, trust
+from plugins._shared.http.stream import Request, answer_to
+from plugins._shared.text import asked, http_text
 
 __all__ = ["HTTP", "Answer", "Requests", "Unfit", "Where", "raw_answer", "transport_problem", "trust", "unfit_view"]
 

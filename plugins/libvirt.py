@@ -10,10 +10,10 @@ from console.cluster.snapshot import ServiceState, Size
 from console.cluster.views import ServiceView, SizeView
 from console.ports.plugins import Context
 from console.ports.protocols import MALFORMED, Permission, Refused, Unclear, Use, Verb
-from plugins._cgroups import CpuUse
-from plugins._node_commands import Commands, Unread
-from plugins._sizes import example, require_from_outside
-from plugins._sudo import Needed
+from plugins._shared.host.cgroups import CpuUse
+from plugins._shared.host.node_commands import Commands, Unread
+from plugins._shared.host.sizes import example, require_from_outside
+from plugins._shared.host.sudo import Needed
 
 STATES = {
     "running": ServiceState.RUNNING,

@@ -6,13 +6,13 @@ import shlex
 import msgspec
 from msgspec.structs import replace
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health
 from console.cluster.text import whole
 from console.cluster.views import HostView
 from console.ports.plugins import Context
 from console.ports.protocols import MALFORMED, RawDocument, Shell, ShellError
-from plugins._raw import asked
+from plugins._shared.text import asked
 
 BOOT_ID = "/proc/sys/kernel/random/boot_id"
 COMMAND = (

@@ -3,9 +3,9 @@
 import re
 
 from console.cluster.snapshot import Size
-from plugins._container_sizes import ContainerSize, period_us
-from plugins._containers import ContainerService
-from plugins._node_commands import Unread
+from plugins._shared.containers.service import ContainerService
+from plugins._shared.containers.sizes import ContainerSize, period_us
+from plugins._shared.host.node_commands import Unread
 
 KEEPS = (5, 1)
 """The first version that keeps a new size after a restart of the container."""

@@ -7,7 +7,7 @@ from urllib.parse import urlsplit
 from console.cluster.snapshot import ProbeFailure
 from console.ports.plugins import Context
 from console.ports.protocols import ProbeReply
-from plugins._http import Endpoint, Unfit
+from plugins._shared.http.settings import Endpoint, Unfit
 from plugins.http import Requests, Where
 
 FIRST_SERVER_ERROR = 500

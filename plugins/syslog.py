@@ -14,7 +14,7 @@ import msgspec
 
 from console.ports.plugins import Context
 from console.ports.protocols import CopiedRecord, NotKept
-from plugins._times import rfc3339
+from plugins._shared.text import rfc3339
 
 PORT = 514
 MESSAGE_BYTES = {"unix": 60_000, "udp": 1400, "tcp": 8000}

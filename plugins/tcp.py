@@ -9,7 +9,7 @@ import msgspec
 from console.cluster.snapshot import Health
 from console.cluster.views import HealthView
 from console.ports.plugins import Context
-from console.ports.resolver import connect
+from console.ports.system.resolver import connect
 from plugins.http import Unfit, transport_problem, unfit_view
 
 

@@ -10,9 +10,9 @@ from console.cluster.text import clean
 from console.ports.plugins import Context
 from console.ports.protocols import CopiedRecord, Forked, NotKept
 from console.ports.secrets import Secret
-from plugins._http import Endpoint, Unfit
-from plugins._http_client import Client
-from plugins._times import rfc3339
+from plugins._shared.http.client import Client
+from plugins._shared.http.settings import Endpoint, Unfit
+from plugins._shared.text import rfc3339
 
 CONTENT_TYPE = "application/cloudevents+json"
 CONFLICT = 409

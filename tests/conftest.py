@@ -26,8 +26,8 @@ def hide_machine_load(request: pytest.FixtureRequest) -> Iterator[None]:
     """A simulated node is silent because its test says so, never because this machine is busy."""
     with pytest.MonkeyPatch.context() as patch:
         if not (request.node.get_closest_marker("live") or request.node.get_closest_marker("hosts")):
-            patch.setattr("console.ports.starvation.MOST_S", float("inf"))
-            patch.setattr("console.ports.starvation.STARVED_SHARE", float("inf"))
+            patch.setattr("console.ports.watch.starvation.MOST_S", float("inf"))
+            patch.setattr("console.ports.watch.starvation.STARVED_SHARE", float("inf"))
         yield
 
 

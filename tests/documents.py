@@ -9,7 +9,7 @@ from importlib import import_module
 from itertools import groupby
 from pathlib import Path
 
-from console.cluster.finding import DECLARATIONS
+from console.cluster.diagnoses.finding import DECLARATIONS
 from console.tui.key_table import as_declared
 
 ROOT = Path(__file__).resolve().parents[1]

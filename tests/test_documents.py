@@ -14,13 +14,13 @@ import msgspec
 import pytest
 from jsonschema import Draft202012Validator
 
-from console.change.registry import ACTIONS
+from console.change.planning.registry import ACTIONS
 from console.change.runbook import Runbook
 from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS
 from console.change.runbook.schema import schema
 from console.change.runbook.selectors import SELECTORS
 from console.cli.root import root
-from console.ports.clusterfile import ClusterFile, ClusterTable, NodeTable, SafetyTable, WatchTable
+from console.ports.config.clusterfile import ClusterFile, ClusterTable, NodeTable, SafetyTable, WatchTable
 from console.ports.plugins import PORTS, PluginError, Plugins, bundled
 from tests.documents import DOCS, GENERATED, PAGES, ROOT, written
 

@@ -15,7 +15,7 @@ from console import fleet as looking
 from console.cli.root import root
 from console.cluster.snapshot import Finding, Severity, Snapshot, Tolerates
 from console.fleet import Fleet, Look, in_order
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from plugins.memory import cluster_file

@@ -5,7 +5,7 @@ import os
 import resource
 import sys
 
-from console.cli.codes import code_of
+from console.cli.common.codes import code_of
 
 STARTING = 200_000
 """New objects before the garbage collector runs: with the default, 700, it takes a tenth of the time of a command."""

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 import click
 
 import console
-from console.cli.settings import Mistake, Settings, drawable, settings, shared
+from console.cli.common.settings import Mistake, Settings, drawable, settings, shared
 from console.cli.verbs import VERBS
 from console.cluster.text import meant
-from console.ports.clusterfile import ClusterFile, ClusterFileError
+from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 
 if TYPE_CHECKING:
     from console.fleet import Fleet
@@ -28,7 +28,7 @@ class Verbs(click.Group):
         """The command of that name, or None."""
         if name not in VERBS:
             return None
-        verb: click.Command = getattr(import_module(f"console.cli.{VERBS[name]}"), name)
+        verb: click.Command = getattr(import_module(f"console.cli.commands.{VERBS[name]}"), name)
         return verb
 
     def resolve_command(self, context: click.Context, args: list[str]) -> Any:
@@ -36,7 +36,7 @@ class Verbs(click.Group):
         name = args[0] if args else ""
         if not name or name.startswith("-") or name in VERBS:
             return super().resolve_command(context, args)
-        from console.change.registry import ACTIONS  # here, because other commands start faster without it
+        from console.change.planning.registry import ACTIONS  # here, because other commands start faster without it
 
         actions = [action.name for action in ACTIONS]
         if name in actions:
@@ -84,11 +84,11 @@ def root(
     several = drawn and settings().several
     file = _readable(several) if several else settings().file()
     if in_words:
-        from console.cli.plain import plain
+        from console.cli.commands.plain import plain
 
         context.exit(plain(file, settings(), context.command, keep_going=keep_going))
     if not drawn:
-        from console.cli.status import print_status
+        from console.cli.commands.status import print_status
 
         print_status(file)
         return
@@ -122,6 +122,6 @@ def _readable(paths: list[Path]) -> ClusterFile:
 
 def known_fleet() -> "Fleet":
     """Every cluster in the configuration directory, and the lab while it runs."""
-    from console.cli.fleet import known
+    from console.cli.commands.fleet import known
 
     return known()

@@ -13,15 +13,15 @@ VERBS = {
     "journal": "journal",
     "lab": "lab",
     "demo": "lab",
-    "info": "setup",
-    "config": "setup",
+    "info": "config",
+    "config": "config",
     "hosts": "hosts",
     "plugins": "plugins",
-    "raw": "output",
-    "logs": "output",
+    "raw": "logs",
+    "logs": "logs",
     "keys": "keys",
     "fleet": "fleet",
     "init": "init",
     "serve": "serve",
 }
-"""Each command, and the module of this package that defines it."""
+"""Each command, and the module in `commands` that defines it."""

@@ -4,9 +4,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any, Generic, TypeVar
 
-from console.cluster.fresh import NOT_LOOKED_AT
+from console.cluster.base.freshness import NOT_LOOKED_AT
+from console.cluster.base.immutable import Immutable
 from console.cluster.identity import Nodes, split
-from console.cluster.immutable import Immutable
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.snapshot import Health, Probe
 from console.cluster.views import (

@@ -1,6 +1,6 @@
 """An application vendor's sizing table, by number of users; the numbers come from its plugin."""
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Node, Size
 
 MIB, GIB = 2**20, 2**30

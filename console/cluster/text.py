@@ -1,7 +1,7 @@
-"""Makes text from the network safe to show."""
+"""Makes text from the network safe to show, and formats counts and lists."""
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from difflib import get_close_matches
 from enum import Enum
@@ -12,7 +12,7 @@ from typing import Any, TypeVar, get_args, get_origin
 
 from msgspec.structs import replace
 
-from console.cluster.immutable import Immutable, types
+from console.cluster.base.immutable import Immutable, types
 
 LIMIT = 200
 """The most characters of one text that are kept."""
@@ -67,6 +67,20 @@ def are(number: int) -> str:
 def form(number: int, one: str, many: str) -> str:
     """The word that agrees with a number: `one` for 1, else `many`."""
     return one if number == 1 else many
+
+
+def listed(names: Iterable[str]) -> str:
+    """Sorted names without duplicates: `db1, db2 and db3`."""
+    *first, last = sorted(set(names)) or ["none"]
+    return f"{', '.join(first)} and {last}" if first else last
+
+
+def grouped(values: Mapping[str, object]) -> str:
+    """Names by value: `db1 and db2 7, db3 8`."""
+    groups: dict[str, list[str]] = {}
+    for name, value in values.items():
+        groups.setdefault(str(value), []).append(name)
+    return ", ".join(f"{listed(names)} {value}" for value, names in sorted(groups.items()))
 
 
 def cleaned(value: T) -> T:

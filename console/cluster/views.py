@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from msgspec import field
 
-from console.cluster.immutable import Immutable, Uncompared
+from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot import (
     Approval,
     Backend,

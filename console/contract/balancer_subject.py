@@ -7,7 +7,7 @@ from typing import cast
 from msgspec import field
 from msgspec.structs import replace
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Backend, Health, PoolMember
 from console.cluster.views import BalancerView
 from console.contract.behaviour import expect

@@ -8,7 +8,7 @@ from typing import Any, Generic, Protocol, TypeVar
 
 from msgspec import field
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.ports.interface import WrongResult
 from console.ports.protocols import Refused
 

@@ -1,6 +1,6 @@
 """The behaviours of every health check plugin."""
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health
 from console.contract.behaviour import Suite, expect
 from console.ports.protocols import HealthCheck

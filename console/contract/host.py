@@ -3,7 +3,7 @@
 from asyncio import StreamReader, StreamWriter
 from collections.abc import Sequence
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health
 from console.contract.behaviour import Suite, expect
 from console.contract.telling import raw_documents

@@ -10,7 +10,7 @@ from typing import cast
 from msgspec import field
 from msgspec.structs import replace
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.contract.behaviour import Suite, expect
 from console.ports.protocols import CopiedRecord, Forked, JournalCopy, ReadsBack
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Approval, Health, Hold
 from console.contract.behaviour import Suite, expect
 from console.ports.protocols import Claim, LeaseState, LeaseStore

@@ -1,6 +1,6 @@
 """The behaviours of every plugin for services and sizes of nodes."""
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import ServiceState, Size
 from console.cluster.views import ServiceView, SizeView
 from console.contract.behaviour import Suite, expect, within

@@ -6,8 +6,8 @@ from typing import Protocol, cast
 
 from msgspec.structs import replace
 
+from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import difference
-from console.cluster.immutable import Immutable
 from console.cluster.snapshot import Health, MemberState
 from console.cluster.views import MemberConfig, MemberView
 from console.contract.behaviour import Suite, expect, refused, within

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Any
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import PoolMember, Size
 from console.contract.balancer import BALANCER
 from console.contract.balancer_subject import BalancerSubject
@@ -14,7 +14,7 @@ from console.contract.journal import JOURNAL, JournalSubject
 from console.contract.lease import LEASE, LeaseSubject
 from console.contract.node import SERVICE, SIZE, ServiceSubject, SizeSubject
 from console.contract.replica_set import REPLICA_SET, ReplicaSetSubject
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.protocols import BalancerPort, KeepsLease, Refused, SetsWeight
 

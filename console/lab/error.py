@@ -1,6 +1,6 @@
 """The exception of this package."""
 
-from console.ports.error import OperatorError
+from console.ports.system.error import OperatorError
 
 
 class LabError(OperatorError):

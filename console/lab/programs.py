@@ -8,7 +8,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from console.lab.error import LabError
-from console.ports.installation import command_for
+from console.ports.system.installation import command_for
 
 SYSTEM = "/usr/local/sbin:/usr/sbin:/sbin"
 """Debian installs haproxy there; the PATH of most users does not contain it."""

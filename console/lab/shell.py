@@ -7,7 +7,7 @@ from contextlib import suppress
 
 from console.lab.layout import NODES, Layout, Node
 from console.lab.record import write_private
-from console.ports.imports import without_compiler, without_dsa_warnings
+from console.ports.system.imports import without_compiler, without_dsa_warnings
 
 with without_dsa_warnings(), without_compiler():
     import asyncssh

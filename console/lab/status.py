@@ -5,7 +5,7 @@ from typing import Literal
 
 import msgspec
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.lab import control, processes
 from console.lab.error import LabError
 from console.lab.layout import NODES, Role

@@ -7,9 +7,9 @@ from typing import Any
 
 from msgspec import field
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.text import meant
-from console.ports.clusterfile import ClusterFile, name_probe
+from console.ports.config.clusterfile import ClusterFile, name_probe
 from console.ports.prober import Prober
 from console.ports.protocols import (
     BalancerPort,

@@ -6,7 +6,6 @@ from contextlib import suppress
 from functools import cache, wraps
 from typing import Any, get_args
 
-from console.ports.error import OperatorError
 from console.ports.protocols import (
     BalancerPort,
     Closes,
@@ -19,6 +18,7 @@ from console.ports.protocols import (
     Shells,
     SizePort,
 )
+from console.ports.system.error import OperatorError
 
 PROTOCOLS: Mapping[str, type] = {
     "replica_set": ReplicaSetPort,

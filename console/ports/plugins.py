@@ -19,10 +19,10 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.layout import NodeLine
 from console.cluster.text import form, meant
-from console.ports.permissions import changeable_by_anyone
+from console.ports.system.permissions import changeable_by_anyone
 
 if TYPE_CHECKING:  # not imported before the first frame, to start faster
     from importlib.metadata import EntryPoint, EntryPoints

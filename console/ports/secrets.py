@@ -3,8 +3,8 @@
 import os
 from pathlib import Path
 
-from console.ports.bounded import head
-from console.ports.textfile import decoded
+from console.ports.system.bounded import head
+from console.ports.toml.textfile import decoded
 
 LIMIT_BYTES = 64 * 1024
 KINDS = ("env", "file", "keyring")

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from console.cluster.text import printable
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import bundled
 from console.tui.selected import select
 

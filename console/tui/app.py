@@ -16,8 +16,8 @@ from textual.events import Event, InputEvent, Resize
 from textual.screen import Screen
 
 from console.cluster.text import clean
-from console.ports.clusterfile import ClusterFile, ClusterFileError
-from console.ports.error import OperatorError
+from console.ports.config.clusterfile import ClusterFile, ClusterFileError
+from console.ports.system.error import OperatorError
 from console.tui import last_state
 from console.tui.commands import Command, bindings
 from console.tui.failsafe import crash_line
@@ -31,7 +31,7 @@ from console.tui.view import View
 from console.tui.widgets.parts import TextBlock
 
 if TYPE_CHECKING:
-    from console.change.run import Run
+    from console.change.engine.run import Run
     from console.session import Session
     from console.tui.screens.fleet import FleetScreen
     from console.tui.tour import Tour
@@ -244,7 +244,7 @@ class Console(NavigationApp):
         return "\n".join(filter(None, [says if says.startswith(title) else f"{title}: {says}", self._left_by(run)]))
 
     def _left_by(self, run: "Run") -> str:
-        from console.change.remaining import left_by
+        from console.change.reports.remaining import left_by
 
         return left_by(run) if self.tour is None else "The cluster of the demo ends with the console."
 

@@ -4,11 +4,11 @@ import re
 import shlex
 from collections.abc import Sequence
 
-from console.change.action import Value
-from console.change.registry import TARGETLESS
+from console.change.model.action import Value
+from console.change.planning.registry import TARGETLESS
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import meant
-from console.ports.error import OperatorError
+from console.ports.system.error import OperatorError
 from console.session import Session
 from console.tui.commands import Command, commands
 

@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 from textual.binding import Binding, BindingType
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 
 KEY_NAMES = {
     "slash": "/",

@@ -7,13 +7,13 @@ from textual._time import get_time
 from textual.dom import DOMNode
 from textual.signal import Signal
 
-from console.cluster.events import EventLog
-from console.ports.error import OperatorError
+from console.cluster.events.grouping import EventLog
+from console.ports.system.error import OperatorError
 
 if TYPE_CHECKING:
-    from console.change.reversal import Reversal
+    from console.change.planning.reversal import Reversal
+    from console.cluster.assessment.verdict import Verdict
     from console.cluster.snapshot import Snapshot
-    from console.cluster.verdict import Verdict
     from console.session import Session
     from console.tui.reversals import Reversals
 
@@ -67,8 +67,8 @@ class Feed:
     @property
     def worse(self) -> str:
         """What is worse since the last change, if that may be the reason; empty if nothing is."""
-        from console.change.aftercare import AftercareResult
-        from console.cluster.verdict import Condition
+        from console.change.reports.aftercare import AftercareResult
+        from console.cluster.assessment.verdict import Condition
 
         care = self._session.aftercare() if self._session is not None else None
         if care is None or care.verdict is not AftercareResult.WORSE:
@@ -99,9 +99,9 @@ class Feed:
 
     def show(self, snapshot: "Snapshot") -> None:
         """Record the changes in a new snapshot, and publish it to the screens."""
-        from console.cluster.changes import changes
+        from console.cluster.assessment.verdict import Condition, verdict
+        from console.cluster.events.changes import changes
         from console.cluster.service.sight import bridge_gap
-        from console.cluster.verdict import Condition, verdict
 
         before, self._observed = self._observed, bridge_gap(self._observed, snapshot)
         if self.noting:

@@ -12,9 +12,9 @@ from pathlib import Path
 from textual.keys import Keys, _character_to_key, key_to_character
 
 from console.cluster.text import meant
-from console.ports.bounded import head
-from console.ports.permissions import changeable_by_anyone
-from console.ports.textfile import SIZE_LIMIT_BYTES, decoded, parsed
+from console.ports.system.bounded import head
+from console.ports.system.permissions import changeable_by_anyone
+from console.ports.toml.textfile import SIZE_LIMIT_BYTES, decoded, parsed
 from console.tui.commands import COMMANDS, Command, commands, key_names
 
 FILE = "keys.toml"

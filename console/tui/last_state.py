@@ -14,7 +14,7 @@ import msgspec
 from textual.content import Content
 
 from console.cluster.text import clean
-from console.ports.bounded import head
+from console.ports.system.bounded import head
 from console.tui.widgets.words import QUIET, Cell, paragraph, span
 
 if TYPE_CHECKING:

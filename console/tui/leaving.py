@@ -4,12 +4,12 @@ import asyncio
 from contextlib import suppress
 from pathlib import Path
 
-from console.change.events import Outcome
+from console.change.engine.run import Run
 from console.change.journal import JournalError, newest, past_changes
 from console.change.journal.unfinished import unfinished
-from console.change.remaining import remaining
-from console.change.run import Run
-from console.ports.error import OperatorError
+from console.change.model.events import Outcome
+from console.change.reports.remaining import remaining
+from console.ports.system.error import OperatorError
 from console.session import Session
 from console.tui.feed import Feed
 

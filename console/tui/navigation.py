@@ -9,7 +9,7 @@ from textual.events import Key
 from textual.timer import Timer
 from textual.widgets import Button
 
-from console.ports.error import OperatorError
+from console.ports.system.error import OperatorError
 from console.tui.failsafe import FailSafeApp
 from console.tui.feed import Feed
 from console.tui.keymap import Keymap
@@ -23,8 +23,8 @@ from console.tui.widgets.table import Table
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from console.change.action import Value
-    from console.change.run import Run
+    from console.change.engine.run import Run
+    from console.change.model.action import Value
     from console.cluster.snapshot import Finding
     from console.fleet import Fleet
     from console.tui.nodes_view import NodesView
@@ -211,7 +211,7 @@ class NavigationApp(FailSafeApp):
         """Show the plan or the runbook that is the next step, or else the details of the subject."""
         from console.change.nodes.service import is_down
         from console.change.runbook.library import runbook_named
-        from console.cluster.next_step import details_of, next_step
+        from console.cluster.assessment.next_step import details_of, next_step
         from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 
         session, screen = self.feed.session, self.screen

@@ -11,13 +11,13 @@ from textual.dom import DOMNode
 from textual.signal import Signal
 
 from console.cluster.text import clean
-from console.ports.error import OperatorError
+from console.ports.system.error import OperatorError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from console.change.action import Value
-    from console.change.plan import Plan
+    from console.change.model.action import Value
+    from console.change.model.plan import Plan
     from console.change.runbook import Runbook
     from console.change.runbook.execution import RunbookRun
     from console.change.runbook.operator import Answer, Asks, Moment, Task

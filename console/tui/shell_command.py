@@ -6,9 +6,9 @@ from typing import Literal
 
 from textual.content import Content
 
-from console.change.action import Value
-from console.change.plan import Plan
-from console.change.registry import action_named
+from console.change.model.action import Value
+from console.change.model.plan import Plan
+from console.change.planning.registry import action_named
 from console.change.runbook import Runbook
 from console.cluster.text import clean
 from console.tui.selected import OPTIONS

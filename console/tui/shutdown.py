@@ -17,7 +17,7 @@ from textual.app import App
 from console.tui.terminal.app import disconnect, restore_terminal
 
 if TYPE_CHECKING:
-    from console.change.run import Run
+    from console.change.engine.run import Run
 
 GRACE_S = 5.0
 """How long a run may take to end, in addition to the timeout of its longest step."""

@@ -8,10 +8,10 @@ from pathlib import Path
 from textual.color import Color, ColorParseError
 from textual.theme import Theme
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.text import meant
-from console.ports.bounded import head
-from console.ports.textfile import SIZE_LIMIT_BYTES, decoded, parsed
+from console.ports.system.bounded import head
+from console.ports.toml.textfile import SIZE_LIMIT_BYTES, decoded, parsed
 
 DEFAULT = "watchkeeper-dark"
 SIXTEEN = "terminal"

@@ -5,11 +5,11 @@ from typing import TYPE_CHECKING
 
 from textual.content import Content
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.tui.widgets.words import KEY, Cell, line
 
 if TYPE_CHECKING:
-    from console.change.run import Run
+    from console.change.engine.run import Run
 
 LEAST_HEIGHT = 24
 """Lines of the terminal; the tour is hidden on a smaller one."""

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 from textual.screen import Screen
 
-from console.ports.error import OperatorError
+from console.ports.system.error import OperatorError
 from console.tui.feed import Feed
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.themes import ThemeLibrary

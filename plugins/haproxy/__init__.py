@@ -9,7 +9,7 @@ from console.cluster.snapshot import Health
 from console.cluster.views import BalancerView
 from console.ports.plugins import Context
 from console.ports.protocols import LineChange, OldWorkers, Permission, RawDocument, Use
-from plugins._local import LocalShell
+from plugins._shared.host.local import LocalShell
 from plugins.haproxy.written import WrittenConfig
 
 from .answers import (

@@ -4,7 +4,7 @@ import csv
 import io
 from collections.abc import Mapping
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.text import whole
 
 Row = Mapping[str, str]

@@ -4,10 +4,10 @@ import asyncio
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from console.ports.bounded import head
 from console.ports.protocols import ShellError
-from console.ports.textfile import decoded
-from plugins._output import TRUNCATED, allow_output
+from console.ports.system.bounded import head
+from console.ports.toml.textfile import decoded
+from plugins._shared.host.output import TRUNCATED, allow_output
 
 from .facts import BackendFacts
 from .proxies import Proxy

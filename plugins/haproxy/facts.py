@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from msgspec import field
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.text import whole
 
 from .options import values_of

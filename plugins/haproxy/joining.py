@@ -8,8 +8,8 @@ from itertools import pairwise
 
 from msgspec.structs import replace
 
-from console.cluster.finding import listed
 from console.cluster.snapshot import Backend
+from console.cluster.text import listed
 
 from .answers import SERVER, Row
 from .facts import BackendFacts

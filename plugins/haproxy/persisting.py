@@ -13,10 +13,10 @@ from console.cluster.snapshot import Backend
 from console.cluster.text import clean
 from console.ports.plugins import Context
 from console.ports.protocols import Completed, LineChange, Permission, Refused, Shell, ShellError
-from plugins._local import LocalShell
-from plugins._output import message_of
-from plugins._sudo import Needed, as_run, permissions
-from plugins._textfile import TextFile
+from plugins._shared.host.local import LocalShell
+from plugins._shared.host.output import message_of
+from plugins._shared.host.sudo import Needed, as_run, permissions
+from plugins._shared.host.textfile import TextFile
 
 from .lines import Lines, edited, read_lines
 from .runtime import Runtime

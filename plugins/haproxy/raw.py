@@ -1,7 +1,7 @@
 """The raw answers of HAProxy's Runtime API, formatted for reading."""
 
 from console.ports.protocols import RawDocument
-from plugins._raw import asked, rows_text
+from plugins._shared.text import asked, rows_text
 
 from .answers import ParseError, complete, parse_stat
 from .runtime import NotAnswered, NotReached, Runtime

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 from console.cluster.snapshot import Health
 from console.cluster.text import whole
 from console.ports.protocols import Refused, Shell, ShellError, Shells
-from console.ports.resolver import connect
+from console.ports.system.resolver import connect
 
 ANSWER_LIMIT_BYTES = 8 * 1024 * 1024
 CHUNK_BYTES = 65536

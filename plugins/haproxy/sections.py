@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import msgspec
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 
 from .words import Variables, split
 

@@ -5,8 +5,8 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
-from console.cluster.finding import listed
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
+from console.cluster.text import listed
 from console.ports.protocols.written import Files
 
 SOCKET = "/run/haproxy/admin.sock"

@@ -11,8 +11,8 @@ from pathlib import PurePosixPath
 
 from console.cluster.snapshot import Health
 from console.ports.protocols import Shell, ShellError
-from plugins._local import LocalShell
-from plugins._processes import HostProcess, ProcessesUnknown, find_values, list_processes, resolve_paths
+from plugins._shared.host.local import LocalShell
+from plugins._shared.host.processes import HostProcess, ProcessesUnknown, find_values, list_processes, resolve_paths
 
 from .runtime import NotReached, Runtime
 from .workers import PROGRAM

@@ -7,9 +7,9 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
-from console.cluster.finding import listed
+from console.cluster.text import listed
 from console.ports.protocols.written import Files, WrittenBalancer, WrittenCheck, WrittenServer
-from console.ports.textfile import replacement
+from console.ports.toml.textfile import replacement
 from plugins.haproxy.checks import check_of, split
 from plugins.haproxy.config import FILE_LIMIT_BYTES, backends_of
 from plugins.haproxy.facts import BackendFacts

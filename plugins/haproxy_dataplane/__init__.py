@@ -10,8 +10,8 @@ from console.cluster.snapshot import Admin, Health
 from console.cluster.views import BalancerView
 from console.ports.plugins import Context
 from console.ports.protocols import MALFORMED, OldWorkers, Permission, Refused, Unclear, Use
-from plugins._api import Api, Where, said
-from plugins._http import Unfit
+from plugins._shared.http.api import Api, Where, said
+from plugins._shared.http.settings import Unfit
 from plugins.haproxy.runtime import safe_address, safe_name
 
 from .model import Document, Section, backend_of, facts_of, pool_member, server_of

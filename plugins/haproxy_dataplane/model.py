@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Backend, BalancerFacts, Health, PoolMember
 from console.cluster.text import whole
 from plugins.haproxy.answers import BACKEND, FRONTEND, SERVER, Row

@@ -4,7 +4,7 @@ import msgspec
 
 from console.ports.plugins import Context
 from console.ports.protocols import RawDocument
-from plugins._raw import json_text
+from plugins._shared.text import json_text
 
 from .world import world
 

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from pymongo import AsyncMongoClient, MongoClient
 from pymongo.errors import PyMongoError
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.ports.secrets import Secret
 
 from .errors import AUTHENTICATION_FAILED, CALL_ERRORS, error_code

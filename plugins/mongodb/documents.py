@@ -6,7 +6,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Member, MemberState, PeerView, SetFacts, SyncProgress, WriteConcern
 from console.cluster.views import MemberView
 

@@ -8,7 +8,7 @@ from typing import Any
 from bson.errors import BSONError
 from msgspec.structs import replace
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Member, MissingPrivilege, SetFacts, WriteConcern
 from console.ports.protocols import MALFORMED
 

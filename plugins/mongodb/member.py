@@ -17,8 +17,8 @@ from pymongo.monitoring import (
 
 from console.cluster.snapshot import Health, WriteProbe
 from console.cluster.views import MemberView
-from console.ports.pace import Pace, state_of
 from console.ports.protocols import MALFORMED
+from console.ports.watch.pace import Pace, state_of
 
 from .answers import MemberAnswers
 from .calls import Calls

@@ -5,7 +5,7 @@ from typing import Any
 
 from pymongo.errors import PyMongoError
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.ports.protocols import MALFORMED, Right
 
 from .client import Client

@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.ports.protocols import Permission, Use
 
 from .client import EXTERNAL, Login, Options

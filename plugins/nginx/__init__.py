@@ -13,9 +13,9 @@ from console.cluster.snapshot import Admin, Health
 from console.cluster.views import BalancerView
 from console.ports.plugins import Context
 from console.ports.protocols import OldWorkers, Permission, Refused, Shell, ShellError, Use
-from plugins._local import LocalShell
-from plugins._names import named
-from plugins._processes import ProcessesUnknown
+from plugins._shared.host.local import LocalShell
+from plugins._shared.host.processes import ProcessesUnknown
+from plugins._shared.text import named
 from plugins.nginx.written import WrittenConfig
 
 from .configuration import Configuration, Written, said_not_loaded

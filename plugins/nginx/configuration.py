@@ -8,13 +8,13 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
-from console.ports.files import LIMIT_BYTES
+from console.ports.config.files import LIMIT_BYTES
 from console.ports.protocols import Completed, Permission, Refused, Shell, ShellError, Unclear, Use
-from plugins._output import TRUNCATED, allow_output, message_of
-from plugins._sudo import Needed, as_run, literal, permissions
-from plugins._textfile import TextFile
+from plugins._shared.host.output import TRUNCATED, allow_output, message_of
+from plugins._shared.host.sudo import Needed, as_run, literal, permissions
+from plugins._shared.host.textfile import TextFile
 
 from .process import SLACK_S, NotRunning, NotSeen, Running, replaced, running
 from .upstreams import ParseError, ServerLine, Upstream, files_of, upstreams_of

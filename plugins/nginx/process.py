@@ -4,7 +4,7 @@ import asyncio
 import time
 from collections.abc import Sequence
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.text import whole
 from console.ports.protocols import MALFORMED, Completed, Shell
 

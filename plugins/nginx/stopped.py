@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from console.cluster.snapshot import Health
 from console.ports.protocols import Shell, ShellError
-from plugins._processes import ProcessesUnknown, find_values, list_processes, resolve_paths
+from plugins._shared.host.processes import ProcessesUnknown, find_values, list_processes, resolve_paths
 
 from .process import WORKER
 from .workers import PROGRAM

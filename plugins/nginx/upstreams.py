@@ -6,7 +6,7 @@ from pathlib import PurePosixPath
 
 import msgspec
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.text import whole
 
 MARK = "# configuration file "

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from console.cluster.identity.address import split
 from console.ports.protocols import OldWorkers, Shell
-from plugins._processes import ProcessesUnknown, count_connections, list_processes
+from plugins._shared.host.processes import ProcessesUnknown, count_connections, list_processes
 
 from .process import WORKER
 

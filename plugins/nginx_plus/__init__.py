@@ -12,9 +12,9 @@ from console.cluster.text import whole
 from console.cluster.views import BalancerView
 from console.ports.plugins import Context
 from console.ports.protocols import MALFORMED, OldWorkers, Permission, Refused, Use
-from plugins._api import Answer, Api, Where, said
-from plugins._http import Unfit
-from plugins._names import named
+from plugins._shared.http.api import Answer, Api, Where, said
+from plugins._shared.http.settings import Unfit
+from plugins._shared.text import named
 from plugins.nginx.edits import safe_name, safe_weight, statement
 from plugins.nginx.pools import ROUTE_NOTE, without_route
 

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Health, PoolMember
 
 OWN = frozenset({"id", "server", "weight", "down", "drain", "backup", "service", "parent", "host"})

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from typing import cast
 
 from console.ports.protocols import Completed, ShellError
-from plugins._output import text_of
+from plugins._shared.host.output import text_of
 
 from .client import Client
 from .library import asyncssh

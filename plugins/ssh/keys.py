@@ -7,9 +7,9 @@ from contextlib import asynccontextmanager, suppress
 from copy import copy
 from pathlib import Path
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.text import count
-from console.ports.bounded import head
+from console.ports.system.bounded import head
 
 from .library import asyncssh
 

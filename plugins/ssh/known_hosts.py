@@ -7,8 +7,8 @@ from base64 import b64decode
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from console.cluster.immutable import Immutable
-from console.ports.bounded import head
+from console.cluster.base.immutable import Immutable
+from console.ports.system.bounded import head
 
 from .library import asyncssh
 

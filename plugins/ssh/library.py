@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from console.ports.imports import without_compiler, without_dsa_warnings
+from console.ports.system.imports import without_compiler, without_dsa_warnings
 
 with without_dsa_warnings(), without_compiler():
     import asyncssh

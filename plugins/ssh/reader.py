@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import cast
 
-from console.ports.bounded import head
+from console.ports.system.bounded import head
 
 from .configuration import Configuration
 from .library import asyncssh

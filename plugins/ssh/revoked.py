@@ -4,8 +4,8 @@ import subprocess
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from console.ports.bounded import head
 from console.ports.secrets import environment
+from console.ports.system.bounded import head
 
 from .library import asyncssh
 

@@ -5,7 +5,7 @@ import statistics
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from console.ports.attention import RESTS_AFTER_S
+from console.ports.watch.attention import RESTS_AFTER_S
 from tests.bench.terminal import Terminal
 
 OTHERS = ("htop", "posting", "harlequin")

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from console.cli.codes import code_of
+from console.cli.common.codes import code_of
 from console.cli.root import root
 from plugins.memory import WORLDS, cluster_file
 

@@ -10,12 +10,12 @@ import pytest
 from textual.pilot import Pilot
 from textual.widgets import Button, Input
 
-from console.change.run import Run
-from console.cli import tables
-from console.cli.plain import plain
+from console.change.engine.run import Run
+from console.cli.commands.plain import plain
+from console.cli.common.settings import Settings
+from console.cli.output import tables
 from console.cli.root import root
-from console.cli.settings import Settings
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from console.tui.app import Console

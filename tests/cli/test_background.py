@@ -10,8 +10,8 @@ from contextlib import closing
 import click
 import pytest
 
-from console.cli.background import BackgroundLoop
-from console.cli.signals import Signals
+from console.cli.common.background import BackgroundLoop
+from console.cli.common.signals import Signals
 
 
 @pytest.fixture

@@ -6,11 +6,11 @@ from pathlib import Path
 import click
 from click.testing import CliRunner
 
+from console.cli.commands.status import look
+from console.cli.common.settings import Settings
 from console.cli.root import root
-from console.cli.settings import Settings
-from console.cli.status import look
-from console.cluster.next_step import next_step
-from console.ports.clusterfile import ClusterFile
+from console.cluster.assessment.next_step import next_step
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from plugins.memory import cluster_file, world
 

@@ -1,6 +1,6 @@
 """The plain command `show`."""
 
-from console.cli.fields import described
+from console.cli.output.fields import described
 from tests.cluster.pictures import calm
 
 

@@ -6,14 +6,14 @@ from pathlib import Path
 import pytest
 
 from console.cluster.snapshot import Health
-from console.ports.clusterfile import ClusterFile, ClusterFileError
+from console.ports.config.clusterfile import ClusterFile, ClusterFileError
+from console.ports.inspection.raw import without
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Plugins, bundled
-from console.ports.query_secrets import find_query_secrets
-from console.ports.raw import without
+from console.ports.system.query_secrets import find_query_secrets
 from console.session import Session
 from tests.cli.test_init import begun, written
-from tests.plugins.http_server import answer, serving
+from tests.plugins.support.http_server import answer, serving
 
 TOKEN = "EXAMPLE%2BSECRET"
 PLUGINS = Plugins((bundled("plugins"),))

@@ -13,7 +13,7 @@ import pytest
 
 from console.change.journal import Journal
 from plugins.memory import cluster_file
-from tests.plugins.ssh_server import Network, SSHServer
+from tests.plugins.support.ssh_server import Network, SSHServer
 
 
 class Hosts:

@@ -9,7 +9,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from console.cli.root import root
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Plugins, bundled
 
@@ -213,7 +213,7 @@ def test_without_a_terminal_no_connection_is_tested_unless_requested(tmp_path: P
 
 
 def test_an_invalid_answer_is_reported_and_asked_for_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("console.cli.init.sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True)))
+    monkeypatch.setattr("console.cli.commands.init.sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True)))
     (tmp_path / "haproxy.cfg").write_text(HAPROXY)
     answers = (
         "/nowhere/haproxy.cfg",
@@ -237,7 +237,7 @@ def test_an_invalid_answer_is_reported_and_asked_for_again(tmp_path: Path, monke
 def test_at_a_terminal_enter_starts_the_connection_test(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, typed: str, code: int
 ) -> None:
-    monkeypatch.setattr("console.cli.init.sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True)))
+    monkeypatch.setattr("console.cli.commands.init.sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True)))
     (tmp_path / "haproxy.cfg").write_text("backend b\n server app1 127.0.0.1:9\n")
     options = ["--name", "x", "--environment", "test", "--haproxy", str(tmp_path / "haproxy.cfg")]
     done = begun(*options, folder=tmp_path, typed=typed)

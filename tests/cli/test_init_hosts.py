@@ -9,13 +9,13 @@ from typing import Any
 import pytest
 from click.testing import CliRunner, Result
 
-from console.cli.configuration_sources import _ssh_command
+from console.cli.commands.configuration_sources import _ssh_command
 from console.cli.root import root
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Plugins, bundled
 from tests.cli.test_init import HAPROXY, NGINX, UPSTREAM
-from tests.plugins.ssh_server import Network
+from tests.plugins.support.ssh_server import Network
 
 
 class Begins:

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from console.cluster.identity import Nodes
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from tests.cli.test_init import written
 

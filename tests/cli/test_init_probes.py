@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from console.ports.clusterfile import ClusterFile
-from console.ports.init_template import Host, InitTemplate, text_of
+from console.ports.config.clusterfile import ClusterFile
+from console.ports.config.init_template import Host, InitTemplate, text_of
 from console.ports.plugins import Plugins, bundled
 from console.ports.protocols.written import WrittenBalancer, WrittenFrontend
 from tests.cli.test_init import begun, written
@@ -103,7 +103,7 @@ def test_options_activate_both_probes(tmp_path: Path) -> None:
 def test_a_terminal_is_asked_unless_all_options_are_given(
     tmp_path: Path, haproxy: tuple[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("console.cli.init.sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True)))
+    monkeypatch.setattr("console.cli.commands.init.sys", SimpleNamespace(stdin=SimpleNamespace(isatty=lambda: True)))
     options = ("--name", "prod", "--environment", "test", *haproxy, "--mongodb", URI, "--force")
     done = begun(*options, folder=tmp_path, typed="shop\nhttps://shop.example/\ny\nn\n")
     assert "expected a URL" in done.stderr

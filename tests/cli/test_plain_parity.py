@@ -12,12 +12,12 @@ from typing import cast
 import pytest
 from textual.widgets import OptionList
 
-from console.change.registry import ACTIONS
-from console.cli.plain_verbs import VERBS, Here, understood
+from console.change.planning.registry import ACTIONS
+from console.cli.commands.plain_commands import VERBS, Here, understood
 from console.session import Session
 from console.tui.commands import COMMANDS, Command
 from plugins.memory import WORLDS, World
-from tests.change.test_interrupted import sent, tell, whole, written
+from tests.change.engine.test_interrupted import sent, tell, whole, written
 from tests.cli.effects import Screens, by_keys, by_lines
 
 MOVES = "next previous up down page-up page-down first last earlier later"

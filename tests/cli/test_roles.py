@@ -7,7 +7,7 @@ from click.testing import CliRunner, Result
 
 from console.cli.root import root
 from tests.live.sites.site import SHELL
-from tests.plugins.sudo_rules import check, needs_visudo
+from tests.plugins.support.sudo_rules import check, needs_visudo
 
 FILE = """\
 name = "shop"

@@ -8,7 +8,7 @@ import pytest
 
 from console.change.journal import Journal
 from console.change.runbook.library import runbook_named
-from console.cli.runbook_run import choose_unattended
+from console.cli.commands.runbook_run import choose_unattended
 from plugins.memory import cluster_file
 from tests.cli.conftest import Typing
 from tests.cli.test_cli import watchkeeper

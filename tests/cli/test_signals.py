@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from console.cli.signals import Leaves, Signals
+from console.cli.common.signals import Leaves, Signals
 from tests.cli.conftest import Typing
 
 ROUNDS = 100

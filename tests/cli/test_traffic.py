@@ -1,6 +1,6 @@
 """The text output of the lab's test traffic."""
 
-from console.cli.traffic import details, summary
+from console.cli.output.traffic import details, summary
 
 REPORT = {
     "requests": 2621,

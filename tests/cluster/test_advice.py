@@ -5,13 +5,13 @@ import pytest
 
 from console.cluster.advice import Advice, advise
 from console.cluster.advice.advice import SAFER
-from console.cluster.headroom import headroom, servers_needed
+from console.cluster.advice.headroom import headroom, servers_needed
+from console.cluster.analysis.whatif import without_left, without_member
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.sizing import GB
 from console.cluster.snapshot import AppServer, Health, Load, Node, ServerLoad, Size, Snapshot, SpareMember
 from console.cluster.views import HostView, SizeView
-from console.cluster.whatif import without_left, without_member
 from plugins.passwork import SIZING
 from tests.cluster.pictures import AT, calm, draining, empty, unknown, with_member, with_members, with_node, with_pools
 

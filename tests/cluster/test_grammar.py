@@ -6,10 +6,10 @@ from dataclasses import replace
 import pytest
 
 from console.cluster.advice import advise
+from console.cluster.analysis.assumptions import without_member, without_server
+from console.cluster.analysis.whatif import impact
 from console.cluster.diagnoses.requirements import check
 from console.cluster.snapshot import Health, Load, Snapshot
-from console.cluster.suppose import without_member, without_server
-from console.cluster.whatif import impact
 from tests.cluster.pictures import calm, judged, with_member, with_members, with_server
 
 WRONG = re.compile(

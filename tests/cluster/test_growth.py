@@ -4,7 +4,7 @@ from cProfile import Profile
 
 import pytest
 
-from console.cluster.changes import changes
+from console.cluster.events.changes import changes
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Admin, Health, PoolMember

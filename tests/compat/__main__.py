@@ -6,11 +6,11 @@
 import json
 import sys
 
-from console.change.operation import Op
-from console.change.plan_storage import KINDS, encoded
-from console.change.proof import Proof
+from console.change.model.operation import Op
+from console.change.model.proof import Proof
+from console.change.planning.plan_storage import KINDS, encoded
 from console.ports import protocols
-from tests.change.test_plan_storage import built, plan_with
+from tests.change.planning.test_plan_storage import built, plan_with
 from tests.compat.conftest import RELEASED, read_released
 from tests.compat.interface import interface
 from tests.compat.state import record_state

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 import plugins
-from console.cli.codes import code_of
+from console.cli.common.codes import code_of
 from console.cli.root import root
 from plugins.memory import WORLDS
 

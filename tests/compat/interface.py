@@ -14,7 +14,7 @@ import click
 import msgspec
 from click.testing import CliRunner
 
-from console.change.registry import ACTIONS
+from console.change.planning.registry import ACTIONS
 from console.cli.root import root
 from console.ports.plugins import PORTS, PluginError, Plugins, bundled
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from console.change.journal import Journal
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from console.tui import last_state

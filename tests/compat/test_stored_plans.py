@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 import console.change
-from console.change import plan_storage as stored
 from console.change.journal import Journal, confirmed_plan
-from console.change.plan_storage import OPERATIONS, PROOFS, decoded, encoded
+from console.change.planning import plan_storage as stored
+from console.change.planning.plan_storage import OPERATIONS, PROOFS, decoded, encoded
 from tests.compat.conftest import RELEASES, read_released
 from tests.compat.test_stored_data import stored as records
 
@@ -96,4 +96,4 @@ def test_every_op_and_proof_has_a_fixed_name() -> None:
     own = {kind for kind in classes if kind.__module__.endswith(("operation", "operations", "proofs"))}
     own = {kind for kind in own if hasattr(kind, "apply") or hasattr(kind, "look")}
     missing = sorted(kind.__name__ for kind in own - {*OPERATIONS.values(), *PROOFS.values()})
-    assert not missing, f"add {', '.join(missing)} to the tables in console/change/plan_storage.py"
+    assert not missing, f"add {', '.join(missing)} to the tables in console/change/planning/plan_storage.py"

@@ -20,7 +20,7 @@ from console.cluster.snapshot import Health
 from console.contract import within
 from console.contract.balancer_subject import BalancerSubject
 from console.lab import programs
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Context, Plugins, bundled
 from console.ports.protocols import AddsServers, BalancerPort, EndsSessions, Persists, TellsRaw

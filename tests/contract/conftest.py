@@ -4,7 +4,7 @@ from pathlib import Path
 import pytest
 
 from console import lab as labs
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Plugins, bundled
 from plugins.memory import cluster_file

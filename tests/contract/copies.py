@@ -14,7 +14,7 @@ from pymongo import AsyncMongoClient
 
 from console import lab as labs
 from console.contract.journal import JournalSubject
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Context
 from console.ports.protocols import ReadsBack
 from console.ports.secrets import Secret, resolve
@@ -24,8 +24,8 @@ from plugins.webhook import Webhook
 from tests.conftest import RunningLab
 from tests.contract.nodes import PLUGINS
 from tests.contract.subject import Held, case
-from tests.plugins.http_server import read_request, serving
-from tests.plugins.mongod_set import mongod_version
+from tests.plugins.support.http_server import read_request, serving
+from tests.plugins.support.mongod_set import mongod_version
 
 CONTEXT = Context(name="copy")
 LINE = re.compile(r"journal (\S+) seq (\d+) hash (\S+) ")

@@ -11,7 +11,7 @@ import pytest
 from console import lab as labs
 from console.contract.health import HealthSubject
 from console.contract.host import FactsSubject, ShellSubject
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Context
 from console.ports.secrets import Secret
@@ -21,9 +21,9 @@ from plugins.tcp import TCP
 from tests.conftest import RunningLab
 from tests.contract.nodes import PLUGINS
 from tests.contract.subject import Held, case
-from tests.plugins.http_server import answer, serving
-from tests.plugins.ssh_daemon import sshd
-from tests.plugins.ssh_server import Network
+from tests.plugins.support.http_server import answer, serving
+from tests.plugins.support.ssh_daemon import sshd
+from tests.plugins.support.ssh_server import Network
 
 NOBODY = ("127.0.0.1", 1)
 WELL = b'{"states":{"mongodb":"ok"},"errors":[]}'

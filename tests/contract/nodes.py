@@ -12,7 +12,7 @@ import pytest
 from console import lab as labs
 from console.cluster.snapshot import Size
 from console.contract.node import ServiceSubject, SizeSubject
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Context, Plugins, bundled
 from console.ports.protocols import Shells
@@ -23,7 +23,7 @@ from tests.contract.podman import NAME, podman
 from tests.contract.replay import docker, proxmox, systemd
 from tests.contract.replay.host import GIB
 from tests.contract.subject import Held, case
-from tests.plugins.http_server import serving
+from tests.plugins.support.http_server import serving
 
 MIB = 2**20
 PLUGINS = Plugins((bundled("plugins"),))
@@ -123,7 +123,7 @@ async def real_libvirt(request: pytest.FixtureRequest) -> AsyncIterator[Held[Any
 
 @asynccontextmanager
 async def replayed_proxmox(request: pytest.FixtureRequest, **config: object) -> AsyncIterator[Held[Any]]:
-    request.getfixturevalue("monkeypatch").setattr("plugins._proxmox_guest.TASK_EVERY_S", 0.01)
+    request.getfixturevalue("monkeypatch").setattr("plugins.proxmox.guest.TASK_EVERY_S", 0.01)
     hypervisor = proxmox.Proxmox()
     hypervisor.config |= config
     token_id, token = proxmox.TOKEN.split("=")

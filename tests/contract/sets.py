@@ -13,14 +13,14 @@ from console.cluster.snapshot import MemberState
 from console.contract.behaviour import within
 from console.contract.lease import LeaseSubject
 from console.contract.replica_set import ReplicaSetSubject
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ExplainsLog, KeepsLease
 from plugins.memory import cluster_file
 from tests.conftest import RunningLab
 from tests.contract.nodes import PLUGINS
 from tests.contract.subject import Held, case
-from tests.plugins.mongod_set import MongodSet, mongod_set, mongod_version
+from tests.plugins.support.mongod_set import MongodSet, mongod_set, mongod_version
 
 Subjects = tuple[ReplicaSetSubject, LeaseSubject]
 OPEN = pytest.StashKey[MongodSet]()

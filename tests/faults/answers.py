@@ -7,7 +7,7 @@ import httpx
 from hypothesis import strategies as st
 
 from console.ports.protocols import Completed, ShellError
-from plugins._http import Answer, Unfit
+from plugins._shared.http.settings import Answer, Unfit
 from tests.faults.near_valid import texts
 
 LIMIT_BYTES = 8 * 2**20

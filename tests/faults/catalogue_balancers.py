@@ -2,9 +2,9 @@
 
 from tests.faults.catalogue_row import row
 
-HAPROXY = "tests/plugins/test_haproxy_live.py"
-NGINX = "tests/plugins/test_nginx_live.py"
-ANSWERS = "tests/plugins/test_haproxy_answers.py"
+HAPROXY = "tests/plugins/haproxy/test_live.py"
+NGINX = "tests/plugins/nginx/test_live.py"
+ANSWERS = "tests/plugins/haproxy/test_answers.py"
 
 ROWS = (
     row(
@@ -17,16 +17,16 @@ ROWS = (
         "E2",
         "A load balancer loses a drain because of a restart: it is a finding, and the drain can be repeated.",
         ("tests/live/test_pools.py", "test_a_drain_lost_by_a_restart_is_found_and_can_be_repeated"),
-        ("tests/change/test_execution_waits.py", "test_a_reload_that_forgets_the_drain_is_no_end_of_the_wait"),
+        ("tests/change/engine/test_execution_waits.py", "test_a_reload_that_forgets_the_drain_is_no_end_of_the_wait"),
     ),
     row(
         "E3",
         "One of two load balancers fails during a change: the result names the one that is not known to be restored.",
         (
-            "tests/change/test_execution_pools.py",
+            "tests/change/engine/test_execution_pools.py",
             "test_a_second_balancer_that_dies_in_mid_plan_leaves_an_unknown_that_says_where",
         ),
-        ("tests/change/test_execution.py", "test_an_undo_that_is_refused_too_is_unknown_and_says_where"),
+        ("tests/change/engine/test_execution.py", "test_an_undo_that_is_refused_too_is_unknown_and_says_where"),
     ),
     row(
         "E4",
@@ -50,10 +50,10 @@ ROWS = (
         "E7",
         "The sessions of a drained server do not end: the operator chooses, and none is closed without that.",
         (
-            "tests/change/test_execution_waits.py",
+            "tests/change/engine/test_execution_waits.py",
             "test_sessions_left_at_the_deadline_are_a_question_and_undo_answers_it",
         ),
-        ("tests/change/test_execution_waits.py", "test_a_stop_ends_a_wait_at_once_and_says_what_stays"),
+        ("tests/change/engine/test_execution_waits.py", "test_a_stop_ends_a_wait_at_once_and_says_what_stays"),
     ),
     row(
         "E8",
@@ -64,14 +64,14 @@ ROWS = (
         "E9",
         "A name contains another command: it is refused, and nothing is sent.",
         (ANSWERS, "test_a_name_that_could_carry_a_command_is_refused"),
-        ("tests/plugins/test_haproxy_joining.py", "test_a_parameter_that_could_carry_a_command_is_refused"),
+        ("tests/plugins/haproxy/test_joining.py", "test_a_parameter_that_could_carry_a_command_is_refused"),
     ),
     row(
         "E10",
         "nginx refuses a changed file, or another person edits it: the old file is restored, or theirs is kept.",
         (NGINX, "test_what_nginx_does_not_take_is_put_back_to_the_byte_and_what_runs_is_what_is_seen"),
         (NGINX, "test_a_reload_that_fails_puts_the_file_back_or_says_where_it_stands"),
-        ("tests/plugins/test_textfile.py", "test_what_another_changed_meanwhile_stays"),
+        ("tests/plugins/shared/test_textfile.py", "test_what_another_changed_meanwhile_stays"),
     ),
     row(
         "E11",

@@ -24,8 +24,8 @@ ROWS = (
     row(
         "A4",
         "SIGKILL at any moment of a change: no effect without an intent, and the run can be resumed or rolled back.",
-        ("tests/change/test_interrupted.py", "test_a_kill_after_any_record_is_resumed_to_the_end"),
-        ("tests/change/test_interrupted.py", "test_a_kill_after_any_record_is_undone_to_the_beginning"),
+        ("tests/change/engine/test_interrupted.py", "test_a_kill_after_any_record_is_resumed_to_the_end"),
+        ("tests/change/engine/test_interrupted.py", "test_a_kill_after_any_record_is_undone_to_the_beginning"),
         ("tests/live/test_lease.py", "test_after_a_sigkill_nothing_is_lost_and_the_run_can_be_finished"),
     ),
     row(
@@ -36,8 +36,14 @@ ROWS = (
     row(
         "A6",
         "The console is stopped for longer than its lease and continues: it sends nothing more, not even a rollback.",
-        ("tests/change/test_lease.py", "test_a_holder_that_slept_past_its_time_finds_it_lost_once_another_has_it"),
-        ("tests/change/test_lost_lock.py", "test_nothing_is_sent_after_the_loss_and_the_outcome_shows_what_remains"),
+        (
+            "tests/change/engine/test_lease.py",
+            "test_a_holder_that_slept_past_its_time_finds_it_lost_once_another_has_it",
+        ),
+        (
+            "tests/change/engine/test_lost_lock.py",
+            "test_nothing_is_sent_after_the_loss_and_the_outcome_shows_what_remains",
+        ),
     ),
     row(
         "A7",
@@ -49,8 +55,8 @@ ROWS = (
         "A bug raises an exception: no values are shown, the terminal is restored, and the change ends in the journal.",
         ("tests/tui/test_shutdown.py", "test_an_unexpected_error_is_shown_without_values"),
         ("tests/tui/test_failsafe.py", "test_a_mistake_in_a_screen_is_shown_and_logged_and_the_change_continues"),
-        ("tests/change/test_front_end_failures.py", "test_a_console_that_fails_lets_the_current_step_finish"),
-        ("tests/change/test_execution_errors.py", "test_a_run_that_a_bug_has_ended_can_be_resumed"),
+        ("tests/change/engine/test_front_end_failures.py", "test_a_console_that_fails_lets_the_current_step_finish"),
+        ("tests/change/engine/test_execution_errors.py", "test_a_run_that_a_bug_has_ended_can_be_resumed"),
     ),
     row(
         "A9",

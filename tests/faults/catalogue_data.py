@@ -9,8 +9,8 @@ ROWS = (
     row(
         "H1",
         "The cluster file has a mistake or is huge: exit code 2, and one sentence with the place and the fix.",
-        ("tests/ports/test_clusterfile.py", "test_a_mistake_is_one_sentence_with_its_path_and_the_fix"),
-        ("tests/ports/test_clusterfile.py", "test_a_huge_file_is_refused_before_it_is_read"),
+        ("tests/ports/config/test_clusterfile.py", "test_a_mistake_is_one_sentence_with_its_path_and_the_fix"),
+        ("tests/ports/config/test_clusterfile.py", "test_a_huge_file_is_refused_before_it_is_read"),
         (CLI, "test_an_invalid_cluster_file_is_reported_with_the_path_of_the_mistake"),
     ),
     row(
@@ -21,7 +21,7 @@ ROWS = (
     row(
         "H3",
         "Everybody can write the cluster file, or read a secret: it is refused with the command that fixes it.",
-        ("tests/ports/test_permissions.py", "test_nothing_is_read_from_a_file_that_everybody_can_write"),
+        ("tests/ports/system/test_permissions.py", "test_nothing_is_read_from_a_file_that_everybody_can_write"),
         ("tests/ports/test_secrets.py", "test_a_file_that_others_can_read_is_refused_with_the_fix"),
     ),
     row(
@@ -55,7 +55,7 @@ ROWS = (
         "An error or an answer contains a secret: it is in no output and no file, and all files are private.",
         ("tests/tui/test_shutdown.py", "test_an_unexpected_error_is_shown_without_values"),
         ("tests/change/journal/test_body.py", "test_no_secret_stands_anywhere_in_the_file"),
-        ("tests/plugins/test_passwork.py", "test_an_echoed_token_is_hidden"),
+        ("tests/plugins/health/test_passwork.py", "test_an_echoed_token_is_hidden"),
         (CLI, "test_files_are_private_and_core_dumps_are_disabled"),
     ),
 )

@@ -2,8 +2,8 @@
 
 from tests.faults.catalogue_row import row
 
-SSH = "tests/plugins/test_ssh.py"
-NODES = "tests/change/test_execution_nodes.py"
+SSH = "tests/plugins/ssh/test_ssh.py"
+NODES = "tests/change/engine/test_execution_nodes.py"
 
 ROWS = (
     row(
@@ -25,7 +25,7 @@ ROWS = (
     row(
         "G4",
         "A node comes back with another host key or data: no command is sent to it, and it does not join by itself.",
-        ("tests/plugins/test_ssh_first_contact.py", "test_a_changed_key_is_told_and_never_replaced"),
+        ("tests/plugins/ssh/test_first_contact.py", "test_a_changed_key_is_told_and_never_replaced"),
         (
             "tests/live/test_members.py",
             "test_a_member_of_another_set_is_refused_whatever_its_name",
@@ -41,9 +41,9 @@ ROWS = (
         "G6",
         "A command prints without end, or control characters: the output is cut while it is read, and cleaned.",
         (SSH, "test_output_is_cut_and_what_is_not_text_is_replaced"),
-        ("tests/plugins/test_local.py", "test_a_long_output_is_truncated_while_it_is_read"),
+        ("tests/plugins/shared/test_local.py", "test_a_long_output_is_truncated_while_it_is_read"),
         (
-            "tests/plugins/test_command.py",
+            "tests/plugins/nodes/test_command.py",
             "test_a_command_that_fails_refuses_in_its_own_words_without_control_characters",
         ),
     ),
@@ -51,18 +51,18 @@ ROWS = (
         "G7",
         "A command does not end: it is killed at its deadline, also on the host, and its result is unknown.",
         (SSH, "test_the_host_ends_a_command_whose_time_is_up"),
-        ("tests/plugins/test_local.py", "test_a_command_is_killed_at_its_deadline"),
-        ("tests/plugins/test_command.py", "test_a_command_whose_end_is_not_known_is_unclear"),
+        ("tests/plugins/shared/test_local.py", "test_a_command_is_killed_at_its_deadline"),
+        ("tests/plugins/nodes/test_command.py", "test_a_command_whose_end_is_not_known_is_unclear"),
     ),
     row(
         "G8",
         "A value contains quotes, an option or a shell command: it reaches the program as one argument, or is refused.",
         (SSH, "test_no_argument_reaches_a_shell_as_anything_but_itself"),
-        ("tests/plugins/test_containers.py", "test_a_name_that_is_an_option_is_no_container"),
+        ("tests/plugins/nodes/test_containers.py", "test_a_name_that_is_an_option_is_no_container"),
     ),
     row(
         "G9",
         "The key of a host is unknown: no login, and its fingerprint is shown with the command that trusts it.",
-        ("tests/plugins/test_ssh_trust.py", "test_an_unknown_host_key_is_refused_with_its_fingerprint_and_the_mend"),
+        ("tests/plugins/ssh/test_trust.py", "test_an_unknown_host_key_is_refused_with_its_fingerprint_and_the_mend"),
     ),
 )

@@ -4,8 +4,8 @@ from tests.faults.catalogue_row import row
 
 STEP_DOWN = "tests/change/members/test_step_down.py"
 ADD = "tests/change/members/test_add_secondary.py"
-MEMBERS = "tests/change/test_execution_members.py"
-WAITS = "tests/change/test_execution_waits.py"
+MEMBERS = "tests/change/engine/test_execution_members.py"
+WAITS = "tests/change/engine/test_execution_waits.py"
 LIVE = "tests/live/test_members.py"
 FAULTS = "tests/live/test_set_faults.py"
 
@@ -19,13 +19,13 @@ ROWS = (
     row(
         "D2",
         "The secondaries hang, and the set still reports them as healthy: a step-down is refused.",
-        ("tests/cluster/test_candidates.py", "test_a_member_is_excluded_with_the_value_and_the_limit"),
+        ("tests/cluster/analysis/test_candidates.py", "test_a_member_is_excluded_with_the_value_and_the_limit"),
         ("tests/cluster/merging/test_members.py", "test_reports_of_other_members_alone_never_make_a_member_healthy"),
     ),
     row(
         "D3",
         "The secondaries lag: a step-down is refused with the lag and its limit.",
-        ("tests/cluster/test_candidates.py", "test_a_member_is_excluded_with_the_value_and_the_limit"),
+        ("tests/cluster/analysis/test_candidates.py", "test_a_member_is_excluded_with_the_value_and_the_limit"),
         (STEP_DOWN, "test_a_temporary_lag_is_checked_again_before_the_command_instead_of_refusing"),
     ),
     row(
@@ -53,7 +53,7 @@ ROWS = (
         "D8",
         "Elections follow each other quickly because of step-downs: the next one needs an acknowledgement.",
         (
-            "tests/change/test_cluster_lock.py",
+            "tests/change/engine/test_cluster_lock.py",
             "test_a_set_that_was_just_changed_is_left_alone_unless_that_is_acknowledged",
         ),
         ("tests/change/members/test_bars.py", "test_a_member_that_has_stepped_down_is_no_candidate_in_any_console"),
@@ -61,7 +61,7 @@ ROWS = (
     row(
         "D9",
         "The set elects again and again: it is not changed.",
-        ("tests/change/test_cluster_lock.py", "test_a_set_that_elects_again_and_again_is_not_changed"),
+        ("tests/change/engine/test_cluster_lock.py", "test_a_set_that_elects_again_and_again_is_not_changed"),
         ("tests/cluster/merging/test_lease.py", "test_elections_of_the_last_minute_are_counted_by_terms"),
     ),
     row(
@@ -83,10 +83,10 @@ ROWS = (
         "A member stops answering on an open connection: every call ends at its own deadline.",
         (FAULTS, "test_a_hanging_primary_is_unknown_and_not_stepped_down"),
         (
-            "tests/plugins/test_mongodb_calls.py",
+            "tests/plugins/mongodb/test_calls.py",
             "test_a_call_ends_by_itself_when_its_caller_is_cancelled_or_stops_waiting",
         ),
-        ("tests/ports/test_closing.py", "test_a_member_that_does_not_answer_does_not_delay_the_end"),
+        ("tests/ports/watch/test_closing.py", "test_a_member_that_does_not_answer_does_not_delay_the_end"),
     ),
     row(
         "D13",
@@ -157,8 +157,8 @@ ROWS = (
     row(
         "D24",
         "The set has no vote, one vote or an arbiter: it tolerates no loss, and nothing fails.",
-        ("tests/cluster/test_standing.py", "test_a_set_without_votes_tolerates_nothing"),
-        ("tests/cluster/test_standing.py", "test_two_data_members_and_an_arbiter_tolerate_no_loss"),
+        ("tests/cluster/analysis/test_redundancy.py", "test_a_set_without_votes_tolerates_nothing"),
+        ("tests/cluster/analysis/test_redundancy.py", "test_two_data_members_and_an_arbiter_tolerate_no_loss"),
         ("tests/model/test_model.py", "test_every_set_of_up_to_two_members"),
     ),
     row(
@@ -170,12 +170,12 @@ ROWS = (
         "D26",
         "A member is in ROLLBACK or RECOVERING: it does not count as healthy or electable.",
         ("tests/model/test_model.py", "test_sets_of_any_order"),
-        ("tests/cluster/test_candidates.py", "test_a_member_is_excluded_with_the_value_and_the_limit"),
+        ("tests/cluster/analysis/test_candidates.py", "test_a_member_is_excluded_with_the_value_and_the_limit"),
     ),
     row(
         "D27",
         "This console cannot reach a member that the others see: its state is unknown, and actions respect that.",
-        ("tests/cluster/test_diagnoses.py", "test_a_primary_that_only_this_console_cannot_reach_is_unknown"),
+        ("tests/cluster/diagnoses/test_diagnoses.py", "test_a_primary_that_only_this_console_cannot_reach_is_unknown"),
         (
             "tests/change/members/test_force_reconfigure.py",
             "test_a_lost_member_that_others_reach_is_refused",
@@ -191,7 +191,7 @@ ROWS = (
         "The user may not change the set: the plan is refused with the role that is missing.",
         (STEP_DOWN, "test_missing_permission_is_refused_with_the_command_that_prints_it"),
         (
-            "tests/plugins/test_mongodb_rights.py",
+            "tests/plugins/mongodb/test_rights.py",
             "test_a_lacking_role_is_told_with_the_command_that_grants_it_where_the_user_is_kept",
         ),
     ),
@@ -199,24 +199,24 @@ ROWS = (
         "D30",
         "The clocks of the members differ: the lag is not affected, and the difference is shown.",
         (
-            "tests/plugins/test_mongodb_documents.py",
+            "tests/plugins/mongodb/test_documents.py",
             "test_lag_is_between_two_optimes_of_one_document_and_never_the_clock",
         ),
         (
-            "tests/plugins/test_mongodb_configuration.py",
+            "tests/plugins/mongodb/test_configuration.py",
             "test_a_clock_is_compared_with_the_middle_of_the_question",
         ),
     ),
     row(
         "D31",
         "The members run different versions: it is shown, and each gets the commands that it knows.",
-        ("tests/cluster/test_diagnoses.py", "test_a_finding_has_the_expected_text_with_its_values"),
+        ("tests/cluster/diagnoses/test_diagnoses.py", "test_a_finding_has_the_expected_text_with_its_values"),
         (
-            "tests/plugins/test_mongodb_documents.py",
+            "tests/plugins/mongodb/test_documents.py",
             "test_the_release_is_known_by_the_protocol_without_a_login",
         ),
         (
-            "tests/plugins/test_mongodb_reach.py",
+            "tests/plugins/mongodb/test_reach.py",
             "test_a_candidate_from_8_1_on_is_known_by_its_protocol_since_its_version_needs_a_login",
         ),
     ),

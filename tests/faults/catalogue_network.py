@@ -2,8 +2,8 @@
 
 from tests.faults.catalogue_row import row
 
-HTTP = "tests/plugins/test_http.py"
-PASSWORK = "tests/plugins/test_passwork.py"
+HTTP = "tests/plugins/health/test_http.py"
+PASSWORK = "tests/plugins/health/test_passwork.py"
 
 ROWS = (
     row(
@@ -42,27 +42,27 @@ ROWS = (
             "tests/plugins/test_unreachable.py",
             "test_a_refused_a_dropped_and_an_unroutable_connection_have_different_reasons",
         ),
-        ("tests/ports/test_resolver.py", "test_one_refused_address_of_several_is_a_refusal"),
+        ("tests/ports/system/test_resolver.py", "test_one_refused_address_of_several_is_a_refusal"),
     ),
     row(
         "F7",
         "An open connection delivers nothing any more: the request ends at its deadline, and the next one works.",
         ("tests/plugins/test_half_open.py", "test_a_dead_connection_ends_at_the_deadline_and_is_not_used_again"),
-        ("tests/plugins/test_ssh.py", "test_a_host_that_says_nothing_holds_us_no_longer_than_the_deadline"),
-        ("tests/plugins/test_ssh.py", "test_a_lost_connection_is_made_anew"),
+        ("tests/plugins/ssh/test_ssh.py", "test_a_host_that_says_nothing_holds_us_no_longer_than_the_deadline"),
+        ("tests/plugins/ssh/test_ssh.py", "test_a_lost_connection_is_made_anew"),
     ),
     row(
         "F8",
         "No name server answers: the deadlines hold, and lookups delay neither other work nor the end.",
-        ("tests/ports/test_resolver.py", "test_hanging_lookups_delay_neither_others_nor_the_end"),
-        ("tests/plugins/test_http.py", "test_what_cannot_be_found_is_unknown"),
+        ("tests/ports/system/test_resolver.py", "test_hanging_lookups_delay_neither_others_nor_the_end"),
+        ("tests/plugins/health/test_http.py", "test_what_cannot_be_found_is_unknown"),
     ),
     row(
         "F9",
         "Addresses are IPv6 or written in several ways: they are compared in one form and sent in brackets.",
         ("tests/cluster/test_identity.py", "test_a_host_has_one_canonical_form"),
-        ("tests/plugins/test_haproxy_joining.py", "test_an_ipv6_address_is_sent_in_brackets"),
-        ("tests/ports/test_resolver.py", "test_one_refused_address_of_several_is_a_refusal"),
+        ("tests/plugins/haproxy/test_joining.py", "test_an_ipv6_address_is_sent_in_brackets"),
+        ("tests/ports/system/test_resolver.py", "test_one_refused_address_of_several_is_a_refusal"),
     ),
     row(
         "F10",
@@ -78,7 +78,7 @@ ROWS = (
     row(
         "F12",
         "A server fails and recovers again and again: it stays down until it was healthy for a minute.",
-        ("tests/cluster/test_stability.py", "test_a_flapping_server_stays_down_and_causes_few_events"),
-        ("tests/cluster/test_stability.py", "test_it_is_up_again_after_a_healthy_minute"),
+        ("tests/cluster/merging/test_stability.py", "test_a_flapping_server_stays_down_and_causes_few_events"),
+        ("tests/cluster/merging/test_stability.py", "test_it_is_up_again_after_a_healthy_minute"),
     ),
 )

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from pathlib import Path
 
-from console.change.lease import MARGIN
-from console.ports.clusterfile import ClusterFile
+from console.change.engine.lease import MARGIN
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Plugins, bundled
 from console.ports.protocols import Claim, KeepsLease, LeaseStore, Refused, Unclear

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 
 from console.change.journal import Record
-from console.change.plan import Plan
+from console.change.model.plan import Plan
 from console.cluster.snapshot import Admin, Snapshot
 from console.session import Session
 from tests.faults.disturber import Faults

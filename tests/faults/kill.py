@@ -19,7 +19,7 @@ from pathlib import Path
 from console import lab
 from console.change.journal import FILE, Journal, Record, verify
 from console.cluster.snapshot import Severity
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from tests.faults.killed_actions import ACTIONS, Asked, Case

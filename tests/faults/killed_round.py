@@ -4,9 +4,9 @@ import asyncio
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from console.change.events import Outcome
+from console.change.engine.run import Confirmation
 from console.change.journal import Record
-from console.change.run import Confirmation
+from console.change.model.events import Outcome
 from console.session import Session
 from tests.faults.killed_actions import Asked, Case
 from tests.faults.state import State

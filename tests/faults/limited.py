@@ -13,13 +13,13 @@ from pathlib import Path
 
 from console.change.journal import FILE, Journal, verify
 from console.change.runbook.format import Runbook
-from console.ports.clusterfile import ClusterFile
-from console.ports.files import LocalFiles
+from console.ports.config.clusterfile import ClusterFile
+from console.ports.config.files import LocalFiles
 from console.ports.plugins import Plugins
 from console.ports.secrets import resolve
 from console.tui.keymap import Keymap
 from console.tui.themes import ThemeLibrary
-from plugins._local import LocalShell
+from plugins._shared.host.local import LocalShell
 from plugins.ssh import known_hosts, reader
 from plugins.ssh.keys import Keys
 

@@ -22,7 +22,7 @@ from typing import Any
 from console import lab
 from console.change.journal import FILE, Journal, JournalError, Record, verify
 from console.lab.record import write_private
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from tests.faults.disturber import Faults, disturb

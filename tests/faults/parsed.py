@@ -13,21 +13,21 @@ from hypothesis import strategies as st
 from console.change.journal import JournalError
 from console.change.journal.anchor import FILE as ANCHOR
 from console.change.journal.anchor import Anchor
-from console.change.plan import PlanError
-from console.change.plan_storage import NotStored
+from console.change.model.plan import PlanError
+from console.change.planning.plan_storage import NotStored
 from console.change.runbook.error import RunbookError
-from console.cluster.bytesize import ByteSize
-from console.ports.clusterfile import ClusterFileError
-from console.ports.decode import Mistake
+from console.cluster.base.bytesize import ByteSize
+from console.ports.config.clusterfile import ClusterFileError
 from console.ports.plugins import PluginError, bundled
 from console.ports.protocols import MALFORMED, ShellError
 from console.ports.protocols.written import Unread
+from console.ports.toml.decode import Mistake
 from console.tui.keymap import FILE as KEYS
 from console.tui.keymap import Keymap
 from console.tui.themes import FILE as THEMES
 from console.tui.themes import ThemeLibrary, remembered
-from plugins._http import Unfit
-from plugins._sudo import asks_password
+from plugins._shared.host.sudo import asks_password
+from plugins._shared.http.settings import Unfit
 from plugins.haproxy.answers import ParseError
 from plugins.haproxy.written import WrittenConfig as WrittenHAProxy
 from plugins.mongodb import uri

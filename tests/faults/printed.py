@@ -1,6 +1,6 @@
 """Runs commands on names, reasons and files that contain escape sequences; none may reach the terminal.
 
-The cluster is in memory. All printed text passes console/cli/echo.py or console/cli/tables.py.
+The cluster is in memory. All printed text passes console/cli/common/echo.py or console/cli/output/tables.py.
 """
 
 import json
@@ -12,7 +12,7 @@ from pathlib import Path
 
 from click.testing import CliRunner
 
-from console.cli.codes import code_of
+from console.cli.common.codes import code_of
 from console.cli.root import root
 from plugins.memory import WORLDS, cluster_file
 from tests.faults.figure import Figure

@@ -13,10 +13,10 @@ from pathlib import Path
 from typing import Any
 
 from console import lab
-from console.change.events import Outcome
-from console.change.run import Confirmation
+from console.change.engine.run import Confirmation
+from console.change.model.events import Outcome
 from console.cluster.snapshot import Admin
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from tests.faults.victim import BUSY, Victim, without_hosts

@@ -9,10 +9,10 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from console.change.events import EventKind, Outcome
-from console.change.plan import Plan, PlanError
-from console.change.run import Confirmation, Run
-from console.cluster.whatif import Grade
+from console.change.engine.run import Confirmation, Run
+from console.change.model.events import EventKind, Outcome
+from console.change.model.plan import Plan, PlanError
+from console.cluster.analysis.whatif import Grade
 from console.session import Session
 from tests.faults.judge import Judge
 from tests.faults.victim import Victim

@@ -18,21 +18,21 @@ from console.change.journal.history import entries
 from console.change.journal.recent import changes_to
 from console.change.journal.record import GENESIS, Record, chain, decode
 from console.change.journal.unfinished import confirmed_plan, unfinished
-from console.change.plan_storage import decoded
+from console.change.planning.plan_storage import decoded
+from console.change.reports.timeline_document import markdown
 from console.change.runbook.evidence_reader import evidence
 from console.change.runbook.format import Runbook
 from console.change.runbook.progress import progress
-from console.change.timeline_document import markdown
+from console.cluster.events.timeline import incidents
 from console.cluster.snapshot import Health
-from console.cluster.timeline import incidents
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.file import named_secrets
-from console.ports.decode import convert
+from console.ports.inspection.raw import bounded, hidden
 from console.ports.plugins import Context, Plugins, bundled
 from console.ports.protocols import RawDocument
-from console.ports.raw import bounded, hidden
 from console.ports.secrets import Secret
-from plugins._http import Answer
+from console.ports.toml.decode import convert
+from plugins._shared.http.settings import Answer
 from plugins.haproxy.answers import parse_info, parse_stat, parse_states
 from plugins.haproxy.config import parse_config
 from plugins.haproxy.joining import joined
@@ -85,7 +85,7 @@ def asking(plugin: str, port: str, **table: Any) -> Callable[[Mapping[str, str]]
     """Looks through an API with these answers."""
 
     def look(bodies: Mapping[str, str]) -> Awaitable[object]:
-        with patch("plugins._api.Client", lambda *_, **__: Server(bodies)):
+        with patch("plugins._shared.http.api.Client", lambda *_, **__: Server(bodies)):
             found: Awaitable[object] = made(plugin, port, {"url": "https://api.invalid", **table}).look()
         return found
 

@@ -13,12 +13,12 @@ from pathlib import Path
 from typing import Any
 
 from console import lab
-from console.change.action import Value
-from console.change.run import Confirmation
+from console.change.engine.run import Confirmation
+from console.change.model.action import Value
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import BUNDLED, runbook_named
 from console.change.runbook.operator import CONTINUE, Answer, Asks
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 

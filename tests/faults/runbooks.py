@@ -18,14 +18,14 @@ from functools import reduce
 from pathlib import Path
 
 from console import lab
-from console.change.action import Value
 from console.change.journal import FILE, verify
-from console.change.prediction import predicted
+from console.change.model.action import Value
+from console.change.planning.prediction import predicted
 from console.change.runbook.dry_run import DryStage, dry_run
 from console.change.runbook.library import BUNDLED, runbook_named, runbook_paths
 from console.change.runbook.stage_keys import place
 from console.cluster.snapshot import Snapshot
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from tests.faults.runbook_victim import LINGERS_S, SAID, RunbookVictim

@@ -7,15 +7,15 @@ from typing import Any
 
 import pytest
 
-from console.change.action import Parameter
-from console.change.plan import PlanError
+from console.change.model.action import Parameter
+from console.change.model.plan import PlanError
 from console.change.runbook.evidence_reader import evidence
 from console.change.runbook.progress import progress
-from console.cluster.bytesize import ByteSize
+from console.cluster.base.bytesize import ByteSize
 from console.cluster.identity.address import split
 from console.cluster.snapshot import Health, ServiceState
 from console.cluster.text import whole
-from console.ports.files import RemoteFiles
+from console.ports.config.files import RemoteFiles
 from console.ports.protocols.written import Unread
 from console.tui.keymap import FILE as KEYS
 from console.tui.keymap import Keymap

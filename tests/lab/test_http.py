@@ -9,7 +9,7 @@ import httpx
 import pytest
 
 from console.lab.http import Client, Request, Server
-from tests.plugins.http_server import answer, serving
+from tests.plugins.support.http_server import answer, serving
 
 HEAD = b"POST /write HTTP/1.1\r\nHost: lab\r\nContent-Length: 4\r\n\r\n"
 

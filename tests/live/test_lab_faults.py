@@ -11,7 +11,7 @@ import pytest
 from console import lab as labs
 from console.cluster.snapshot import Result
 from console.lab.record import load
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from tests.conftest import RunningLab

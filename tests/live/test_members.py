@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from console import lab as labs
-from console.change.events import EventKind, Outcome
-from console.change.plan import Plan
-from console.change.run import Confirmation, Run
+from console.change.engine.run import Confirmation, Run
+from console.change.model.events import EventKind, Outcome
+from console.change.model.plan import Plan
 from console.cluster.snapshot import MemberState, Snapshot
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from tests.conftest import RunningLab

@@ -13,12 +13,12 @@ from typing import Any
 
 import pytest
 
-from console.change.events import Outcome
-from console.change.run import Confirmation, Run
+from console.change.engine.run import Confirmation, Run
+from console.change.model.events import Outcome
 from console.cluster.snapshot import Admin, Health, PoolMember
 from console.contract import within
 from console.lab import programs
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from tests.contract.balancers import answering

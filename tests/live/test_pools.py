@@ -13,10 +13,10 @@ from typing import Any
 import pytest
 
 from console import lab as labs
-from console.change.events import Outcome
-from console.change.run import Confirmation
+from console.change.engine.run import Confirmation
+from console.change.model.events import Outcome
 from console.cluster.snapshot import Health
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from tests.conftest import RunningLab

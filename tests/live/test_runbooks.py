@@ -16,7 +16,7 @@ import pytest
 from console import lab as labs
 from console.change.runbook import approval as approving
 from console.change.runbook.library import BUNDLED, runbook_paths
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from tests.conftest import RunningLab

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from console.change.events import Outcome
-from console.change.operation import Op
-from console.change.plan import Plan
-from console.change.run import Confirmation
-from console.change.sender import Answer, Sender
+from console.change.engine.run import Confirmation
+from console.change.engine.sender import Answer, Sender
+from console.change.model.events import Outcome
+from console.change.model.operation import Op
+from console.change.model.plan import Plan
 from console.cluster.snapshot import Health, Snapshot
 from console.session import Session
 from tests.conftest import RunningLab

@@ -11,8 +11,8 @@ import pymongo
 import pytest
 from pymongo.errors import OperationFailure, PyMongoError
 
+from console.cluster.analysis.write_concern import SET_DEFAULT, implicit_default
 from console.cluster.views import MemberConfig
-from console.cluster.write_concern import SET_DEFAULT, implicit_default
 from console.lab import programs
 
 pytestmark = [pytest.mark.live, pytest.mark.slow, pytest.mark.timeout(300)]

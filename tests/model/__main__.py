@@ -4,7 +4,7 @@ import argparse
 import sys
 from collections.abc import Sequence
 
-from console.change.registry import ACTIONS
+from console.change.planning.registry import ACTIONS
 from tests.model.drive import (
     Counts,
     Result,

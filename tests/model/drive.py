@@ -8,8 +8,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import islice
 
-from console.cluster.standing import standing
-from console.cluster.whatif import Grade, Impact
+from console.cluster.analysis.redundancy import standing
+from console.cluster.analysis.whatif import Grade, Impact
 from tests.model.pictures import picture
 from tests.model.questions import QUESTIONS, Count, Question
 from tests.model.states import FULL, State, constrained_sets, drawn, impaired_pools, odd_sets, pools, sets

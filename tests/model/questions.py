@@ -4,10 +4,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Literal
 
-from console.change.action import Value
-from console.change.registry import ACTIONS, action_named
+from console.change.model.action import Value
+from console.change.planning.registry import ACTIONS, action_named
+from console.cluster.analysis.whatif import impact, member_removed, without_member, without_server
 from console.cluster.snapshot import Snapshot
-from console.cluster.whatif import impact, member_removed, without_member, without_server
 from tests.model import reference
 from tests.model.pictures import SPARE_MEMBER, SPARE_SERVER, member_name, server_name
 from tests.model.reference import YES

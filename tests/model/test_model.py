@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from console.change.registry import action_named
+from console.change.planning.registry import action_named
 from tests.model.drive import Counts, ask_all, ask_one
 from tests.model.pictures import picture
 from tests.model.questions import QUESTIONS, Question

@@ -13,8 +13,8 @@ from tests.outages.clients import Attempt
 from tests.outages.machine import Machine, find_program
 from tests.outages.pool import BALANCERS, SERVERS, Pool, PoolSetup
 from tests.outages.replica_set import MEMBERS, ReplicaSet, SetSetup
-from tests.plugins.ssh_daemon import sshd
-from tests.plugins.ssh_server import Network
+from tests.plugins.support.ssh_daemon import sshd
+from tests.plugins.support.ssh_server import Network
 
 REQUESTS_PER_S = 20.0
 WRITES_PER_S = 2.0

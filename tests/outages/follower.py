@@ -5,11 +5,11 @@ import json
 import sys
 from pathlib import Path
 
+from console.cluster.assessment.verdict import verdict
 from console.cluster.snapshot import Snapshot
-from console.cluster.verdict import verdict
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
-from console.ports.watch import NUMBERS_RESTING_S
+from console.ports.watch.polling import NUMBERS_RESTING_S
 from console.session import Session
 
 

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.plugins.ssh_server import Network
+from tests.plugins.support.ssh_server import Network
 
 
 @pytest.fixture

@@ -15,7 +15,7 @@ from console.ports.secrets import Secret
 from plugins.mongodb.copy import MongoCopy
 from plugins.syslog import Syslog, message
 from plugins.webhook import Webhook, event
-from tests.plugins.http_server import answer, serving
+from tests.plugins.support.http_server import answer, serving
 
 CONTEXT = Context(name="copy")
 RECORD = example("j1", 7)

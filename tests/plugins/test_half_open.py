@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from plugins._http import Connection, Unfit
-from plugins._http_client import Client
-from tests.plugins.http_server import serving
+from plugins._shared.http.client import Client
+from plugins._shared.http.settings import Connection, Unfit
+from tests.plugins.support.http_server import serving
 
 ANSWER = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 

@@ -11,7 +11,7 @@ import pytest
 from console.cluster.snapshot import Admin, Health, MemberState
 from console.cluster.views import MemberConfig, MemberView
 from console.ports import protocols
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Plugins, bundled
 from console.ports.protocols import Refused, Unclear

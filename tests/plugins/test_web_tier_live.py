@@ -12,15 +12,15 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.change.events import Outcome
+from console.change.engine.run import Confirmation, Run
+from console.change.model.events import Outcome
 from console.change.pools import session_wait
-from console.change.run import Confirmation, Run
 from console.cluster.snapshot import Admin, Health
 from console.contract import within
 from console.ports.plugins import Context
 from console.ports.protocols import Completed
 from console.session import Session
-from plugins._local import LocalShell
+from plugins._shared.host.local import LocalShell
 from plugins.haproxy import HAProxy
 from plugins.haproxy.answers import parse_info
 from plugins.haproxy.runtime import NotReached, Runtime
@@ -28,8 +28,8 @@ from plugins.haproxy.stopped import StopDetector
 from plugins.haproxy.workers import read_old_workers
 from plugins.nginx import Nginx
 from tests.contract.nginx_process import draining_nginx, installed, nginx_process
-from tests.plugins.ssh_server import Network
-from tests.plugins.web_tier import SECRET, WebTier, kill_group, wait_until
+from tests.plugins.support.ssh_server import Network
+from tests.plugins.support.web_tier import SECRET, WebTier, kill_group, wait_until
 
 pytestmark = pytest.mark.live
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can run commands as another user")

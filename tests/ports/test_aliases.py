@@ -10,8 +10,8 @@ from jsonschema import Draft202012Validator
 from console.change.runbook import Runbook
 from console.change.runbook.error import RunbookError
 from console.change.runbook.schema import schema
-from console.cli.runbook import resume
-from console.ports.decode import convert
+from console.cli.commands.runbook import resume
+from console.ports.toml.decode import convert
 from plugins.syslog import Syslog
 
 RUNBOOK = 'title = "t"\npurpose = "p"\n[[stages]]\nname = "n"\nquestion = "Go?"\n'

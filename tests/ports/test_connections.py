@@ -20,8 +20,8 @@ from console.ports.plugins import Plugins, bundled
 from console.ports.protocols import Right
 from plugins.memory import cluster_file, world
 from plugins.memory.views import balancer_view, member_view
-from tests.plugins.http_server import answer, serving
-from tests.plugins.ssh_server import Network
+from tests.plugins.support.http_server import answer, serving
+from tests.plugins.support.ssh_server import Network
 
 PLUGINS = Plugins((bundled("plugins"),))
 

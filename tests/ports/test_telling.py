@@ -6,13 +6,13 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from console.ports import logs, raw
-from console.ports.clusterfile import ClusterFile
-from console.ports.error import OperatorError
+from console.ports.config.clusterfile import ClusterFile
+from console.ports.inspection import logs, raw
+from console.ports.inspection.raw import bounded, hidden, without
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Plugins, bundled
 from console.ports.protocols import RawDocument, ShellError
-from console.ports.raw import bounded, hidden, without
+from console.ports.system.error import OperatorError
 from plugins.memory import cluster_file
 
 

@@ -8,9 +8,9 @@ import pytest
 from textual.pilot import Pilot
 
 from console.cluster.snapshot import Snapshot
-from console.ports.logs import Log
+from console.ports.inspection.logs import Log
+from console.ports.inspection.raw import Raw
 from console.ports.protocols import RawDocument
-from console.ports.raw import Raw
 from console.tui.app import Console
 from console.tui.widgets.parts import RowActionRequested
 from plugins.mongodb.log import log_record

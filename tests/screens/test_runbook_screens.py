@@ -10,13 +10,13 @@ import pytest
 from textual.pilot import Pilot
 from textual.widgets import Input
 
-from console.change.events import Event, EventKind
-from console.change.plan import Plan
+from console.change.model.events import Event, EventKind
+from console.change.model.plan import Plan
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.format import StageTable
 from console.change.runbook.operator import YES, Asks, Moment, Task, Way
+from console.cluster.analysis.assumptions import without_member
 from console.cluster.snapshot import Approval, Snapshot
-from console.cluster.suppose import without_member
 from console.tui.app import Console
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.screens.runbooks.run import RunbookRunScreen

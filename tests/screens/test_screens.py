@@ -10,9 +10,9 @@ from textual.containers import VerticalScroll
 from textual.pilot import Pilot
 from textual.widgets import Input, OptionList
 
-from console.change.events import Event, EventKind, Outcome
+from console.change.engine.run import Confirmation
 from console.change.journal import Journal, Problem, VerificationResult
-from console.change.run import Confirmation
+from console.change.model.events import Event, EventKind, Outcome
 from console.cluster.snapshot import Admin, Snapshot
 from console.tui.app import Console
 from console.tui.screens.node.actions import Menu

@@ -8,8 +8,8 @@ from pathlib import Path
 from textual import events
 from textual.pilot import Pilot
 
-from console.change.events import Outcome
-from console.change.run import Confirmation, Run
+from console.change.engine.run import Confirmation, Run
+from console.change.model.events import Outcome
 from console.ports.plugins import bundled
 from console.session import Session
 from console.tui.app import Console

@@ -9,22 +9,22 @@ from typing import Any
 from textual.pilot import Pilot
 from textual.widgets import OptionList
 
-from console.change.events import Outcome
+from console.change.engine.reconcile import StepObservation, look_again
+from console.change.engine.run import Confirmation, Run
 from console.change.journal import Journal
-from console.change.plan import Plan
-from console.change.reconcile import StepObservation, look_again
-from console.change.run import Confirmation, Run
-from console.cluster.fresh import FRESH_S
-from console.cluster.history import Sample
+from console.change.model.events import Outcome
+from console.change.model.plan import Plan
+from console.cluster.base.freshness import FRESH_S
+from console.cluster.history.samples import Sample
 from console.cluster.snapshot import Snapshot
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections import Row
-from console.ports.error import OperatorError
+from console.ports.inspection.logs import LINES, Log
+from console.ports.inspection.raw import Raw
 from console.ports.instances import PluginInstances
-from console.ports.logs import LINES, Log
 from console.ports.plugins import Plugins, bundled
-from console.ports.raw import Raw
-from console.ports.watch import Watch
+from console.ports.system.error import OperatorError
+from console.ports.watch.polling import Watch
 from console.session import Session
 from console.tui.app import Console
 from console.tui.screens.node.actions import Menu

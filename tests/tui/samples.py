@@ -3,7 +3,7 @@
 from dataclasses import replace
 from math import sin
 
-from console.cluster.history import EVERY_S, BalancerSample, MemberSample, NodeSample, Sample, sampled
+from console.cluster.history.samples import EVERY_S, BalancerSample, MemberSample, NodeSample, Sample, sampled
 from console.cluster.snapshot import Snapshot
 
 

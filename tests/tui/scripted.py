@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from console.change.action import Value
 from console.change.journal import Record
+from console.change.model.action import Value
 from console.change.runbook import Runbook
 from console.change.runbook import progress as told_as
 from console.change.runbook.library import BUNDLED

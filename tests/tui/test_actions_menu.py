@@ -5,7 +5,7 @@ import asyncio
 import pytest
 from textual.widgets import OptionList
 
-from console.change.registry import ACTIONS
+from console.change.planning.registry import ACTIONS
 from console.cluster.snapshot import Admin, Health, MemberState, Snapshot
 from console.tui.app import Console
 from console.tui.screens.node.actions import Menu

@@ -1,5 +1,5 @@
-from console.cluster.history import EVERY_S, KEPT_S
-from console.cluster.series import Series
+from console.cluster.history.samples import EVERY_S, KEPT_S
+from console.cluster.history.series import Series
 from console.tui.terminal.glyphs import ASCII
 from console.tui.widgets.chart import ceiling, chart, number, spans
 

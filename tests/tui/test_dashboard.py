@@ -5,10 +5,10 @@ from datetime import timedelta
 
 import pytest
 
-from console.change.aftercare import Aftercare, AftercareResult, Before
-from console.change.events import Event, EventKind, Outcome
-from console.change.reversal import Reversal
-from console.change.run import Confirmation
+from console.change.engine.run import Confirmation
+from console.change.model.events import Event, EventKind, Outcome
+from console.change.planning.reversal import Reversal
+from console.change.reports.aftercare import Aftercare, AftercareResult, Before
 from console.tui.app import Console
 from console.tui.screens.dashboard.running import remaining_s
 from tests.cluster.pictures import AT, calm, draining, primary_lost, unknown

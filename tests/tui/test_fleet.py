@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from console.change.run import Confirmation
+from console.change.engine.run import Confirmation
 from console.fleet import Fleet
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.tui.screens.fleet import FleetScreen
 from console.tui.screens.text import Question

@@ -9,10 +9,10 @@ from textual.app import App
 from textual.filter import LineFilter
 from textual.pilot import Pilot
 
-from console.change.events import EventKind
+from console.change.engine.run import Confirmation
 from console.change.journal import Record
-from console.change.run import Confirmation
-from console.cluster.finding import in_order, warning
+from console.change.model.events import EventKind
+from console.cluster.diagnoses.finding import in_order, warning
 from console.cluster.snapshot import Snapshot
 from console.tui.app import Console
 from console.tui.terminal.glyphs import CharacterSet

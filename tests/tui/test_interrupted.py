@@ -2,8 +2,8 @@
 
 import pytest
 
+from console.change.engine.run import Confirmation
 from console.change.journal import Journal
-from console.change.run import Confirmation
 from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.interrupted import InterruptedRunsScreen
 from console.tui.screens.plan.screen import ConfirmButton

@@ -6,9 +6,9 @@ import pytest
 from textual.pilot import Pilot
 from textual.timer import Timer
 
-from console.ports.logs import Log
+from console.ports.inspection.logs import Log
+from console.ports.inspection.raw import Raw
 from console.ports.protocols import LogRecord, RawDocument
-from console.ports.raw import Raw
 from console.tui.screens.node.output import LogScreen, RawScreen
 from console.tui.widgets.pager import Pager, folded, logged
 from console.tui.widgets.parts import RowActionRequested

@@ -10,9 +10,9 @@ from textual import events
 from textual.pilot import Pilot
 from textual.widgets import Input
 
-from console.change.plan import Plan
-from console.change.run import Confirmation
-from console.cli.plan_text import print_plan
+from console.change.engine.run import Confirmation
+from console.change.model.plan import Plan
+from console.cli.output.plan_text import print_plan
 from console.cluster.snapshot import Admin, Health, SetChange, Snapshot
 from console.tui.app import Console
 from console.tui.screens.plan import screen as plan

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from console.change.run import Confirmation
+from console.change.engine.run import Confirmation
 from console.session import Session
 from console.tui.reversals import Reversals
 from tests.change.memory_session import memory_session

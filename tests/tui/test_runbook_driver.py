@@ -10,8 +10,8 @@ import pytest
 from textual.pilot import Pilot
 from textual.widgets import Button, Input
 
-from console.change.events import EventKind
 from console.change.journal import Journal, JournalError
+from console.change.model.events import EventKind
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import runbook_named
 from console.change.runbook.operator import Answer, Moment

@@ -3,9 +3,9 @@
 from pathlib import Path
 from typing import Any
 
-from console.change.events import Outcome
+from console.change.engine.run import Confirmation
 from console.change.journal import Journal
-from console.change.run import Confirmation
+from console.change.model.events import Outcome
 from console.cluster.snapshot import Admin
 from console.tui.screens.dashboard.screen import Dashboard
 from console.tui.screens.plan.run import RunScreen

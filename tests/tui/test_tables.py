@@ -9,9 +9,9 @@ import pytest
 from textual import events
 from textual.keys import _character_to_key
 
-from console.change.run import Confirmation
+from console.change.engine.run import Confirmation
 from console.change.runbook.batch import several
-from console.cluster.matching import matches, problem
+from console.cluster.base.matching import matches, problem
 from console.tui.screens.node.actions import Menu, refusal
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.terminal.app import clipboard

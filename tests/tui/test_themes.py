@@ -9,7 +9,7 @@ from textual.color import Color
 from textual.theme import Theme
 
 from console.cluster.snapshot import Health
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.tui import run_console
 from console.tui.app import Console

@@ -2,8 +2,8 @@
 
 from textual.pilot import Pilot
 
-from console.change.events import Outcome
-from console.change.run import Confirmation
+from console.change.engine.run import Confirmation
+from console.change.model.events import Outcome
 from console.cluster.snapshot import Snapshot
 from console.tui.app import Console
 from console.tui.tour import STOPS, Tour

@@ -1,7 +1,7 @@
 """Sessions that a balancer does not tell are shown as not known, and never as none."""
 
-from console.cli.document import status_document
-from console.cluster.history import peak, sampled
+from console.cli.output.document import status_document
+from console.cluster.history.samples import peak, sampled
 from console.tui.screens.dashboard.tables import app_servers
 from tests.cluster.pictures import calm, with_pools
 

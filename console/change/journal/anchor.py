@@ -4,8 +4,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 from console.change.journal.files import locked, replace_text
-from console.cluster.immutable import Immutable
-from console.ports.bounded import head
+from console.cluster.base.immutable import Immutable
+from console.ports.system.bounded import head
 
 FILE = "journal.anchor"
 LIMIT_BYTES = 4096

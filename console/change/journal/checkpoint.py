@@ -15,8 +15,8 @@ from console.change.journal.database import read_rows, rows
 from console.change.journal.files import locked, replace_text
 from console.change.journal.open_runs import OpenRuns
 from console.change.journal.record import Record, decode
-from console.cluster.immutable import Immutable
-from console.ports.bounded import head
+from console.cluster.base.immutable import Immutable
+from console.ports.system.bounded import head
 
 FILE = "journal.checkpoint"
 VERSION = 1

@@ -21,8 +21,8 @@ from console.change.journal.database import count, rows
 from console.change.journal.files import make_file
 from console.change.journal.record import JournalError, decode
 from console.change.journal.store import Journal
+from console.cluster.base.immutable import Immutable
 from console.cluster.diagnoses.own_state import journal_copy_behind, journal_forked
-from console.cluster.immutable import Immutable
 from console.cluster.snapshot import Finding
 from console.cluster.text import whole
 from console.ports.protocols import CopiedRecord, Forked, JournalCopy, NotKept

@@ -4,8 +4,8 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from console.change.journal import Journal, PastChange, Record, newest, past_changes
+from console.cluster.events.timeline import Entry
 from console.cluster.text import clean
-from console.cluster.timeline import Entry
 
 STATES = {
     "plan.confirmed": "started",

@@ -9,7 +9,7 @@ from console.change.journal.process import alive
 from console.change.journal.record import Record
 from console.change.journal.store import FILE, Journal
 from console.change.journal.unfinished import OWNED
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 
 RECORDS = 2000
 """Limit for the number of records that are read."""

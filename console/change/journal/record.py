@@ -16,8 +16,8 @@ from msgspec import field
 import console
 from console.change.journal.body import plain
 from console.change.journal.process import identity
-from console.cluster.immutable import Immutable
-from console.ports.error import OperatorError
+from console.cluster.base.immutable import Immutable
+from console.ports.system.error import OperatorError
 
 SCHEMA = 1
 GENESIS = bytes(32)

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 from console.change.journal.body import was_cut
 from console.change.journal.process import alive
 from console.change.journal.record import Record
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 
 ENDS = ("plan.finished", "plan.abandoned")
 BEGINS = ("plan.confirmed", "plan.resumed", "plan.undoing")

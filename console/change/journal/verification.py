@@ -12,7 +12,7 @@ from console.change.journal.checkpoint import read_checkpoint
 from console.change.journal.database import last, read_rows, rows
 from console.change.journal.open_runs import OpenRuns
 from console.change.journal.record import GENESIS, Record, chain, decode
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.ports.protocols import JournalCopy, NotKept, ReadsBack
 
 

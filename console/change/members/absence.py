@@ -1,16 +1,15 @@
 """The checks before a member of the replica set is stopped for some minutes."""
 
 from console.change.members import configuration as members
-from console.change.plan import Check
-from console.cluster.absence import lost, others, wanting
-from console.cluster.candidates import without_passing_lag
-from console.cluster.finding import listed
-from console.cluster.fresh import fresh, seen
-from console.cluster.reachability import describe_broken_links
+from console.change.model.plan import Check
+from console.cluster.analysis.absence import lost, others, wanting
+from console.cluster.analysis.candidates import without_passing_lag
+from console.cluster.analysis.reachability import describe_broken_links
+from console.cluster.analysis.redundancy import quorum
+from console.cluster.analysis.whatif import oplog_covers, oplog_lasts, standing, without_member
+from console.cluster.base.freshness import fresh, seen
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
-from console.cluster.standing import quorum
-from console.cluster.text import count
-from console.cluster.whatif import oplog_covers, oplog_lasts, standing, without_member
+from console.cluster.text import count, listed
 
 
 def checks(snapshot: Snapshot, member: Member, absence_s: float) -> list[Check]:

@@ -2,18 +2,18 @@
 
 from collections.abc import Mapping
 
-from console.change.action import Action, Parameter, Value
 from console.change.members import configuration as members
 from console.change.members.candidate import candidate_checks, sync_s
 from console.change.members.configuration_proofs import ConfigurationIs, Synced
-from console.change.operation import Wait
-from console.change.plan import Check, Plan, PlanError, Step
+from console.change.model.action import Action, Parameter, Value
+from console.change.model.operation import Wait
+from console.change.model.plan import Check, Plan, PlanError, Step
+from console.cluster.analysis.whatif import Impact, impact, with_member_added
+from console.cluster.base.duration import Duration, span
 from console.cluster.configuration import Lines
-from console.cluster.duration import Duration, span
 from console.cluster.snapshot import Snapshot, SpareMember
 from console.cluster.text import meant
 from console.cluster.views import MemberConfig
-from console.cluster.whatif import Impact, impact, with_member_added
 
 CHOICES = ("wait", "extend", "undo")
 """The possible actions if the initial sync is not finished at the deadline."""

@@ -2,15 +2,14 @@
 
 from collections.abc import Iterator
 
-from console.change.plan import Check
-from console.cluster import oplog
-from console.cluster.duration import span
-from console.cluster.finding import listed
-from console.cluster.fresh import seen
+from console.change.model.plan import Check
+from console.cluster.analysis import oplog
+from console.cluster.base.duration import span
+from console.cluster.base.freshness import seen
+from console.cluster.diagnoses.progress import bytes_words
 from console.cluster.observed import split
-from console.cluster.progress import bytes_words
 from console.cluster.snapshot import Health, Member, ReplicaSet, SpareMember
-from console.cluster.text import whole
+from console.cluster.text import listed, whole
 
 COPY_BYTES_S = 20 * 2**20
 """Estimated speed of an initial sync, in bytes per second; a fast disk is many times faster."""

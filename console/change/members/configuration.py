@@ -6,19 +6,18 @@ from msgspec.structs import replace
 
 from console.change.members.configuration_proofs import ConfigurationIs
 from console.change.members.operations import Reconfigure
-from console.change.plan import Check, PlanError, Step
-from console.change.proof import Proof
-from console.cluster.absence import lost
+from console.change.model.plan import Check, PlanError, Step
+from console.change.model.proof import Proof
+from console.cluster.analysis.absence import lost
+from console.cluster.analysis.primary import why_unknown
+from console.cluster.analysis.reachability import applies_writes, describe_split
+from console.cluster.analysis.redundancy import quorum
+from console.cluster.analysis.whatif import Grade, Impact
+from console.cluster.analysis.write_concern import LOWER_DEFAULT, SET_DEFAULT, changed_default
+from console.cluster.base.freshness import FRESH_S, fresh, seen
 from console.cluster.configuration import Lines, configuration, moved
-from console.cluster.finding import listed
-from console.cluster.fresh import FRESH_S, fresh, seen
-from console.cluster.primary import why_unknown
-from console.cluster.reachability import applies_writes, describe_split
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
-from console.cluster.standing import quorum
-from console.cluster.text import count, meant
-from console.cluster.whatif import Grade, Impact
-from console.cluster.write_concern import LOWER_DEFAULT, SET_DEFAULT, changed_default
+from console.cluster.text import count, listed, meant
 
 RECONFIGURED_S = 30.0
 """The time limit for all reachable members to get a new configuration; usually one or two heartbeats."""

@@ -1,10 +1,10 @@
 """Proofs that read the configuration of the replica set and the state of its members."""
 
-from console.change.proof import ProofResult
-from console.cluster.candidates import LAG_LIMIT_S
+from console.change.model.proof import ProofResult
+from console.cluster.analysis.candidates import LAG_LIMIT_S
+from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import configuration, difference
-from console.cluster.immutable import Immutable
-from console.cluster.progress import progress_words
+from console.cluster.diagnoses.progress import progress_words
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.text import count
 from console.cluster.views import MemberConfig

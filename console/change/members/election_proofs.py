@@ -1,14 +1,13 @@
 """Proofs before and after an election."""
 
 from console.change.members.configuration_proofs import seen_since
-from console.change.proof import ProofResult
-from console.cluster.candidates import LAG_LIMIT_S, electable_after_step_down, up_to_date
-from console.cluster.finding import listed
-from console.cluster.handover import gap_words
-from console.cluster.immutable import Immutable
+from console.change.model.proof import ProofResult
+from console.cluster.analysis.candidates import LAG_LIMIT_S, electable_after_step_down, up_to_date
+from console.cluster.analysis.redundancy import quorum
+from console.cluster.base.immutable import Immutable
+from console.cluster.merging.handover import gap_words
 from console.cluster.snapshot import MemberState, Snapshot
-from console.cluster.standing import quorum
-from console.cluster.text import are, count
+from console.cluster.text import are, count, listed
 
 
 class CanHandOver(Immutable):

@@ -5,17 +5,17 @@ from functools import reduce
 
 from msgspec.structs import replace
 
-from console.change.action import Action, Value
 from console.change.members import configuration as members
 from console.change.members.configuration_proofs import ConfigurationIs
 from console.change.members.operations import ForceReconfigure
-from console.change.plan import Check, Plan, Step
+from console.change.model.action import Action, Value
+from console.change.model.plan import Check, Plan, Step
+from console.cluster.analysis.whatif import Grade, Impact, impact, member_removed
+from console.cluster.base.freshness import FRESH_S, fresh, seen
 from console.cluster.configuration import Lines
 from console.cluster.diagnoses.replica_set import seen_up_by
-from console.cluster.finding import listed
-from console.cluster.fresh import FRESH_S, fresh, seen
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
-from console.cluster.whatif import Grade, Impact, impact, member_removed
+from console.cluster.text import listed
 
 ELECTED_S = 60.0
 """The time limit for an election among the remaining members: an election timeout and a second attempt."""

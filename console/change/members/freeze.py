@@ -2,14 +2,14 @@
 
 from collections.abc import Mapping
 
-from console.change.action import Action, Parameter, Value
 from console.change.members import configuration as members
 from console.change.members.configuration_proofs import StaysSecondary
 from console.change.members.operations import Freeze
-from console.change.plan import Plan, Step
-from console.cluster.duration import Duration
+from console.change.model.action import Action, Parameter, Value
+from console.change.model.plan import Plan, Step
+from console.cluster.analysis.whatif import impact, with_priority
+from console.cluster.base.duration import Duration
 from console.cluster.snapshot import MemberState, Snapshot
-from console.cluster.whatif import impact, with_priority
 
 PARAMETERS = (
     Parameter(

@@ -2,7 +2,7 @@
 
 from typing import ClassVar
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.views import MemberConfig
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Freezes, Reconfigures, Refused, StepsDown, Unclear

@@ -2,13 +2,13 @@
 
 from collections.abc import Mapping
 
-from console.change.action import Action, Value
 from console.change.members import configuration as members
 from console.change.members.configuration_proofs import Outside
-from console.change.plan import Check, Plan
-from console.cluster.candidates import caught_up, list_electable
+from console.change.model.action import Action, Value
+from console.change.model.plan import Check, Plan
+from console.cluster.analysis.candidates import caught_up, list_electable
+from console.cluster.analysis.whatif import impact, member_removed, standing
 from console.cluster.snapshot import Member, Snapshot
-from console.cluster.whatif import impact, member_removed, standing
 
 
 def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:

@@ -2,12 +2,12 @@
 
 from collections.abc import Mapping
 
-from console.change.action import Action, Parameter, Setting, Settings, Value
 from console.change.members import configuration as members
-from console.change.plan import Check, Plan
-from console.cluster.candidates import list_electable
+from console.change.model.action import Action, Parameter, Setting, Settings, Value
+from console.change.model.plan import Check, Plan
+from console.cluster.analysis.candidates import list_electable
+from console.cluster.analysis.whatif import impact, with_priority
 from console.cluster.snapshot import Member, Snapshot
-from console.cluster.whatif import impact, with_priority
 
 PARAMETERS = (
     Parameter(

@@ -2,19 +2,19 @@
 
 from collections.abc import Mapping
 
-from console.change.action import Action, Parameter, Setting, Settings, Value
 from console.change.members import configuration as members
 from console.change.members import step_down_to
 from console.change.members.election_proofs import CanHandOver, NewPrimary
 from console.change.members.operations import StepDown
-from console.change.plan import Check, Plan, PlanError, Step
-from console.cluster.candidates import LAG_LIMIT_S, up_to_date, without_passing_lag
-from console.cluster.duration import Duration
-from console.cluster.finding import listed
-from console.cluster.reachability import find_broken_links, list_cut_off
+from console.change.model.action import Action, Parameter, Setting, Settings, Value
+from console.change.model.plan import Check, Plan, PlanError, Step
+from console.cluster.analysis.candidates import LAG_LIMIT_S, up_to_date, without_passing_lag
+from console.cluster.analysis.reachability import find_broken_links, list_cut_off
+from console.cluster.analysis.redundancy import quorum
+from console.cluster.analysis.whatif import Candidate, electable_after_step_down, impact
+from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
-from console.cluster.standing import quorum
-from console.cluster.whatif import Candidate, electable_after_step_down, impact
+from console.cluster.text import listed
 
 PROOF_S = 30.0
 """The time limit for a new Primary: without a handover, an election starts after its timeout (default 10 s)."""

@@ -6,12 +6,12 @@ does not know about the freeze, hands over to a frozen member, and the set waits
 
 from msgspec.structs import replace
 
-from console.change.action import Parameter
 from console.change.members import configuration as members
 from console.change.members.election_proofs import CanHandOver, NewPrimary
-from console.change.plan import Check, Plan, PlanError, Step
+from console.change.model.action import Parameter
+from console.change.model.plan import Check, Plan, PlanError, Step
+from console.cluster.analysis.whatif import Candidate
 from console.cluster.snapshot import Member, MemberState, Snapshot
-from console.cluster.whatif import Candidate
 
 MOST_PRIORITY = 1000.0
 HANDOVER_S = 8.0

@@ -2,15 +2,15 @@
 
 from collections.abc import Iterator, Mapping
 
-from console.change.action import Value
 from console.change.members import absence
+from console.change.model.action import Value
+from console.change.model.plan import Check, Plan
 from console.change.nodes.service import NodeParts, find, step_down_plan
-from console.change.plan import Check, Plan
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import find_skipped
-from console.cluster.finding import listed
-from console.cluster.fresh import fresh, seen
+from console.cluster.base.freshness import fresh, seen
 from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
+from console.cluster.text import listed
 
 
 def checks(snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Value]) -> tuple[Check, ...]:

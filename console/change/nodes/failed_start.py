@@ -5,7 +5,7 @@ from collections.abc import Collection
 
 from console.cluster.snapshot import ServiceState, Snapshot
 from console.cluster.text import clean
-from console.ports import logs
+from console.ports.inspection import logs
 from console.ports.instances import PluginInstances
 
 STOPPED_FOR_S = 3.0

@@ -1,6 +1,6 @@
 """Changes of a node: stop or start its service, change its size."""
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Size
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Verb

@@ -1,15 +1,15 @@
 """Proofs that read the service, size and health of a node."""
 
 from console.change.members.absence import check_data
-from console.change.plan import refusals
-from console.change.proof import ProofResult
-from console.cluster.absence import lost, wanting
-from console.cluster.bytesize import exactly
-from console.cluster.candidates import LAG_LIMIT_S
-from console.cluster.finding import listed
-from console.cluster.immutable import Immutable
+from console.change.model.plan import refusals
+from console.change.model.proof import ProofResult
+from console.cluster.analysis.absence import lost, wanting
+from console.cluster.analysis.candidates import LAG_LIMIT_S
+from console.cluster.analysis.whatif import standing, without_member
+from console.cluster.base.bytesize import exactly
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Member, MemberState, ServiceState, Size, Snapshot
-from console.cluster.whatif import standing, without_member
+from console.cluster.text import listed
 
 
 class ServiceIs(Immutable):

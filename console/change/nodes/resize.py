@@ -4,17 +4,17 @@ from collections.abc import Callable, Mapping
 
 from msgspec.structs import replace
 
-from console.change.action import Action, Parameter, Setting, Settings, Value
 from console.change.members.configuration import check_backup_lock
+from console.change.model.action import Action, Parameter, Setting, Settings, Value
+from console.change.model.operation import Wait
+from console.change.model.plan import Plan, PlanError, Step
 from console.change.nodes import checks as node_checks
 from console.change.nodes import service as node
 from console.change.nodes.operations import Resize
 from console.change.nodes.proofs import ServiceIs, SizeIs, size_words
 from console.change.nodes.size_checks import size_checks
-from console.change.operation import Wait
-from console.change.plan import Plan, PlanError, Step
 from console.change.pools.down_balancers import skip_down_balancers
-from console.cluster.bytesize import ByteSize, amount
+from console.cluster.base.bytesize import ByteSize, amount
 from console.cluster.sizing import MIB, cache_for
 from console.cluster.snapshot import ServiceState, Size, Snapshot
 

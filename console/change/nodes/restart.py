@@ -2,10 +2,10 @@
 
 from collections.abc import Mapping
 
-from console.change.action import Action, Value
+from console.change.model.action import Action, Value
+from console.change.model.plan import Plan
 from console.change.nodes import checks as node_checks
 from console.change.nodes import service as node
-from console.change.plan import Plan
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.snapshot import Snapshot
 

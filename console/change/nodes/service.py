@@ -8,23 +8,23 @@ from collections.abc import Iterable, Mapping
 
 from msgspec.structs import replace
 
-from console.change.action import Parameter, Value
 from console.change.members import absence, step_down
+from console.change.model.action import Parameter, Value
+from console.change.model.operation import Wait
+from console.change.model.plan import Plan, PlanError, Step
+from console.change.model.proof import Proof
 from console.change.nodes.operations import TurnService
 from console.change.nodes.proofs import Healthy, Rejoined, Replicates, ServiceIs, Spared
-from console.change.operation import Wait
-from console.change.plan import Plan, PlanError, Step
 from console.change.pools import abilities, drain
 from console.change.pools import servers as pool
 from console.change.pools.operations import BackendServer, SetAdmin
 from console.change.pools.proofs import AdminIs
-from console.change.proof import Proof
-from console.cluster.absence import lost
-from console.cluster.duration import Duration
-from console.cluster.immutable import Immutable
+from console.cluster.analysis.absence import lost
+from console.cluster.analysis.whatif import Impact, impact, without_member, without_server
+from console.cluster.base.duration import Duration
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, AppServer, Health, Member, Node, ServiceState, Snapshot
 from console.cluster.text import meant
-from console.cluster.whatif import Impact, impact, without_member, without_server
 
 STOP_S = 60.0
 """The shortest time limit for a clean stop, in which mongod writes and closes its files."""

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
+from console.change.model.plan import Check
 from console.change.nodes.proofs import size_words
-from console.change.plan import Check
-from console.cluster.bytesize import amount
+from console.cluster.base.bytesize import amount
 from console.cluster.sizing import GIB, LEAST_CACHE_BYTES
 from console.cluster.snapshot import Node, Size
 

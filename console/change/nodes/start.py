@@ -4,25 +4,24 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.action import Action, Parameter, Value
+from console.change.model.action import Action, Parameter, Value
+from console.change.model.operation import Wait
+from console.change.model.plan import Check, Holding, Plan, Step
+from console.change.model.proof import Proof
 from console.change.nodes.checks import known_check
 from console.change.nodes.operations import TurnService
 from console.change.nodes.proofs import Answers, Healthy, Rejoined, ServiceIs
 from console.change.nodes.service import is_down
 from console.change.nodes.start_checks import StartedNode, find, start_checks
-from console.change.operation import Wait
-from console.change.plan import Check, Holding, Plan, Step
 from console.change.pools import ready, reload
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.proofs import Serves
-from console.change.proof import Proof
-from console.cluster.duration import Duration
-from console.cluster.finding import listed
+from console.cluster.analysis.assumptions import with_server, with_started
+from console.cluster.analysis.whatif import Grade, Impact, impact
+from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
-from console.cluster.suppose import with_server, with_started
-from console.cluster.text import count
-from console.cluster.whatif import Grade, Impact, impact
+from console.cluster.text import count, listed
 
 CHOICES = ("wait", "extend", "undo")
 """The possible actions if the node does not work at the deadline."""

@@ -2,13 +2,12 @@
 
 from collections.abc import Iterator
 
+from console.change.model.plan import Check
 from console.change.nodes.checks import right_checks
 from console.change.nodes.service import find_node
-from console.change.plan import Check
 from console.change.pools import servers as pool
-from console.cluster.absence import lost
-from console.cluster.finding import listed
-from console.cluster.immutable import Immutable
+from console.cluster.analysis.absence import lost
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import (
     Admin,
     AppServer,
@@ -21,6 +20,7 @@ from console.cluster.snapshot import (
     Snapshot,
     SpareMember,
 )
+from console.cluster.text import listed
 
 
 class StartedNode(Immutable, kw_only=True):

@@ -2,11 +2,11 @@
 
 from collections.abc import Iterable
 
-from console.change.plan import Check
+from console.change.model.plan import Check
 from console.change.pools.operations import BackendServer
 from console.change.pools.session_wait import GRACE_S
-from console.cluster.finding import listed
 from console.cluster.snapshot import AppServer, PoolMember, Snapshot
+from console.cluster.text import listed
 
 
 def drains(snapshot: Snapshot, at: PoolMember | BackendServer) -> bool:

@@ -7,19 +7,18 @@ from socket import AF_INET6, inet_ntop, inet_pton
 
 from msgspec.structs import replace
 
-from console.change.action import Action, Parameter, Value
-from console.change.plan import Check, Holding, Plan, PlanError
+from console.change.model.action import Action, Parameter, Value
+from console.change.model.plan import Check, Holding, Plan, PlanError
 from console.change.pools import persist, ramp
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.new_server import joining_notes, line_of
 from console.change.pools.operations import AddServers, BackendServer, Entry
-from console.cluster.duration import Duration
-from console.cluster.finding import listed
+from console.cluster.analysis.whatif import impact, with_joined
+from console.cluster.base.duration import Duration
 from console.cluster.observed import split
 from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
-from console.cluster.text import meant
-from console.cluster.whatif import impact, with_joined
+from console.cluster.text import listed, meant
 
 PARAMETERS = (
     Parameter(

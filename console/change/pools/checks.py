@@ -2,12 +2,12 @@
 
 from collections.abc import Callable, Iterable
 
-from console.change.plan import Check
+from console.change.model.plan import Check
 from console.change.pools.down_balancers import find_skipped, make_warning
-from console.cluster.finding import listed
-from console.cluster.fresh import FRESH_S, fresh, seen
-from console.cluster.serving import Entry, Where, pools_known, serves, standby
+from console.cluster.analysis.serving import Entry, Where, pools_known, serves, standby
+from console.cluster.base.freshness import FRESH_S, fresh, seen
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, PoolMember, Snapshot
+from console.cluster.text import listed
 
 PUT_BACK = 3
 """The maximum number of servers that a refusal suggests to put back."""

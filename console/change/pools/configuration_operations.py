@@ -3,7 +3,7 @@
 from functools import partial
 
 from console.change.pools.operations import BackendServer, in_order
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.ports.instances import PluginInstances
 from console.ports.protocols import LineChange, Persists, Refused
 

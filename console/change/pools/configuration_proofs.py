@@ -1,9 +1,9 @@
 """Proofs that read the configuration of the load balancers."""
 
+from console.change.model.proof import ProofResult
 from console.change.pools.operations import BackendServer
 from console.change.pools.proofs import unseen, where
-from console.change.proof import ProofResult
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 
 

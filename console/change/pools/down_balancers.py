@@ -5,17 +5,16 @@ from typing import Any
 
 from msgspec.structs import asdict, astuple, replace
 
-from console.change.action import Value
-from console.change.operation import Wait
-from console.change.plan import Check, Plan, Step
+from console.change.model.action import Value
+from console.change.model.operation import Wait
+from console.change.model.plan import Check, Plan, Step
 from console.change.pools.operations import BackendServer
 from console.change.pools.proofs import AdminIs
-from console.cluster.finding import listed
-from console.cluster.fresh import fresh, reason_of
-from console.cluster.immutable import Immutable
+from console.cluster.analysis.whatif import Grade
+from console.cluster.base.freshness import fresh, reason_of
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Balancer, Health, Snapshot
-from console.cluster.text import form
-from console.cluster.whatif import Grade
+from console.cluster.text import form, listed
 
 Planner = Callable[[Snapshot, str, Mapping[str, Value]], Plan]
 

@@ -2,14 +2,14 @@
 
 from collections.abc import Mapping
 
-from console.change.action import Action, Parameter, Value
-from console.change.plan import Holding, Plan
+from console.change.model.action import Action, Parameter, Value
+from console.change.model.plan import Holding, Plan
 from console.change.pools import abilities, reload, until
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
-from console.cluster.duration import Duration
+from console.cluster.analysis.whatif import impact, without_server
+from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Admin, Snapshot
-from console.cluster.whatif import impact, without_server
 
 WAITING = (
     Parameter(

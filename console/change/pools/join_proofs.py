@@ -2,10 +2,10 @@
 
 from statistics import median
 
+from console.change.model.proof import ProofResult
 from console.change.pools.operations import BackendServer, Entry
 from console.change.pools.proofs import WeightIs, fresh_pool, healthy, pool_at, unseen, where
-from console.change.proof import ProofResult
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Snapshot
 
 SLOWER_TIMES, SLOWER_MS = 3.0, 50.0

@@ -4,8 +4,8 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.action import Action, Value
-from console.change.plan import Holding, Plan
+from console.change.model.action import Action, Value
+from console.change.model.plan import Holding, Plan
 from console.change.pools import abilities, drain, persist, reload, until
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers

@@ -1,8 +1,8 @@
 """The configuration lines of a server that is added, and the notes for the operator."""
 
 from console.change.pools.operations import BackendServer, Entry
-from console.cluster.finding import listed
 from console.cluster.snapshot import Snapshot, WrittenLine
+from console.cluster.text import listed
 
 
 def line_of(

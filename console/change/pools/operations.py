@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from contextlib import suppress
 from functools import partial
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin
 from console.ports.instances import PluginInstances
 from console.ports.protocols import AddsServers, EndsSessions, Refused, SetsAdmin, SetsWeight, Unclear

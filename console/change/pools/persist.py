@@ -2,8 +2,8 @@
 
 from collections.abc import Callable, Iterable, Mapping
 
-from console.change.action import Parameter, Value
-from console.change.plan import Check, Step
+from console.change.model.action import Parameter, Value
+from console.change.model.plan import Check, Step
 from console.change.pools.configuration_operations import Rewrite, WriteLines
 from console.change.pools.configuration_proofs import LinesRead, LinesUndone
 from console.change.pools.operations import BackendServer

@@ -2,12 +2,11 @@
 
 from collections.abc import Iterable
 
+from console.change.model.proof import ProofResult
 from console.change.pools.operations import BackendServer
-from console.change.proof import ProofResult
-from console.cluster.finding import listed
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Health, PoolMember, Snapshot
-from console.cluster.text import count
+from console.cluster.text import count, listed
 
 STATES = {Admin.READY: "ready", Admin.DRAIN: "draining", Admin.MAINT: "in maintenance"}
 """Administrative states in prose."""

@@ -2,8 +2,8 @@
 
 from msgspec.structs import replace
 
-from console.change.operation import Op
-from console.change.plan import Step
+from console.change.model.operation import Op
+from console.change.model.plan import Step
 from console.change.pools.abilities import drains
 from console.change.pools.join_proofs import Gone, Passes, ServesWell, Stands
 from console.change.pools.operations import AddServers, BackendServer, DeleteServers, Entry, SetAdmin, SetWeights

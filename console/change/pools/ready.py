@@ -2,14 +2,14 @@
 
 from collections.abc import Mapping
 
-from console.change.action import Action, Value
-from console.change.plan import Holding, Plan, Step
+from console.change.model.action import Action, Value
+from console.change.model.plan import Holding, Plan, Step
 from console.change.pools import persist, reload
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
+from console.cluster.analysis.whatif import impact, with_server
 from console.cluster.diagnoses.pools import places
 from console.cluster.snapshot import Admin, AppServer, Snapshot
-from console.cluster.whatif import impact, with_server
 
 
 def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:

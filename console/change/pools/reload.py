@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable, Mapping
 
-from console.change.action import Value
+from console.change.model.action import Value
 from console.change.pools import abilities, persist
-from console.cluster.finding import listed
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot
+from console.cluster.text import listed
 
 REVERTS = {Admin.READY: "makes {} ready again", Admin.MAINT: "puts {} into maintenance again"}
 

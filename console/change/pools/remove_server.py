@@ -4,16 +4,16 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.action import Action, Value
-from console.change.plan import Check, Holding, Plan, Step
+from console.change.model.action import Action, Value
+from console.change.model.plan import Check, Holding, Plan, Step
 from console.change.pools import abilities, drain, maint, persist
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.join_proofs import Gone, Stands
 from console.change.pools.operations import AddServers, DeleteServers, Entry
-from console.cluster.finding import listed
+from console.cluster.analysis.whatif import impact, without_left
 from console.cluster.snapshot import Admin, AppServer, Snapshot
-from console.cluster.whatif import impact, without_left
+from console.cluster.text import listed
 
 DELETE_S = 30.0
 """The time limit for the last connection to close."""

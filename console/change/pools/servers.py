@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from statistics import median_low
 
-from console.change.operation import Wait
-from console.change.plan import PlanError, Step
+from console.change.model.operation import Wait
+from console.change.model.plan import PlanError, Step
 from console.change.pools.abilities import drains
 from console.change.pools.checks import (
     answering_checks,
@@ -17,9 +17,8 @@ from console.change.pools.checks import (
 from console.change.pools.operations import BackendServer, EndSessions, SetAdmin
 from console.change.pools.proofs import AdminIs, NoSessions, Serves
 from console.cluster.diagnoses.pools import places
-from console.cluster.finding import listed
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot, all_sessions
-from console.cluster.text import count, meant
+from console.cluster.text import count, listed, meant
 
 __all__ = [
     "answering_checks",

@@ -4,12 +4,11 @@ import asyncio
 import time
 from collections.abc import Sequence
 
+from console.change.model.proof import ProofResult
 from console.change.pools.proofs import NoSessions, pool_at
-from console.change.proof import ProofResult
-from console.cluster.finding import listed
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, PoolMember, Snapshot
-from console.cluster.text import clean, count
+from console.cluster.text import clean, count, listed
 from console.ports.instances import PluginInstances
 from console.ports.protocols import FindsOldWorkers, OldWorkers
 

@@ -2,17 +2,17 @@
 
 from collections.abc import Mapping
 
-from console.change.action import Action, Parameter, Setting, Settings, Value
-from console.change.plan import Plan, Step
+from console.change.model.action import Action, Parameter, Setting, Settings, Value
+from console.change.model.plan import Plan, Step
 from console.change.pools import persist, reload
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.operations import BackendServer, SetWeights
 from console.change.pools.proofs import WeightIs
+from console.cluster.analysis.whatif import impact, with_weight
 from console.cluster.diagnoses.pools import places
-from console.cluster.finding import listed
 from console.cluster.snapshot import AppServer, Snapshot
-from console.cluster.whatif import impact, with_weight
+from console.cluster.text import listed
 
 AS_OTHERS = -1
 PARAMETERS = (

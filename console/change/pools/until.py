@@ -1,8 +1,8 @@
 """--until: how long a server will be out of service."""
 
-from console.change.action import Parameter
-from console.change.plan import PlanError
-from console.cluster.duration import Duration, spelled
+from console.change.model.action import Parameter
+from console.change.model.plan import PlanError
+from console.cluster.base.duration import Duration, spelled
 
 OPEN = "open"
 MOST_S = 90 * 86400

@@ -4,11 +4,11 @@ import asyncio
 from collections.abc import Callable
 from datetime import UTC, datetime
 
-from console.change.cluster_lock import owner
-from console.change.plan import PlanError
+from console.change.engine.cluster_lock import owner
+from console.change.model.plan import PlanError
 from console.change.runbook.context import writable
 from console.change.runbook.operator import World
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Approval
 from console.ports.protocols import LeaseStore, Refused, Unclear
 

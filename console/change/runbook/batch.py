@@ -4,12 +4,12 @@ import json
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from console.change.action import Parameter
-from console.change.plan import PlanError
-from console.change.registry import action_named
+from console.change.model.action import Parameter
+from console.change.model.plan import PlanError
+from console.change.planning.registry import action_named
 from console.change.runbook.format import Runbook
-from console.cluster.bytesize import ByteSize
-from console.cluster.duration import Duration
+from console.cluster.base.bytesize import ByteSize
+from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Snapshot
 
 TYPES: dict[type, str] = {int: "integer", float: "number", ByteSize: "size", Duration: "duration"}

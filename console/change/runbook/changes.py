@@ -5,15 +5,15 @@ from collections.abc import Iterator, Sequence
 from console.change.journal import Record, run_named
 from console.change.members.configuration_proofs import ConfigurationIs
 from console.change.members.operations import ForceReconfigure, Reconfigure, StepDown
+from console.change.model.plan import Plan
+from console.change.model.proof import Proof
 from console.change.nodes.operations import TurnService
-from console.change.plan import Plan
-from console.change.proof import Proof
-from console.change.reversal import Reversal
+from console.change.planning.reversal import Reversal
 from console.change.runbook.format import StageTable
 from console.change.runbook.operator import Task
 from console.change.runbook.progress import Progress
+from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import moved
-from console.cluster.immutable import Immutable
 from console.cluster.snapshot import ServiceState, Snapshot
 
 SAME = {"drain": "state", "maint": "state", "ready": "state", "add-server": "pools", "remove-server": "pools"} | {

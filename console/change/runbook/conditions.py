@@ -3,11 +3,11 @@
 from collections.abc import Callable, Mapping
 from functools import partial
 
-from console.change.plan import Check
-from console.cluster.candidates import LAG_LIMIT_S
-from console.cluster.fresh import FRESH_S, fresh
+from console.change.model.plan import Check
+from console.cluster.analysis.candidates import LAG_LIMIT_S
+from console.cluster.analysis.redundancy import quorum, serving
+from console.cluster.base.freshness import FRESH_S, fresh
 from console.cluster.snapshot import Health, MemberState, Result, Severity, Snapshot
-from console.cluster.standing import quorum, serving
 
 Condition = Callable[[Snapshot], Check]
 TargetCondition = Callable[[Snapshot, str, str], Check]

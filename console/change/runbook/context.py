@@ -3,12 +3,12 @@
 from typing import Any
 
 from console.change.journal import Journal
-from console.change.plan import PlanError
+from console.change.model.plan import PlanError
 from console.change.runbook.observation import seen
 from console.change.runbook.operator import Answer, Moment, Operator, Task, World
 from console.change.runbook.progress import ENDED, TARGETS, Progress
 from console.change.runbook.selectors import targets
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 
 
 class RunbookContext(Immutable):

@@ -5,20 +5,20 @@ from typing import Literal
 
 from msgspec.structs import replace
 
-from console.change.action import Tier, Value
-from console.change.plan import Check, Plan, PlanError, refusals
-from console.change.prediction import predicted
-from console.change.registry import action_named
+from console.change.model.action import Tier, Value
+from console.change.model.plan import Check, Plan, PlanError, refusals
+from console.change.planning.prediction import predicted
+from console.change.planning.registry import action_named
 from console.change.runbook import target as target_of
 from console.change.runbook.conditions import REBOOTED
 from console.change.runbook.format import Runbook, StageTable, filled
 from console.change.runbook.operator import Task, tasks_for
 from console.change.runbook.progress import Progress
 from console.change.runbook.selectors import SELECTORS, targets
-from console.cluster.immutable import Immutable
+from console.cluster.analysis.redundancy import Quorum, Standing
+from console.cluster.analysis.whatif import Grade, Impact
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Snapshot
-from console.cluster.standing import Quorum, Standing
-from console.cluster.whatif import Grade, Impact
 
 Planned = Callable[[Snapshot, str, str, Mapping[str, Value]], Plan]
 """Makes a plan from a snapshot, an action, its target and its parameters. Raises PlanError."""

@@ -1,6 +1,6 @@
 """Errors in runbook files and parameters."""
 
-from console.ports.error import OperatorError
+from console.ports.system.error import OperatorError
 
 
 class RunbookError(OperatorError):

@@ -5,14 +5,14 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from statistics import median
 
-from console.change.action import Value
 from console.change.journal import Record
+from console.change.model.action import Value
 from console.change.runbook.format import Runbook, StageTable, filled
 from console.change.runbook.progress import ENDED, REACHED, STARTED, TARGETS, progress
 from console.change.runbook.selectors import SELECTORS, targets
 from console.change.runbook.stage_keys import StagePosition, place, places, selector
-from console.cluster.duration import span
-from console.cluster.immutable import Immutable
+from console.cluster.base.duration import span
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 
 StageIdentity = tuple[str, str, str, str]

@@ -8,7 +8,7 @@ from datetime import datetime
 import msgspec
 
 from console.change.runbook.measurements import Counted, Handover, Picture, counted, handover
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 
 
 class Line(Immutable, kw_only=True):

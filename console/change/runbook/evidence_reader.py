@@ -6,7 +6,7 @@ from itertools import pairwise
 from typing import Any
 
 from console.change.journal import Record
-from console.change.plan import PlanError
+from console.change.model.plan import PlanError
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.evidence import Change, CheckLine, Evidence, Line, Moment, StageEvidence
 from console.change.runbook.measurements import counted, handover, picture

@@ -10,11 +10,11 @@ import time
 from collections.abc import AsyncGenerator, AsyncIterator, Mapping
 from itertools import dropwhile, takewhile
 
-from console.change.action import Value
-from console.change.events import sentences
 from console.change.journal import completed_runs, confirmed_plan
-from console.change.plan import PlanError
-from console.change.plan_storage import NotStored, decoded
+from console.change.model.action import Value
+from console.change.model.events import sentences
+from console.change.model.plan import PlanError
+from console.change.planning.plan_storage import NotStored, decoded
 from console.change.runbook.changes import rollbacks, why_gone
 from console.change.runbook.conditions import REBOOTED, TARGET_CONDITIONS
 from console.change.runbook.context import RunbookContext, writable

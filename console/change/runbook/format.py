@@ -16,9 +16,9 @@ from typing import Any
 
 import msgspec
 
-from console.change.action import Value
-from console.change.plan import PlanError
-from console.change.registry import action_named
+from console.change.model.action import Value
+from console.change.model.plan import PlanError
+from console.change.planning.registry import action_named
 from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS
 from console.change.runbook.error import RunbookError
 from console.change.runbook.markdown import SUFFIX, Words, fill, parted
@@ -27,10 +27,10 @@ from console.change.runbook.selectors import LISTED, SELECTORS
 from console.change.runbook.toml_lines import line_of, place
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import meant
-from console.ports.bounded import head
-from console.ports.decode import Mistake, convert, spell_as_written
-from console.ports.permissions import changeable_by_anyone
-from console.ports.textfile import decoded, parsed
+from console.ports.system.bounded import head
+from console.ports.system.permissions import changeable_by_anyone
+from console.ports.toml.decode import Mistake, convert, spell_as_written
+from console.ports.toml.textfile import decoded, parsed
 
 KINDS = ("action", "check", "wait", "question", "manual", "each")
 """Kinds of stages; each stage has exactly one."""

@@ -11,9 +11,9 @@ from typing import Protocol
 from markdown_it import MarkdownIt
 
 from console.change.runbook.toml_lines import place
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.text import meant
-from console.ports.decode import Mistake
+from console.ports.toml.decode import Mistake
 
 FENCE = "+++"
 SUFFIX = ".md"

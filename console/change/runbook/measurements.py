@@ -5,7 +5,7 @@ from typing import Any
 
 import msgspec
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
 
 

@@ -5,7 +5,7 @@ from typing import Any
 
 import msgspec
 
-from console.cluster.fresh import fresh
+from console.cluster.base.freshness import fresh
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, MemberState, PoolMember, Snapshot
 
 SERVES, ANSWERS = "serves", "answers"

@@ -3,13 +3,13 @@
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final, Literal, Protocol
 
-from console.change.action import Value
-from console.change.events import Event
+from console.change.engine.run import Confirmation, Run
 from console.change.journal import Journal, Unfinished
-from console.change.plan import Check, Plan
-from console.change.run import Confirmation, Run
+from console.change.model.action import Value
+from console.change.model.events import Event
+from console.change.model.plan import Check, Plan
 from console.change.runbook.format import TARGET, StageTable, filled
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.ports.protocols import LeaseStore
 

@@ -5,11 +5,11 @@ from typing import Literal
 
 import msgspec
 
-from console.change.action import EXPECTED, Value
+from console.change.model.action import EXPECTED, Value
 from console.change.runbook.error import RunbookError
 from console.change.runbook.selectors import LISTED, NAMED, names_in
-from console.cluster.bytesize import ByteSize
-from console.cluster.duration import Duration
+from console.cluster.base.bytesize import ByteSize
+from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import meant
 

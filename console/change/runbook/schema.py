@@ -5,12 +5,12 @@ from typing import Any
 
 import msgspec
 
-from console.change.action import Action
-from console.change.registry import ACTIONS
+from console.change.model.action import Action
+from console.change.planning.registry import ACTIONS
 from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS
 from console.change.runbook.format import BELONGS, KINDS, RunbookTable
 from console.change.runbook.selectors import SELECTORS
-from console.ports.typed import ALIASES
+from console.ports.toml.typed import ALIASES
 
 Schema = dict[str, Any]
 DIALECT = "https://json-schema.org/draft/2020-12/schema"

@@ -2,13 +2,13 @@
 
 from collections.abc import Iterator
 
-from console.change.plan import Check
+from console.change.model.plan import Check
 from console.change.runbook.conditions import CONDITIONS, REBOOTED, TARGET_CONDITIONS
 from console.change.runbook.observation import WELL, seen
 from console.change.runbook.operator import Task
 from console.change.runbook.progress import Progress
-from console.cluster import oplog
-from console.cluster.duration import span
+from console.cluster.analysis import oplog
+from console.cluster.base.duration import span
 from console.cluster.snapshot import Snapshot
 
 

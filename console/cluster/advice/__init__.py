@@ -7,7 +7,7 @@ from console.cluster.advice.advice import Advice
 from console.cluster.advice.members import lag, more_members
 from console.cluster.advice.nodes import cache, memory, vendor
 from console.cluster.advice.servers import more_balancers, more_servers, unknown_cpu_use
-from console.cluster.duration import span
+from console.cluster.base.duration import span
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import count

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable
 
-from console.cluster.finding import listed
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Node
+from console.cluster.text import listed
 
 SAFER = "a larger node remains a single point of failure; only more nodes tolerate the loss of one"
 WRITES = "every member applies all writes: more members add redundancy, not write throughput"

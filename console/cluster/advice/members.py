@@ -3,12 +3,11 @@
 from collections.abc import Iterator
 
 from console.cluster.advice.advice import SAFER, WRITES, Advice, check_first, count_in_words, prepared
-from console.cluster.candidates import LAG_LIMIT_S
+from console.cluster.analysis.candidates import LAG_LIMIT_S
+from console.cluster.base.duration import span
 from console.cluster.diagnoses.requirements import MEMBERS
-from console.cluster.duration import span
-from console.cluster.finding import listed
 from console.cluster.snapshot import Health, Member, Snapshot
-from console.cluster.text import form
+from console.cluster.text import form, listed
 
 VOTES_MOST = 7
 

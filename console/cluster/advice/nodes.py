@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from console.cluster.advice.advice import WRITES, Advice, resize
-from console.cluster.headroom import FULL
+from console.cluster.advice.headroom import FULL
 from console.cluster.sizing import Sizing, gb, lacks, unread
 from console.cluster.snapshot import Health, Snapshot
 

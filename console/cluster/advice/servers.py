@@ -3,12 +3,11 @@
 from collections.abc import Iterator
 
 from console.cluster.advice.advice import SAFER, Advice, check_first, count_in_words, prepared
+from console.cluster.advice.headroom import FULL, cpu_use, servers_needed, unmeasured
+from console.cluster.analysis.redundancy import serving
 from console.cluster.diagnoses.requirements import APP_SERVERS, BALANCERS
-from console.cluster.finding import listed
-from console.cluster.headroom import FULL, cpu_use, servers_needed, unmeasured
 from console.cluster.snapshot import Health, Snapshot
-from console.cluster.standing import serving
-from console.cluster.text import form
+from console.cluster.text import form, listed
 
 SUBJECT = "application servers"
 TO_MEASURE = "to measure it, add a `size` table whose plugin reads the CPU use, or run the node on its own host"

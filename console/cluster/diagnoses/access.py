@@ -2,8 +2,9 @@
 
 from collections.abc import Iterator
 
-from console.cluster.finding import Rank, diagnosis, info, listed, warning
+from console.cluster.diagnoses.finding import Rank, diagnosis, info, warning
 from console.cluster.snapshot import Finding, Snapshot
+from console.cluster.text import listed
 
 SECTION = "Replica set"
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from datetime import timedelta
 
-from console.cluster.finding import Rank, critical, diagnosis, warning
+from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
 from console.cluster.service.probes import is_blocked, list_failing_addresses, list_failing_probes
 from console.cluster.snapshot import Finding, ProbeFailure, Result, Snapshot
 

@@ -2,27 +2,18 @@
 
 from collections.abc import Iterator, Sequence
 
+from console.cluster.analysis.serving import Entry, Where, pools_known, serves, serving_in, standby
+from console.cluster.base.freshness import awaited, reason_of
+from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, info, warning
 from console.cluster.diagnoses.pools import places
 from console.cluster.diagnoses.steps import (
     correct_health_path,
     restore_server,
     start_subject,
 )
-from console.cluster.finding import (
-    Rank,
-    Scope,
-    critical,
-    diagnosis,
-    grouped,
-    info,
-    listed,
-    warning,
-)
-from console.cluster.fresh import awaited, reason_of
 from console.cluster.service.sight import is_silent
-from console.cluster.serving import Entry, Where, pools_known, serves, serving_in, standby
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, Snapshot
-from console.cluster.text import count, form
+from console.cluster.text import count, form, grouped, listed
 
 SECTION = "Application servers and pools"
 

@@ -2,11 +2,11 @@
 
 from collections.abc import Iterator
 
+from console.cluster.base.freshness import awaited, reason_of
+from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.diagnoses.steps import (
     start_subject,
 )
-from console.cluster.finding import Rank, critical, diagnosis, info, warning
-from console.cluster.fresh import awaited, reason_of
 from console.cluster.service.probes import loses_clients
 from console.cluster.snapshot import Finding, Health, Snapshot
 

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
+from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.diagnoses.pools import places
-from console.cluster.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.snapshot import Admin, Finding, Snapshot
 
 SECTION = "Operators"

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from console.cluster.finding import Rank, diagnosis, warning
+from console.cluster.diagnoses.finding import Rank, diagnosis, warning
 from console.cluster.snapshot import Finding, MemberState, Snapshot
 
 SECTION = "Nodes"

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from datetime import timedelta
 
-from console.cluster.finding import Rank, critical, diagnosis, warning
+from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
 from console.cluster.service.writes import may_be_primary, refuses_connections
 from console.cluster.snapshot import Finding, Snapshot
 

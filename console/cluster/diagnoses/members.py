@@ -2,16 +2,17 @@
 
 from collections.abc import Iterator
 
-from console.cluster.candidates import HEARTBEAT_LIMIT_S, LAG_LIMIT_S, heartbeat_age_s
+from console.cluster.analysis.candidates import HEARTBEAT_LIMIT_S, LAG_LIMIT_S, heartbeat_age_s
+from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.progress import progress_words
 from console.cluster.diagnoses.replica_set import seen_up_by
 from console.cluster.diagnoses.steps import (
     correct_login,
     start_subject,
 )
-from console.cluster.finding import Rank, critical, diagnosis, grouped, info, listed, warning
-from console.cluster.progress import progress_words
 from console.cluster.service.writes import needs_majority, refuses_connections, stalled_s
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
+from console.cluster.text import grouped, listed
 
 SECTION = "Members"
 _SERVING = (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)

@@ -2,12 +2,12 @@
 
 from collections.abc import Iterator
 
-from console.cluster.bytesize import amount
+from console.cluster.base.bytesize import amount
+from console.cluster.base.freshness import awaited, reason_of
+from console.cluster.diagnoses.finding import Rank, diagnosis, info, warning
 from console.cluster.diagnoses.steps import (
     resize_subject,
 )
-from console.cluster.finding import Rank, diagnosis, info, warning
-from console.cluster.fresh import awaited, reason_of
 from console.cluster.sizing import GIB, MIB, cache_for, held
 from console.cluster.snapshot import Finding, Health, Member, Node, Snapshot
 

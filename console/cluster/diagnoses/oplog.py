@@ -2,10 +2,10 @@
 
 from collections.abc import Iterator
 
+from console.cluster.analysis.oplog import LEAST_S, reach_s
+from console.cluster.base.duration import span
+from console.cluster.diagnoses.finding import Rank, diagnosis, info, warning
 from console.cluster.diagnoses.replica_set import answering_members
-from console.cluster.duration import span
-from console.cluster.finding import Rank, diagnosis, info, warning
-from console.cluster.oplog import LEAST_S, reach_s
 from console.cluster.snapshot import Finding, Snapshot
 
 SECTION = "Replica set"

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from console.cluster.finding import NextStep, Rank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, info, warning
 from console.cluster.snapshot import Finding, Health, Severity, Snapshot
 
 SECTION = "Members"

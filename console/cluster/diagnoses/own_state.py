@@ -3,11 +3,12 @@
 from collections.abc import Iterator
 from pathlib import Path
 
-from console.cluster.duration import span
-from console.cluster.finding import Rank, Scope, critical, diagnosis, listed, warning
-from console.cluster.fresh import awaited
+from console.cluster.base.duration import span
+from console.cluster.base.freshness import awaited
+from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, warning
 from console.cluster.service.sight import is_cut_off, is_disturbed, is_silent
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, Snapshot
+from console.cluster.text import listed
 
 SECTION = "This console"
 

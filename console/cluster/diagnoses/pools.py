@@ -2,17 +2,9 @@
 
 from collections.abc import Iterable, Iterator
 
-from console.cluster.finding import (
-    Rank,
-    Scope,
-    critical,
-    diagnosis,
-    grouped,
-    info,
-    listed,
-    warning,
-)
+from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, info, warning
 from console.cluster.snapshot import Admin, Finding, Health, PoolMember, Snapshot
+from console.cluster.text import grouped, listed
 
 SECTION = "Application servers and pools"
 

@@ -4,26 +4,17 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
+from console.cluster.analysis.primary import votes_up, why_unknown
+from console.cluster.analysis.reachability import describe_split, find_broken_links
+from console.cluster.analysis.redundancy import Quorum, quorum
+from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, info, warning
 from console.cluster.diagnoses.steps import (
     correct_login,
     regain_majority,
     start_voter,
 )
-from console.cluster.finding import (
-    NextStep,
-    Rank,
-    critical,
-    diagnosis,
-    grouped,
-    info,
-    listed,
-    warning,
-)
-from console.cluster.primary import votes_up, why_unknown
-from console.cluster.reachability import describe_split, find_broken_links
 from console.cluster.snapshot import Finding, Health, Member, ReplicaSet, Snapshot
-from console.cluster.standing import Quorum, quorum
-from console.cluster.text import are, count
+from console.cluster.text import are, count, grouped, listed
 
 SECTION = "Replica set"
 VOTING_S = 2.0

@@ -2,13 +2,13 @@
 
 from collections.abc import Iterator
 
+from console.cluster.analysis.reachability import describe_broken_links, describe_split
+from console.cluster.analysis.redundancy import quorum
+from console.cluster.analysis.write_concern import unmet_reason
 from console.cluster.diagnoses import replica_set as set_findings
+from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, warning
 from console.cluster.diagnoses.steps import start_first
-from console.cluster.finding import NextStep, Rank, critical, diagnosis, warning
-from console.cluster.reachability import describe_broken_links, describe_split
 from console.cluster.snapshot import Finding, Snapshot
-from console.cluster.standing import quorum
-from console.cluster.write_concern import unmet_reason
 
 SECTION = set_findings.SECTION
 

@@ -2,15 +2,15 @@
 
 from collections.abc import Iterator, Sequence
 
+from console.cluster.analysis.serving import alike, pools_known, serving_in
+from console.cluster.base.freshness import reason_of
+from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, warning
 from console.cluster.diagnoses.pools import places
 from console.cluster.diagnoses.steps import add_spare_server, offer_action, restore_server, start_subject
-from console.cluster.finding import NextStep, Rank, critical, diagnosis, listed, warning
-from console.cluster.fresh import reason_of
 from console.cluster.service.probes import loses_clients
 from console.cluster.service.requests import fails_clients
-from console.cluster.serving import alike, pools_known, serving_in
 from console.cluster.snapshot import Admin, Balancer, Fault, Finding, Health, PoolMember, Route, Snapshot, Traffic
-from console.cluster.text import count, form
+from console.cluster.text import count, form, listed
 
 SECTION = "Requests"
 NEARLY_FULL_SHARE = 0.8

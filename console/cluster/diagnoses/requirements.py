@@ -2,24 +2,14 @@
 
 from collections.abc import Iterable, Iterator
 
+from console.cluster.diagnoses.finding import NextStep, Rank, Scope, diagnosis, in_order, info, run_diagnoses, warning
 from console.cluster.diagnoses.pools import places
 from console.cluster.diagnoses.steps import (
     add_spare_member,
     add_spare_server,
 )
-from console.cluster.finding import (
-    NextStep,
-    Rank,
-    Scope,
-    diagnosis,
-    in_order,
-    info,
-    listed,
-    run_diagnoses,
-    warning,
-)
 from console.cluster.snapshot import Finding, Health, Member, Snapshot
-from console.cluster.text import are, count, form
+from console.cluster.text import are, count, form, listed
 
 SECTION = "Requirements"
 APP_SERVERS = 2

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterable
 
-from console.cluster.finding import NextStep
-from console.cluster.primary import refused_login
+from console.cluster.analysis.primary import refused_login
+from console.cluster.diagnoses.finding import NextStep
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, ServiceState, Severity, Snapshot
 
 

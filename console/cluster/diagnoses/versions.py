@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
-from console.cluster.finding import Rank, diagnosis, listed, warning
+from console.cluster.diagnoses.finding import Rank, diagnosis, warning
 from console.cluster.snapshot import Finding, Snapshot
-from console.cluster.text import form, whole
+from console.cluster.text import form, listed, whole
 
 SECTION = "Replica set"
 CONFIRM_SINCE = (7, 0)

@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 from datetime import timedelta
 
-from console.cluster.duration import span
-from console.cluster.finding import Rank, critical, diagnosis, info, listed, warning
+from console.cluster.analysis.redundancy import quorum
+from console.cluster.base.duration import span
+from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.service.writes import needs_majority, stalled_s
 from console.cluster.snapshot import Finding, Health, Rollback, Snapshot
-from console.cluster.standing import quorum
-from console.cluster.text import count
+from console.cluster.text import count, listed
 
 SECTION = "Replica set"
 ROLLBACK_WARNS_FOR, ROLLBACK_SHOWN_FOR = timedelta(hours=1), timedelta(days=7)

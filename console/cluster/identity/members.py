@@ -5,9 +5,9 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from msgspec import field
 
+from console.cluster.base.immutable import Immutable
 from console.cluster.identity.address import canonical, split, to_add
 from console.cluster.identity.nodes import Nodes
-from console.cluster.immutable import Immutable
 from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Health
 from console.cluster.views import MemberConfig, MemberView

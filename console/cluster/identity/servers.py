@@ -3,9 +3,9 @@
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
+from console.cluster.base.immutable import Immutable
 from console.cluster.identity.address import LOCAL, canonical, split, to_add
 from console.cluster.identity.nodes import Nodes
-from console.cluster.immutable import Immutable
 from console.cluster.snapshot import AppServer, PoolMember
 from console.cluster.text import count
 

@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.observed import Observed, known
 from console.cluster.snapshot import Approval, Bar, Health, Hold, Lease, SetChange
 from console.cluster.views import LeaseView

@@ -5,9 +5,9 @@ from collections.abc import Mapping, Sequence
 
 from msgspec.structs import asdict, replace
 
-from console.cluster.fresh import NOT_LOOKED_AT
+from console.cluster.base.freshness import NOT_LOOKED_AT
+from console.cluster.base.immutable import Immutable
 from console.cluster.identity import Nodes, Roster, roster
-from console.cluster.immutable import Immutable
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.observed import Known, Observed, known
 from console.cluster.snapshot import Health, Member, MemberState, Node, PeerView, ReplicaSet, ServiceState, SetFacts

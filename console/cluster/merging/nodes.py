@@ -6,11 +6,11 @@ from operator import is_
 
 from msgspec.structs import replace
 
-from console.cluster.finding import listed
+from console.cluster.base.once import once
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.observed import Observed, known, split
-from console.cluster.once import once
 from console.cluster.snapshot import Health, Member, Node, ServiceState
+from console.cluster.text import listed
 from console.cluster.views import HostView, ServiceView, SizeView
 
 HOST_STALE_AFTER_S = 60.0

@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from console.cluster.rates import Rates
+from console.cluster.history.rates import Rates
 from console.cluster.service.meter import UNMEASURED
 from console.cluster.snapshot import Health, PoolMember
 from console.cluster.text import cleaned

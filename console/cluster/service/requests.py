@@ -4,13 +4,12 @@ from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace
 
-from console.cluster.finding import listed
-from console.cluster.fresh import NOT_LOOKED_AT, awaited
+from console.cluster.analysis.serving import alike, pools_known, serving_in
+from console.cluster.base.freshness import NOT_LOOKED_AT, awaited
 from console.cluster.service.meter import MIN_REQUESTS
 from console.cluster.service.probes import list_failing_addresses
-from console.cluster.serving import alike, pools_known, serving_in
 from console.cluster.snapshot import Answer, Balancer, Fault, Health, PoolMember, Probe, Result, Route, Snapshot
-from console.cluster.text import count
+from console.cluster.text import count, listed
 
 
 def judge_requests(snapshot: Snapshot) -> Answer:

@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from console.cluster.primary import refused_login
+from console.cluster.analysis.primary import refused_login
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, ProbeFailure, Snapshot
 
 

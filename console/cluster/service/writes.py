@@ -4,11 +4,11 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.cluster.duration import span
+from console.cluster.analysis.redundancy import quorum
+from console.cluster.analysis.write_concern import unmet_reason
+from console.cluster.base.duration import span
 from console.cluster.service.sight import is_disturbed
 from console.cluster.snapshot import Answer, Health, Member, MemberState, ReplicaSet, Result, Snapshot
-from console.cluster.standing import quorum
-from console.cluster.write_concern import unmet_reason
 
 STALLED_S = 5.0
 """A write that waits this long for other members counts as failed; after an election, 2 to 4 s are normal."""

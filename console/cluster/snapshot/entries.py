@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from functools import cached_property, lru_cache
 from operator import attrgetter, is_
 
-from console.cluster.immutable import list_compared_fields
+from console.cluster.base.immutable import list_compared_fields
 from console.cluster.snapshot.pools import PoolMember
 
 STATES = 10_000

@@ -1,6 +1,6 @@
 """The load of the cluster: now, and at the peak of the last minutes."""
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 
 
 class ServerLoad(Immutable, kw_only=True):

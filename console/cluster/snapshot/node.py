@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from console.cluster.immutable import Immutable, Uncompared
+from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot.words import Health, ServiceState
 
 

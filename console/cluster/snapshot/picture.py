@@ -4,7 +4,7 @@ from datetime import datetime, timedelta
 
 from msgspec import field
 
-from console.cluster.immutable import Immutable, Uncompared
+from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot.load import Load
 from console.cluster.snapshot.node import Node
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer

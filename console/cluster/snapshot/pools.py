@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from console.cluster.immutable import Immutable, Uncompared
+from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot.traffic import BalancerFacts, Fault, Traffic
 from console.cluster.snapshot.words import Admin, Health
 

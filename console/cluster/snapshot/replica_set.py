@@ -2,7 +2,7 @@
 
 from datetime import date, datetime
 
-from console.cluster.immutable import Immutable, Uncompared
+from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot.words import Health, MemberState
 
 

@@ -2,7 +2,7 @@
 
 from enum import StrEnum
 
-from console.cluster.immutable import Immutable, Uncompared
+from console.cluster.base.immutable import Immutable, Uncompared
 
 
 class Result(StrEnum):

@@ -3,7 +3,7 @@
 from datetime import datetime
 from enum import StrEnum
 
-from console.cluster.immutable import Immutable, Uncompared
+from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot.service import Result
 
 

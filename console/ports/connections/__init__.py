@@ -12,7 +12,7 @@ from console.ports.connections.probes import try_probes
 from console.ports.connections.replica_set import replica_set
 from console.ports.connections.row import Row, Trial, TrialResult
 from console.ports.plugins import Plugins
-from console.ports.resolver import Resolver
+from console.ports.system.resolver import Resolver
 
 __all__ = ["Row", "TrialResult", "connection_test"]
 

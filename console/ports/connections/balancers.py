@@ -7,7 +7,7 @@ from console.cluster.identity import Nodes, pools, split
 from console.cluster.layout import NodeLine
 from console.cluster.snapshot import Health
 from console.cluster.views import BalancerView
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.row import LOOK_AT_IT, Failed, Skipped, Trial, Tries
 from console.ports.instances import PluginInstances
 from console.ports.protocols import BalancerPort, HealthCheck, JournalCopy, NotKept, ReadsBack

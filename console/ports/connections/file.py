@@ -8,12 +8,12 @@ from typing import Any
 
 import msgspec
 
-from console.ports.clusterfile import ClusterFile, ClusterFileError
+from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.connections.row import Failed
-from console.ports.error import OperatorError
 from console.ports.instances import PluginInstances
 from console.ports.plugins import Plugins
 from console.ports.secrets import KINDS, resolve
+from console.ports.system.error import OperatorError
 
 LEAST_BYTES = 64 * 2**20
 """Free space that the journal should have."""

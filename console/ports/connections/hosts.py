@@ -8,10 +8,10 @@ from functools import partial
 
 from console.cluster.text import whole
 from console.ports.connections.row import Attempt, Failed, Skipped, Trial, TrialResult, Tries
-from console.ports.hosts import Hops, forbidden, hops, round_trip_ms
+from console.ports.inspection.hosts import Hops, forbidden, hops, round_trip_ms
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Route, Shell, ShellError, Shells, TrustsHosts
-from console.ports.resolver import connect
+from console.ports.system.resolver import connect
 
 CLOCK_LIMIT_S = 3.0
 """Clocks further apart make logs hard to compare and leases unreliable."""

@@ -6,7 +6,7 @@ from functools import partial
 from console.cluster.identity import Nodes, split
 from console.cluster.snapshot import Health
 from console.cluster.views import MemberView
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.hosts import reached
 from console.ports.connections.row import Failed, Skipped, Trial, TrialResult, Tries
 from console.ports.instances import PluginInstances

@@ -8,7 +8,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
 from console.ports.connections.fix_hints import mend
 

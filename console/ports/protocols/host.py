@@ -4,7 +4,7 @@ from asyncio import StreamReader, StreamWriter
 from collections.abc import Sequence
 from typing import Literal, Protocol, runtime_checkable
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.views import HostView
 
 

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Protocol, runtime_checkable
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 
 
 class NotKept(Exception):

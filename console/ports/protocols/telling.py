@@ -3,7 +3,7 @@
 from datetime import datetime
 from typing import Literal, Protocol, runtime_checkable
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 
 
 class RawDocument(Immutable, kw_only=True):

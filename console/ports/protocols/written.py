@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Protocol, runtime_checkable
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 
 
 class WrittenCheck(Immutable, kw_only=True):

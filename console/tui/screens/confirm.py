@@ -8,7 +8,7 @@ from textual.content import Content
 from textual.screen import ModalScreen
 from textual.widgets import Button, Input
 
-from console.change.run import Confirmation
+from console.change.engine.run import Confirmation
 from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput

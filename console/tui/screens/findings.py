@@ -7,9 +7,9 @@ from textual.app import ComposeResult
 from textual.content import Content
 from textual.message import Message
 
+from console.cluster.assessment.next_step import next_step
+from console.cluster.diagnoses.finding import NextStep
 from console.cluster.diagnoses.requirements import check as requirements
-from console.cluster.finding import NextStep
-from console.cluster.next_step import next_step
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.text import count
 from console.tui.commands import bindings

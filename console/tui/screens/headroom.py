@@ -3,7 +3,7 @@
 from textual.content import Content
 
 from console.cluster.advice import advise
-from console.cluster.headroom import headroom
+from console.cluster.advice.headroom import headroom
 from console.tui.feed import Feed
 from console.tui.widgets.words import CHANGING, DOWN, QUIET, STRONG, UP, Cell, heading, line
 from console.tui.widgets.words import paragraph as wrapped

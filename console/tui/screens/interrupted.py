@@ -6,10 +6,10 @@ from typing import ClassVar, Literal
 from textual.app import ComposeResult
 from textual.content import Content
 
+from console.change.engine.reconcile import StepObservation, StepState
+from console.change.engine.run import Confirmation, Run
 from console.change.journal import JournalError, Unfinished
-from console.change.plan import PlanError
-from console.change.reconcile import StepObservation, StepState
-from console.change.run import Confirmation, Run
+from console.change.model.plan import PlanError
 from console.cluster.text import count
 from console.tui import shell_command as equivalent
 from console.tui.commands import bindings

@@ -10,10 +10,10 @@ from textual.content import Content
 
 from console.change.journal import JournalError
 from console.change.journal.history import done
-from console.change.timeline_document import export
+from console.change.reports.timeline_document import export
+from console.cluster.events.timeline import Entry, Incident, incidents, seen
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import count
-from console.cluster.timeline import Entry, Incident, incidents, seen
 from console.tui.commands import bindings
 from console.tui.feed import KEPT, Feed
 from console.tui.screens.dashboard.text import titled

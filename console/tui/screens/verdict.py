@@ -2,9 +2,9 @@
 
 from textual.content import Content
 
+from console.cluster.assessment.verdict import ALL_UP, Condition
 from console.cluster.snapshot import Answer, Result, Service, Tolerates
 from console.cluster.text import count
-from console.cluster.verdict import ALL_UP, Condition
 from console.tui.feed import Feed
 from console.tui.widgets.parts import TextBlock
 from console.tui.widgets.words import CHANGING, DOWN, QUIET, STRONG, UNKNOWN, UP, WARN, Cell, line, paragraph, span

@@ -4,8 +4,8 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from math import ceil, floor, log10
 
-from console.cluster.history import EVERY_S, KEPT_S
-from console.cluster.series import Point, Series
+from console.cluster.history.samples import EVERY_S, KEPT_S
+from console.cluster.history.series import Point, Series
 from console.tui.widgets.words import CHANGING, QUIET, STRONG, Cell
 
 LABEL = 6

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import overload
 
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.tui.widgets.words import CHANGING, DOWN, OFF, UNKNOWN, WARN, Cell
 
 WRONG = (DOWN, UNKNOWN, WARN)

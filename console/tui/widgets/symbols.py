@@ -1,9 +1,9 @@
 """Symbols, words and colours for all states; no state is shown by colour alone, and unknown has its own."""
 
-from console.change.events import EventKind, Outcome
+from console.change.model.events import EventKind, Outcome
+from console.cluster.analysis.whatif import Grade
+from console.cluster.assessment.topology import Domain
 from console.cluster.snapshot import Admin, Health, Member, MemberState, Severity
-from console.cluster.topology import Domain
-from console.cluster.whatif import Grade
 from console.tui.widgets.words import CHANGING, DOWN, OFF, QUIET, UNKNOWN, UP, WARN, Cell
 
 HEALTH = {Health.UP: Cell("● up", UP), Health.DOWN: Cell("■ down", DOWN), Health.UNKNOWN: Cell("? unknown", UNKNOWN)}

@@ -15,7 +15,7 @@ from textual.scroll_view import ScrollView
 from textual.strip import Strip
 from textual.timer import Timer
 
-from console.cluster.matching import matches, problem
+from console.cluster.base.matching import matches, problem
 from console.cluster.text import clean
 from console.tui.commands import bindings
 from console.tui.widgets.columns import Columns

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from rich.cells import cell_len
 from textual.content import Content
 
-from console.cluster import duration
+from console.cluster.base import duration
 from console.cluster.text import clean
 
 

@@ -7,12 +7,12 @@ import pytest
 
 from console.change.members.configuration_proofs import ConfigurationIs, Synced
 from console.change.members.operations import Reconfigure
-from console.change.operation import Wait
-from console.change.plan import Plan, PlanError
-from console.change.registry import action_named
+from console.change.model.operation import Wait
+from console.change.model.plan import Plan, PlanError
+from console.change.planning.registry import action_named
+from console.cluster.analysis.whatif import Grade
 from console.cluster.configuration import configuration
 from console.cluster.snapshot import Health, MemberState, Snapshot
-from console.cluster.whatif import Grade
 from tests.change.refusals import refusal, warned
 from tests.cluster.pictures import calm, primary_lost, unknown, with_member, with_members, with_spare
 

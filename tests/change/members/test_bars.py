@@ -4,13 +4,13 @@ from pathlib import Path
 
 import pytest
 
-from console.change.events import Outcome
-from console.change.plan import refusals
-from console.change.run import Confirmation
-from console.cluster.candidates import electable_after_step_down
+from console.change.engine.run import Confirmation
+from console.change.model.events import Outcome
+from console.change.model.plan import refusals
+from console.cluster.analysis.candidates import electable_after_step_down
 from console.session import Session
+from tests.change.engine.test_cluster_lock import finished
 from tests.change.memory_session import memory_session
-from tests.change.test_cluster_lock import finished
 
 
 async def carried_out(session: Session, action: str, target: str, **parameters: str | int) -> None:

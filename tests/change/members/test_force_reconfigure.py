@@ -6,11 +6,11 @@ from typing import Any
 import pytest
 
 from console.change.members.operations import ForceReconfigure
-from console.change.plan import Plan, PlanError
-from console.change.registry import ACTIONS, action_named
+from console.change.model.plan import Plan, PlanError
+from console.change.planning.registry import ACTIONS, action_named
+from console.cluster.analysis.whatif import Grade
 from console.cluster.merging.observation_store import judged
 from console.cluster.snapshot import Health, MemberState, PeerView, Snapshot
-from console.cluster.whatif import Grade
 from tests.change.refusals import refusal, warned
 from tests.cluster.pictures import calm, primary_lost, with_member
 

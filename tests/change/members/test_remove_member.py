@@ -7,11 +7,11 @@ import pytest
 
 from console.change.members.configuration_proofs import Outside
 from console.change.members.operations import Reconfigure
-from console.change.plan import Plan, PlanError
-from console.change.registry import action_named
+from console.change.model.plan import Plan, PlanError
+from console.change.planning.registry import action_named
+from console.cluster.analysis.whatif import Grade
 from console.cluster.configuration import configuration
 from console.cluster.snapshot import Health, MemberState, Snapshot, WriteConcern
-from console.cluster.whatif import Grade
 from tests.change.refusals import refusal, warned
 from tests.cluster.pictures import calm, primary_lost, with_member, with_members
 

@@ -6,8 +6,8 @@ import pytest
 
 from console.change.members.configuration_proofs import StaysSecondary
 from console.change.members.operations import Freeze, Reconfigure
-from console.change.plan import Plan, PlanError
-from console.change.registry import action_named
+from console.change.model.plan import Plan, PlanError
+from console.change.planning.registry import action_named
 from console.cluster.snapshot import Health, MemberState, Snapshot
 from tests.change.refusals import refusal
 from tests.cluster.pictures import calm, primary_lost, with_member

@@ -8,11 +8,11 @@ import pytest
 from console.change.members.election_proofs import CanHandOver, NewPrimary
 from console.change.members.operations import StepDown
 from console.change.members.step_down import PARAMETERS
-from console.change.plan import Plan, PlanError
-from console.change.registry import action_named
-from console.cluster.fresh import FRESH_S
+from console.change.model.plan import Plan, PlanError
+from console.change.planning.registry import action_named
+from console.cluster.analysis.whatif import Grade
+from console.cluster.base.freshness import FRESH_S
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
-from console.cluster.whatif import Grade
 from tests.cluster.pictures import calm, primary_lost, unknown, with_member, with_members
 
 

@@ -7,9 +7,9 @@ import pytest
 
 from console.change.members.election_proofs import CanHandOver, NewPrimary
 from console.change.members.operations import Reconfigure, StepDown
-from console.change.plan import Plan, PlanError
-from console.change.registry import action_named
-from console.cluster.fresh import FRESH_S
+from console.change.model.plan import Plan, PlanError
+from console.change.planning.registry import action_named
+from console.cluster.base.freshness import FRESH_S
 from console.cluster.snapshot import Snapshot
 from tests.change.refusals import refusal
 from tests.cluster.pictures import calm, with_member

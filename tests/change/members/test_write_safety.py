@@ -2,11 +2,11 @@
 
 import pytest
 
-from console.change.action import Value
-from console.change.plan import Plan
-from console.change.registry import action_named
+from console.change.model.action import Value
+from console.change.model.plan import Plan
+from console.change.planning.registry import action_named
+from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import ServiceState, Snapshot
-from console.cluster.whatif import Grade
 from tests.change.refusals import refusal, warned
 from tests.cluster.pictures import calm, with_member, with_node
 from tests.cluster.replica_sets import build_set, with_cut, with_default, with_locks, with_lost

@@ -8,18 +8,18 @@ import pytest
 import rfc8785
 
 from console.change.members.operations import StepDown
+from console.change.model.operation import Wait
+from console.change.model.plan import Plan, PlanError
 from console.change.nodes.operations import Resize, TurnService
 from console.change.nodes.proofs import ServiceIs, Spared
-from console.change.operation import Wait
-from console.change.plan import Plan, PlanError
-from console.change.plan_storage import decoded, encoded
+from console.change.planning.plan_storage import decoded, encoded
+from console.change.planning.registry import action_named
 from console.change.pools.operations import SetAdmin
-from console.change.registry import action_named
-from console.cluster.bytesize import ByteSize
-from console.cluster.fresh import FRESH_S
+from console.cluster.analysis.whatif import Grade
+from console.cluster.base.bytesize import ByteSize
+from console.cluster.base.freshness import FRESH_S
 from console.cluster.sizing import cache_for
 from console.cluster.snapshot import Admin, Balancer, Health, MemberState, ReplicaSet, ServiceState, Size, Snapshot
-from console.cluster.whatif import Grade
 from tests.change.refusals import warned
 from tests.cluster.pictures import calm, unknown, with_member, with_node, with_pools
 

@@ -5,13 +5,13 @@ from typing import Any
 
 import pytest
 
+from console.change.model.operation import Wait
+from console.change.model.plan import Plan
 from console.change.nodes.operations import TurnService
 from console.change.nodes.proofs import Rejoined
-from console.change.operation import Wait
-from console.change.plan import Plan
-from console.change.registry import action_named
+from console.change.planning.registry import action_named
+from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Admin, Health, MemberState, ReplicaSet, ServiceState, Snapshot
-from console.cluster.whatif import Grade
 from tests.change.refusals import refusal, warned
 from tests.cluster.pictures import (
     calm,

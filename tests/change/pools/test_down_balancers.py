@@ -5,11 +5,11 @@ from pathlib import Path
 
 import pytest
 
-from console.change import precondition
-from console.change.events import Outcome
-from console.change.plan_storage import decoded, encoded
-from console.change.registry import action_named
-from console.change.run import Confirmation, Run
+from console.change.engine import precondition
+from console.change.engine.run import Confirmation, Run
+from console.change.model.events import Outcome
+from console.change.planning.plan_storage import decoded, encoded
+from console.change.planning.registry import action_named
 from console.cluster.snapshot import Admin, Health
 from console.session import Session
 from plugins.memory import World

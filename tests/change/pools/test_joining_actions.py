@@ -5,14 +5,14 @@ from typing import Any
 
 import pytest
 
-from console.change.operation import Wait
-from console.change.plan import Plan, PlanError
+from console.change.model.operation import Wait
+from console.change.model.plan import Plan, PlanError
+from console.change.planning.registry import action_named
 from console.change.pools.join_proofs import Gone, Passes, ServesWell, Stands
 from console.change.pools.operations import AddServers, DeleteServers, SetAdmin, SetWeights
 from console.change.pools.proofs import WeightIs
-from console.change.registry import action_named
+from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Admin, Health, Snapshot
-from console.cluster.whatif import Grade
 from tests.cluster.pictures import (
     calm,
     unknown,

@@ -2,8 +2,8 @@
 
 import pytest
 
-from console.change.registry import action_named
-from console.cluster.fresh import FRESH_S
+from console.change.planning.registry import action_named
+from console.cluster.base.freshness import FRESH_S
 from tests.cluster.pictures import calm, with_server
 
 

@@ -5,12 +5,12 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from console.change.operation import Wait
-from console.change.plan import Check, Plan, PlanError, Step
+from console.change.model.operation import Wait
+from console.change.model.plan import Check, Plan, PlanError, Step
+from console.change.planning.registry import action_named
 from console.change.pools.operations import SetAdmin
-from console.change.registry import action_named
+from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Admin, Health, Snapshot
-from console.cluster.whatif import Grade
 from tests.cluster.pictures import calm, draining, unknown, with_backend, with_balancer, with_pools, with_server
 
 

@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
+from console.change.planning.registry import action_named
 from console.change.pools.reload import state_notes
-from console.change.registry import action_named
 from console.cluster.snapshot import Admin, Backend, Snapshot, WrittenLine
 from tests.cluster.pictures import calm, with_balancer, with_pools
 

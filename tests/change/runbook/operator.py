@@ -3,8 +3,8 @@
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
-from console.change.action import Value
-from console.change.run import Confirmation
+from console.change.engine.run import Confirmation
+from console.change.model.action import Value
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE, Answer, Asks, Moment, Task

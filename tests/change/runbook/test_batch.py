@@ -1,7 +1,7 @@
 """One action for several targets has the same parameters as for one."""
 
-from console.change.action import Value
-from console.change.registry import action_named
+from console.change.model.action import Value
+from console.change.planning.registry import action_named
 from console.change.runbook.batch import several
 from console.change.runbook.operator import Task
 from tests.cluster.pictures import calm

@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from console.change.cluster_lock import owner
-from console.change.events import Outcome
-from console.change.plan import PlanError
-from console.change.run import Confirmation
+from console.change.engine.cluster_lock import owner
+from console.change.engine.run import Confirmation
+from console.change.model.events import Outcome
+from console.change.model.plan import PlanError
 from console.change.runbook import approval as approving
 from console.change.runbook import stage
 from console.change.runbook.execution import RunbookRun

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from console.change.action import Value
+from console.change.model.action import Value
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.dry_run import dry_run
 from console.change.runbook.execution import RunbookRun

@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from console.change.action import Value
+from console.change.model.action import Value
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.conditions import CONDITIONS
 from console.change.runbook.dry_run import DryStage, check_plans, dry_run, together
 from console.change.runbook.library import BUNDLED, runbook_named, runbook_paths
-from console.cluster.whatif import Grade
+from console.cluster.analysis.whatif import Grade
 from tests.change.memory_session import memory_session
 from tests.tui.scripted import progress
 

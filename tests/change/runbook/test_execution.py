@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from console.change.plan import PlanError
-from console.change.run import Confirmation
+from console.change.engine.run import Confirmation
+from console.change.model.plan import PlanError
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import Moment, Task

@@ -15,7 +15,7 @@ from console.change.runbook.evidence import Evidence
 from console.change.runbook.evidence_reader import evidence
 from console.change.runbook.operator import Answer
 from console.change.runbook.report import markdown
-from console.cli.runbook_screens import as_page, drawn
+from console.cli.output.runbook_screens import as_page, drawn
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, begun, followed
 from tests.change.runbook.records import Told

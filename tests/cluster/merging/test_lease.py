@@ -3,9 +3,9 @@
 from dataclasses import replace
 from datetime import UTC, datetime
 
-from console.cluster.changes import changes
-from console.cluster.elections import Elections
+from console.cluster.events.changes import changes
 from console.cluster.layout import Layout
+from console.cluster.merging.elections import Elections
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Admin, Health, Hold, Lease, Member, SetChange, Snapshot
 from console.cluster.views import LeaseView, MemberView

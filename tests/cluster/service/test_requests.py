@@ -8,9 +8,12 @@ import pytest
 
 from console.change.pools import drain
 from console.change.runbook.conditions import CONDITIONS
-from console.cluster.changes import changes
+from console.cluster.analysis.whatif import Grade
+from console.cluster.assessment.next_step import next_step
+from console.cluster.assessment.topology import domains
+from console.cluster.assessment.verdict import verdict
+from console.cluster.events.changes import changes
 from console.cluster.merging.observation_store import judged
-from console.cluster.next_step import next_step
 from console.cluster.service.sight import bridge_gap
 from console.cluster.snapshot import (
     BalancerFacts,
@@ -25,9 +28,6 @@ from console.cluster.snapshot import (
     Snapshot,
     Traffic,
 )
-from console.cluster.topology import domains
-from console.cluster.verdict import verdict
-from console.cluster.whatif import Grade
 from tests.cluster.pictures import AT, calm, failing, unknown, with_balancer, with_frontend, with_pools, with_server
 
 SERVERS = ("app1", "app2", "app3")

@@ -4,7 +4,7 @@ import asyncio
 import json
 from urllib.parse import parse_qs, unquote
 
-from tests.plugins.http_server import read_request
+from tests.plugins.support.http_server import read_request
 
 TOKEN = "watchkeeper@pve!console=5a9f"
 MACHINE = "/api2/json/nodes/pve1/qemu/101"

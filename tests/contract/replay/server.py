@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import Any
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from tests.plugins.http_server import read_request
+from tests.plugins.support.http_server import read_request
 
 Handler = Callable[[str, tuple[str, ...], dict[str, str], Any], tuple[int, Any]]
 """Receives method, path, query and body; returns status and body."""

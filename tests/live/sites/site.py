@@ -19,7 +19,7 @@ SHELL = '''\
 
 import msgspec
 
-from plugins._local import LocalShell
+from plugins._shared.host.local import LocalShell
 
 
 class Here:

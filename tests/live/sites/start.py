@@ -10,7 +10,7 @@ import sys
 import time
 from pathlib import Path
 
-from console.ports.clusterfile import ClusterFile
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
 

@@ -11,7 +11,7 @@ from tests.live.sites.pools import balancer, three_servers
 from tests.live.sites.processes import free_port
 from tests.live.sites.site import Site, folder, with_set
 from tests.live.sites.sites import HERE, MEMBERS, PASSWORDS
-from tests.plugins.mongosh import typed
+from tests.plugins.support.mongosh import typed
 
 pytestmark = [pytest.mark.live, pytest.mark.timeout(600)]  # several commands in each test
 

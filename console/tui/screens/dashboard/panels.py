@@ -7,12 +7,12 @@ from math import ceil
 
 from textual.content import Content
 
-from console.cluster.history import EVERY_S, KEPT_S
-from console.cluster.series import Series, cluster_series
-from console.cluster.serving import alike
+from console.cluster.analysis.serving import alike
+from console.cluster.assessment.topology import domains, in_domains
+from console.cluster.assessment.verdict import Condition
+from console.cluster.history.samples import EVERY_S, KEPT_S
+from console.cluster.history.series import Series, cluster_series
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
-from console.cluster.topology import domains, in_domains
-from console.cluster.verdict import Condition
 from console.tui.feed import Feed
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.dashboard.layout import FRAME, GRAPHS

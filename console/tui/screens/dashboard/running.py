@@ -5,8 +5,8 @@ from typing import TYPE_CHECKING
 
 from textual.content import Content
 
-from console.change.events import Outcome
-from console.cluster.history import Sample
+from console.change.model.events import Outcome
+from console.cluster.history.samples import Sample
 from console.cluster.text import count
 from console.tui.feed import Feed
 from console.tui.runbook_driver import RunbookDriver
@@ -15,7 +15,7 @@ from console.tui.widgets.symbols import OUTCOME
 from console.tui.widgets.words import CHANGING, KEY, LOUD, QUIET, STRONG, Cell, line, paragraph, span
 
 if TYPE_CHECKING:
-    from console.change.run import Run
+    from console.change.engine.run import Run
 
 BAR = 12
 """The width of a progress bar."""

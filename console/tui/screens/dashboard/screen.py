@@ -12,7 +12,7 @@ from textual.containers import Container
 from textual.content import Content
 from textual.worker import WorkType
 
-from console.ports.error import OperatorError
+from console.ports.system.error import OperatorError
 from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.last_state import LastState, lines

@@ -2,8 +2,8 @@
 
 from collections.abc import Callable, Iterable
 
-from console.cluster.oplog import reach_s
-from console.cluster.serving import alike
+from console.cluster.analysis.oplog import reach_s
+from console.cluster.analysis.serving import alike
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, PoolMember, Snapshot, SpareMember
 from console.tui.widgets.chart import bar
 from console.tui.widgets.sheet import UNUSUAL, Column, LazyRows, Row, Sheet

@@ -6,8 +6,8 @@ from functools import lru_cache
 
 from textual.content import Content
 
-from console.cluster.changes import Change
-from console.cluster.next_step import next_step
+from console.cluster.assessment.next_step import next_step
+from console.cluster.events.changes import Change
 from console.cluster.snapshot import Finding, Health, Snapshot
 from console.tui.feed import Feed
 from console.tui.runbook_driver import RunbookDriver

@@ -15,12 +15,12 @@ from textual.screen import ModalScreen
 from textual.widgets import OptionList
 from textual.widgets.option_list import Option
 
-from console.change.action import Action, Value
 from console.change.members.step_down_to import successors
-from console.change.registry import action_named
+from console.change.model.action import Action, Value
+from console.change.planning.registry import action_named
 from console.change.runbook.batch import several
 from console.change.runbook.dry_run import dry_run
-from console.ports.error import OperatorError
+from console.ports.system.error import OperatorError
 from console.session import Session
 from console.tui import shell_command as equivalent
 from console.tui.commands import bindings

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from textual.content import Content
 
 from console.cluster.text import clean
-from console.ports.logs import LINES_LIMIT, Log, described
+from console.ports.inspection.logs import LINES_LIMIT, Log, described
 from console.ports.protocols import Level, LogRecord
 from console.tui.widgets.pager import LINE, Line, logged
 from console.tui.widgets.parts import Draw

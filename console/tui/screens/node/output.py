@@ -9,13 +9,13 @@ from textual.content import Content
 from textual.timer import Timer
 from textual.widgets import Input
 
-from console.cluster import duration
+from console.cluster.base import duration
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean, count
-from console.ports import logs, raw
-from console.ports.error import OperatorError
-from console.ports.logs import FOLLOW_EVERY_S, Log
-from console.ports.raw import Raw
+from console.ports.inspection import logs, raw
+from console.ports.inspection.logs import FOLLOW_EVERY_S, Log
+from console.ports.inspection.raw import Raw
+from console.ports.system.error import OperatorError
 from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.screens.dashboard.text import titled

@@ -10,10 +10,10 @@ from textual.containers import Container, VerticalScroll
 from textual.content import Content
 
 from console.change.journal import JournalError, PastChange, recent
-from console.cluster import duration
-from console.cluster.history import EVERY_S, KEPT_S
-from console.cluster.next_step import findings_about
-from console.cluster.series import KINDS, MEASURES, series
+from console.cluster.assessment.next_step import findings_about
+from console.cluster.base import duration
+from console.cluster.history.samples import EVERY_S, KEPT_S
+from console.cluster.history.series import KINDS, MEASURES, series
 from console.cluster.snapshot import Snapshot
 from console.tui.commands import bindings
 from console.tui.feed import Feed

@@ -5,7 +5,7 @@ from typing import TypeVar
 
 from textual.content import Content
 
-from console.cluster.oplog import reach_s
+from console.cluster.analysis.oplog import reach_s
 from console.cluster.snapshot import (
     AppServer,
     Balancer,

@@ -1,9 +1,9 @@
 """Safeguards of a run that the operator can overrule in the plan screen, by typing a name."""
 
-from console.change.plan import Plan
-from console.change.registry import action_named
-from console.cluster.duration import span
-from console.cluster.immutable import Immutable
+from console.change.model.plan import Plan
+from console.change.planning.registry import action_named
+from console.cluster.base.duration import span
+from console.cluster.base.immutable import Immutable
 from console.session import Session
 
 

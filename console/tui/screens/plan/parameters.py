@@ -7,8 +7,8 @@ from textual.app import ComposeResult
 from textual.containers import Horizontal, Vertical
 from textual.widgets import Input
 
-from console.change.action import Action, Value
-from console.change.plan import Plan, PlanError
+from console.change.model.action import Action, Value
+from console.change.model.plan import Plan, PlanError
 from console.session import Session
 from console.tui.screens.plan.setting_field import SettingField, titles
 from console.tui.widgets.parts import TextBlock

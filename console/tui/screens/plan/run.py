@@ -8,9 +8,9 @@ from textual.containers import VerticalScroll
 from textual.content import Content
 from textual.screen import Screen
 
-from console.change.events import Event, Outcome
-from console.change.plan import Plan
-from console.change.run import Run
+from console.change.engine.run import Run
+from console.change.model.events import Event, Outcome
+from console.change.model.plan import Plan
 from console.tui.commands import Command, bindings
 from console.tui.feed import Feed
 from console.tui.keymap import keymap_of

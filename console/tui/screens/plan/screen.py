@@ -12,12 +12,12 @@ from textual.geometry import Size
 from textual.reactive import reactive
 from textual.widgets import Button, Input
 
-from console.change.action import Value
-from console.change.plan import PlanError
-from console.change.registry import action_named
-from console.change.run import Confirmation, Run
+from console.change.engine.run import Confirmation, Run
+from console.change.model.action import Value
+from console.change.model.plan import PlanError
+from console.change.planning.registry import action_named
+from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Snapshot
-from console.cluster.whatif import Grade
 from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
 from console.tui.feed import Feed

@@ -5,7 +5,7 @@ from textual.containers import Horizontal
 from textual.content import Content
 from textual.widgets import Input
 
-from console.change.action import Parameter, Setting
+from console.change.model.action import Parameter, Setting
 from console.tui.widgets.parts import TextBlock
 from console.tui.widgets.text_field import TextField
 from console.tui.widgets.words import QUIET, Cell, line

@@ -2,8 +2,8 @@
 
 from textual.content import Content
 
-from console.change.plan import Check, Plan
-from console.cluster.whatif import Grade, Impact, Standing
+from console.change.model.plan import Check, Plan
+from console.cluster.analysis.whatif import Grade, Impact, Standing
 from console.tui import shell_command as equivalent
 from console.tui.screens.plan.override import Override
 from console.tui.widgets.symbols import GRADE

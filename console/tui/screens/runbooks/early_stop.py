@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from textual.content import Content
 
 from console.change.runbook.dry_run import DryStage
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.tui.widgets.words import WARN, Cell, paragraph
 
 NAMED_MOST = 4

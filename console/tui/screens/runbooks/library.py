@@ -18,8 +18,8 @@ from console.change.runbook.library import runbook_paths
 from console.change.runbook.progress import Progress, progress
 from console.cluster.snapshot import Approval
 from console.cluster.text import clean, count
-from console.ports.error import OperatorError
 from console.ports.protocols import Refused, Unclear
+from console.ports.system.error import OperatorError
 from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
 from console.tui.feed import Feed

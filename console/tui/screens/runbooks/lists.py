@@ -5,7 +5,7 @@ from pathlib import Path
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.estimate import Estimate
 from console.change.runbook.progress import Progress
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Approval
 from console.tui.widgets.sheet import Column
 from console.tui.widgets.words import DOWN, QUIET, WARN, Cell, span

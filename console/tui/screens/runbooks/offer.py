@@ -2,7 +2,7 @@
 
 import time
 
-from console.change.plan import Plan, PlanError
+from console.change.model.plan import Plan, PlanError
 from console.change.runbook.operator import Asks
 from console.session import Session
 from console.tui.screens.plan.screen import EXPIRES_S

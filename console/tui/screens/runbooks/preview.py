@@ -9,7 +9,7 @@ from textual.content import Content
 from textual.message import Message
 from textual.widgets import Button, Input
 
-from console.change.action import Value
+from console.change.model.action import Value
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.dry_run import DryStage, dry_run
 from console.change.runbook.parameters import ParameterTable

@@ -4,8 +4,8 @@ from collections.abc import Mapping, Sequence
 
 from textual.content import Content
 
-from console.change.action import Value
 from console.change.journal import JournalError
+from console.change.model.action import Value
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryStage, together
 from console.change.runbook.estimate import estimate

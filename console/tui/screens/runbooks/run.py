@@ -8,7 +8,7 @@ from textual.content import Content
 from textual.screen import Screen
 from textual.widgets import Button, Input
 
-from console.change.run import Confirmation
+from console.change.engine.run import Confirmation
 from console.change.runbook.operator import CONTINUE, Answer, Asks, Way
 from console.cluster.text import clean
 from console.tui.commands import bindings

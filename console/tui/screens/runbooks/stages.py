@@ -4,12 +4,12 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from textual.content import Content
 
-from console.change.action import Value
+from console.change.model.action import Value
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryStage
 from console.change.runbook.format import TARGET, StageTable, filled
 from console.change.runbook.progress import Progress
-from console.cluster.immutable import Immutable
+from console.cluster.base.immutable import Immutable
 from console.tui.screens.plan.text import verdict
 from console.tui.widgets.words import CHANGING, DOWN, OFF, QUIET, STRONG, UP, Cell, heading, line, paragraph
 

@@ -8,7 +8,7 @@ from typing import Any
 from textual.content import Content
 from textual.screen import Screen
 
-from console.change.events import EventKind
+from console.change.model.events import EventKind
 from console.change.runbook.operator import Asks, Moment
 from console.change.runbook.target import check, facts
 from console.cluster.snapshot import Snapshot

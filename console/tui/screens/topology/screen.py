@@ -6,8 +6,8 @@ from textual.app import ComposeResult
 from textual.containers import Container
 from textual.content import Content
 
+from console.cluster.assessment.topology import domains
 from console.cluster.snapshot import Snapshot
-from console.cluster.topology import domains
 from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.nodes_view import NodesView

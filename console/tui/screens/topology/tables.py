@@ -4,8 +4,7 @@ from collections.abc import Callable, Iterator
 
 from msgspec.structs import replace
 
-from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot
-from console.cluster.topology import (
+from console.cluster.assessment.topology import (
     Domain,
     differing_peers,
     domains,
@@ -15,6 +14,7 @@ from console.cluster.topology import (
     server_contradiction,
     sync_source,
 )
+from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot
 from console.tui.screens.dashboard.tables import (
     COLUMNS_OF_BALANCERS,
     LOADING,

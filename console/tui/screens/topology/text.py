@@ -2,8 +2,8 @@
 
 from textual.content import Content
 
+from console.cluster.assessment.topology import Domain, member_contradiction, server_contradiction
 from console.cluster.snapshot import AppServer, Balancer, Member, Snapshot
-from console.cluster.topology import Domain, member_contradiction, server_contradiction
 from console.tui.screens.dashboard.tables import opinion
 from console.tui.widgets.symbols import HEALTH, SEVERITY, admin_and_check, lost, member_state
 from console.tui.widgets.words import QUIET, WARN, Cell, heading, line, padded, paragraph, span

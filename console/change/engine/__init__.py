@@ -1,0 +1,1 @@
+"""Executes, resumes and rolls back plans."""

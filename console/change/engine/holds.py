@@ -1,0 +1,96 @@
+"""Records for all consoles which servers are out of service and why, and which members cannot be elected."""
+
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+
+from console.change.engine.cluster_lock import ClusterLock, LockLost, owner
+from console.change.engine.live_cluster import LiveCluster
+from console.change.engine.run import Run
+from console.change.members.operations import Freeze, StepDown
+from console.change.model.plan import Holding, Plan
+from console.change.nodes.operations import TurnService
+from console.cluster.snapshot import Admin, Hold
+from console.ports.protocols import LeaseStore, Refused, Unclear
+
+
+async def record_holds(run: Run, cluster: LiveCluster, lock: ClusterLock, *, rolled_back: bool) -> str:
+    """Record holds and frozen members in the replica set; return what to add to the outcome. Raises JournalError.
+
+    If the set cannot store them, the plan is not rolled back: the journal has them.
+    """
+    ready = run.plan.hold is not None and run.plan.hold.admin is Admin.READY
+    if run.plan.action in ("ready", "start") and ready and not rolled_back:
+        cluster.watch.settle(run.plan.target)  # a drain that was lost in a reload is no longer wanted
+    store = None if lock.degraded else cluster.lease_store
+    held = await _record_hold(run, cluster, lock, store, rolled_back)
+    return held + await _record_bars(run, lock, store, rolled_back)
+
+
+async def _record_hold(
+    run: Run, cluster: LiveCluster, lock: ClusterLock, store: LeaseStore | None, rolled_back: bool
+) -> str:
+    holding, target, reason = run.plan.hold, run.plan.target, run.confirmation.reason
+    if holding is None or (rolled_back and holding.admin is Admin.READY):
+        return ""
+    if rolled_back:
+        holding = Holding(admin=Admin.READY)
+    if store and not run.plan.steps and (other := await _existing_hold(store, target, holding)):
+        return f"; {other.admin} set by {other.owner} at {other.since:%H:%M:%S} UTC: {other.reason}"
+    since = datetime.now(UTC)
+    until = None if holding.for_s is None else since + timedelta(seconds=holding.for_s)
+    hold = Hold(
+        target=target,
+        admin=holding.admin,
+        owner=owner(),
+        reason=reason,
+        since=since,
+        until=until,
+        stopped=holding.stopped,
+    )
+    ready = holding.admin is Admin.READY
+    detail = {"admin": holding.admin, "owner": hold.owner, "until": until and until.isoformat()}
+    kind = "hold.ended" if ready else "hold.begun"
+    await cluster.journal.append(kind, run=run.id, action=run.plan.action, target=target, reason=reason, detail=detail)
+    if store is None:
+        return ""
+    try:
+        await lock.check()
+        await (store.let_go(target) if ready else store.hold(hold))
+    except (Refused, Unclear, LockLost) as problem:
+        what = "end of the hold" if ready else "hold"
+        return f"; the {what} was recorded in the local journal only, other consoles will not show it: {problem}"
+    return "" if until is None else f"; hold until {until:%Y-%m-%d %H:%M} UTC"
+
+
+async def _record_bars(run: Run, lock: ClusterLock, store: LeaseStore | None, rolled_back: bool) -> str:
+    bars = list(_bars(run.plan, rolled_back))
+    if store is None or not bars:
+        return ""
+    try:
+        await lock.check()
+        for address, seconds in bars:
+            until = datetime.now(UTC) + timedelta(seconds=seconds) if seconds else None
+            await store.bar(address, until)
+    except (Refused, Unclear, LockLost) as problem:
+        return f"; other consoles will not show which member cannot be elected: {problem}"
+    return ""
+
+
+def _bars(plan: Plan, rolled_back: bool) -> Iterator[tuple[str, int]]:
+    """(address, seconds) of members that cannot be elected for that time; 0: can be elected again."""
+    ops = [step.op for step in plan.steps]
+    if any(isinstance(op, TurnService) for op in ops):
+        return  # a restart ends the freeze
+    for op in ops:
+        if isinstance(op, Freeze):
+            yield op.address, 0 if rolled_back else op.seconds
+        elif isinstance(op, StepDown) and not rolled_back:
+            yield op.address, op.period_s
+
+
+async def _existing_hold(store: LeaseStore, target: str, holding: Holding) -> Hold | None:
+    """The hold of a server that is already in the requested state: another operator's hold is kept."""
+    if holding.admin is Admin.READY or holding.for_s is not None:
+        return None
+    kept = (await store.look()).holds
+    return next((hold for hold in kept if (hold.target, hold.admin) == (target, holding.admin)), None)

@@ -1,0 +1,31 @@
+"""The parts of a cluster that a run uses: plugins, snapshots, journal and lease."""
+
+from typing import Any
+
+from console.change.engine.run import Run
+from console.change.journal import Journal
+from console.cluster.base.immutable import Immutable
+from console.ports.config.clusterfile import SafetyTable
+from console.ports.instances import PluginInstances
+from console.ports.protocols import LeaseStore
+from console.ports.watch.polling import Watch
+
+
+class LiveCluster(Immutable, kw_only=True):
+    """One connected cluster that can be changed."""
+
+    reach: PluginInstances
+    watch: Watch
+    journal: Journal
+    lease_store: LeaseStore | None
+    """None: there is no lease, and only the lock of this machine applies."""
+    safety: SafetyTable
+    secrets: tuple[str, ...] = ()
+    """Masked in the log lines that a run shows."""
+
+    async def record(self, run: Run, kind: str, **fields: Any) -> None:
+        """Write one record of a run to the journal. Raises JournalError."""
+        plan = run.plan
+        await self.journal.append(
+            kind, run=run.id, action=plan.action, target=plan.target, plan_hash=plan.hash, **fields
+        )

@@ -1,0 +1,35 @@
+"""Evaluates the proof of a running step, with what one snapshot cannot show: old workers, and a service that exits."""
+
+import time
+
+from console.change.engine.live_cluster import LiveCluster
+from console.change.model.proof import Proof, ProofResult
+from console.change.nodes.failed_start import ExitDetector
+from console.change.pools.proofs import NoSessions
+from console.change.pools.session_wait import SessionWait
+from console.ports.inspection.raw import without
+
+
+class ProofReader:
+    """The repeated evaluation of one proof, on data read after `began_s` only."""
+
+    def __init__(
+        self, proof: Proof, cluster: LiveCluster, began_s: float, deadline_s: float, start: ExitDetector | None = None
+    ) -> None:
+        self.service_exited = False
+        self._proof = proof
+        self._cluster = cluster
+        self._began_s = began_s
+        self._start = start
+        self._sessions = SessionWait(proof, cluster.reach, deadline_s) if isinstance(proof, NoSessions) else None
+
+    async def evaluate(self, *, sessions_ended: bool = False) -> ProofResult:
+        """The present result; with `sessions_ended`, the operator has accepted that requests fail."""
+        snapshot, since_s = self._cluster.watch.snapshot(), time.monotonic() - self._began_s
+        if self._sessions:
+            return await self._sessions.evaluate(snapshot, since_s, sessions_ended=sessions_ended)
+        result = self._proof.look(snapshot, since_s)
+        if self._start and (failure := self._start.describe_exit(snapshot)) and not result.holds:
+            self.service_exited = True
+            return ProofResult(False, without(self._cluster.secrets, failure), final=True)
+        return result

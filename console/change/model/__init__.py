@@ -1,0 +1,1 @@
+"""The values of a change: action, plan, operation, proof and event."""

@@ -1,0 +1,50 @@
+"""Events of a run, as the screen, the command line and the journal read them."""
+
+from datetime import datetime
+from enum import StrEnum
+
+from console.cluster.base.immutable import Immutable
+
+
+class EventKind(StrEnum):
+    """Kinds of events; part of the command-line interface."""
+
+    REFUSED = "refused"
+    DOING = "doing"
+    PROVED = "proved"
+    FAILED = "failed"
+    UNDOING = "undoing"
+    UNDONE = "undone"
+    DONE = "done"
+    UNKNOWN = "unknown"
+
+
+class Outcome(StrEnum):
+    """How a run ended; UNKNOWN is neither failed nor done until the cluster has been read again."""
+
+    REFUSED = "refused"
+    DONE = "done"
+    FAILED = "failed"
+    """Failed and completely rolled back."""
+    UNKNOWN = "unknown"
+    """Failed and not completely rolled back, or the result cannot be observed."""
+    PARTIAL = "partial"
+    """Stopped between two steps; completed steps remain and were verified."""
+
+
+def sentences(first: str, second: str) -> str:
+    """Join two sentences; the first may already end with a full stop."""
+    return f"{first.removesuffix('.')}. {second}"
+
+
+class Event(Immutable, kw_only=True):
+    """One thing that happened in a run."""
+
+    at: datetime
+    run: str
+    kind: EventKind
+    step: int | None
+    """Counted from 1; None for the run as a whole."""
+    says: str
+    choices: tuple[str, ...] = ()
+    """The run waits for one of these answers, given with `Run.decide`."""

@@ -1,0 +1,189 @@
+"""A plan is data without branches: checks, then steps, each with an operation, its proof and its rollback.
+
+What the operator reads, rehearses, runs, rolls back and audits is the same value with one hash.
+"""
+
+import hashlib
+import shlex
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from difflib import SequenceMatcher
+
+import rfc8785
+from msgspec import field
+
+from console.change.model.operation import Op
+from console.change.model.proof import Proof
+from console.cluster.analysis.whatif import Grade, Impact
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Admin
+from console.ports.system.error import OperatorError
+
+
+class PlanError(OperatorError):
+    """No plan can be made (unknown target or parameter); the message names the nearest valid one."""
+
+
+class Check(Immutable, kw_only=True):
+    """One condition for the first operation: what was tested (`says`), found (`value`) and expected (`limit`)."""
+
+    says: str
+    ok: bool
+    value: str
+    limit: str
+    warns: bool = False
+    """A failure is only a warning."""
+
+    @property
+    def expected(self) -> str:
+        """The limit; if the check has passed, without the fix that may follow a semicolon."""
+        return self.limit.partition("; ")[0] if self.ok else self.limit
+
+
+class Step(Immutable, kw_only=True):
+    """One operation, its proof and its rollback."""
+
+    does: str
+    op: Op
+    proof: Proof
+    expects: Proof | None = None
+    """Must hold right before the operation; otherwise the step is not started."""
+    undo: Op | None = None
+    undone: Proof | None = None
+    """Must hold after the rollback."""
+    undo_says: str = ""
+    """Why the step cannot be rolled back, if `undo` is None; what the rollback does, if only `undone` is None."""
+    patience_s: float = 15.0
+    """Timeout for the proof."""
+    steady_s: float = 0.0
+    """Time for which the proof must keep holding."""
+    asks: tuple[str, ...] = ()
+    """Choices for the operator at the timeout; empty: the plan is rolled back."""
+    stops_rollback: bool = False
+    """If the rollback of this step fails, earlier steps are not rolled back."""
+    ends: Op | None = None
+    """Operation of the choice `end-sessions`."""
+    command: str = ""
+    """The exact command, filled in by the plugin that would send it."""
+
+    @property
+    def unsettles(self) -> bool:
+        """Causes an election or a reconfiguration, which must not happen twice in a short time."""
+        return bool(getattr(self.op, "unsettles", False))
+
+
+class Holding(Immutable, kw_only=True):
+    """The hold that is recorded for the target when its plan is done."""
+
+    admin: Admin
+    """READY: ends an earlier hold."""
+    for_s: float | None = None
+    """None: until the server is set to ready."""
+    stopped: bool = False
+    """The service is stopped, too: `start` ends the hold."""
+
+
+class Plan(Immutable, kw_only=True):
+    """What an action would do to one target, made from one snapshot."""
+
+    action: str
+    target: str
+    parameters: Mapping[str, str | int | float] = field(default_factory=dict)
+    title: str
+    cluster: str
+    checks: tuple[Check, ...] = ()
+    steps: tuple[Step, ...] = ()
+    impact: Impact
+    fingerprint: tuple[tuple[str, str], ...] = ()
+    """The state that it was made from: (what, value). If the state has changed, the plan is refused."""
+    notes: tuple[str, ...] = ()
+    """Facts to know before confirming, such as what a drain does not stop."""
+    hold: Holding | None = None
+    """None: no hold is recorded."""
+
+    @property
+    def unsettles(self) -> bool:
+        """Whether any step causes an election or a reconfiguration."""
+        return any(step.unsettles for step in self.steps)
+
+    @property
+    def hash(self) -> str:
+        """Identity of the steps and of the state that they were made from: 16 hex digits."""
+        return _digest(
+            {
+                "action": self.action,
+                "target": self.target,
+                "parameters": dict(self.parameters),
+                "steps": [[step.does, step.command, step.proof.says, step.patience_s] for step in self.steps],
+                "fingerprint": [list(pair) for pair in self.fingerprint],
+            }
+        )
+
+    @property
+    def fingerprint_hash(self) -> str:
+        """Identity of the state alone."""
+        return _digest([list(pair) for pair in self.fingerprint])
+
+    @property
+    def refusals(self) -> tuple[Check, ...]:
+        """Failed checks; a plan with any is not run."""
+        return tuple(check for check in self.checks if not check.ok and not check.warns)
+
+    @property
+    def warned(self) -> bool:
+        """The impact is safe, but a check has failed, at least with a warning: then it is not called safe."""
+        return self.impact.grade is Grade.SAFE and not all(check.ok for check in self.checks)
+
+    @property
+    def confirm_words(self) -> str | None:
+        """What must be typed: nothing for a safe plan, the target for a degraded one, the cluster for an unsafe one."""
+        words = {Grade.SAFE: None, Grade.DEGRADED: self.target, Grade.UNSAFE: self.cluster}
+        return words[self.impact.grade]
+
+    @property
+    def confirm_option(self) -> str:
+        """The option of the command line that confirms it."""
+        return "--yes" if self.confirm_words is None else f"--confirm {shlex.quote(self.confirm_words)}"
+
+    def difference(self, other: "Plan") -> str:
+        """How the state of `other` differs from that of this plan, as text; if it is the same, how the steps differ."""
+        before, after = dict(self.fingerprint), dict(other.fingerprint)
+        moved = [
+            f"{what} was {before.get(what, 'absent')}, is {after.get(what, 'absent')}"
+            for what in sorted(before.keys() | after.keys())
+            if before.get(what) != after.get(what)
+        ]
+        return "; ".join(moved or _changed_steps(self.steps, other.steps)) or "the parameters of the plan have changed"
+
+
+def _changed_steps(before: Sequence[Step], after: Sequence[Step]) -> Iterator[str]:
+    """Each step that was removed, added or changed."""
+    names = [step.does for step in before], [step.does for step in after]
+    for change, first, last, start, end in SequenceMatcher(None, *names, autojunk=False).get_opcodes():
+        if change == "equal":
+            for number, (was, now) in enumerate(zip(before[first:last], after[start:end], strict=True), start + 1):
+                yield from (f"step {number} ({now.does}): {changed}" for changed in _changed_parts(was, now))
+            continue
+        yield from (f"step {number} was removed: {before[number - 1].does}" for number in range(first + 1, last + 1))
+        yield from (f"step {number} is new: {after[number - 1].does}" for number in range(start + 1, end + 1))
+
+
+def _changed_parts(was: Step, now: Step) -> Iterator[str]:
+    old, new = was.command.splitlines(), now.command.splitlines()
+    if old != new:
+        gone, added = [one for one in old if one not in new], [one for one in new if one not in old]
+        if not gone and not added:  # only their order differs
+            gone, added = old, new
+        yield f"command was {', '.join(gone) or 'absent'}, is {', '.join(added) or 'absent'}"
+    if was.proof.says != now.proof.says:
+        yield f"proof was {was.proof.says}, is {now.proof.says}"
+    if was.patience_s != now.patience_s:
+        yield f"timeout was {was.patience_s:g} s, is {now.patience_s:g} s"
+
+
+def refusals(checks: Iterable[Check]) -> str:
+    """Failed checks as one text."""
+    return "; ".join(f"{check.says}: {check.value} (expected: {check.limit})" for check in checks)
+
+
+def _digest(value: object) -> str:
+    return hashlib.sha256(rfc8785.dumps(value)).hexdigest()[:16]  # type: ignore[arg-type]

@@ -1,0 +1,1 @@
+"""Makes, predicts, stores and reverses plans."""

@@ -1,0 +1,97 @@
+"""Makes the complete plan of an action: with the checks that apply to every action, and the exact commands."""
+
+from collections.abc import Iterator, Mapping
+
+from msgspec.structs import replace
+
+from console.change.model.action import Value
+from console.change.model.plan import Check, Plan, PlanError
+from console.change.planning.registry import TARGETLESS, action_named
+from console.cluster.identity import find_neighbours
+from console.cluster.snapshot import Snapshot
+from console.cluster.text import count, form, listed
+from console.ports.instances import PluginInstances
+from console.ports.protocols import Refused
+
+ELECTIONS_MOST = 2
+"""Elections in the last minute above which no further election is caused."""
+TAKING_OUT = frozenset({"drain", "maint", "remove-server", "stop", "restart", "resize"})
+"""Actions after or during which an operator expects that a machine gets no requests."""
+NEIGHBOURS_NAMED = 5
+
+
+def make_plan(
+    reach: PluginInstances, snapshot: Snapshot, name: str, target: str, parameters: Mapping[str, Value]
+) -> Plan:
+    """What an action would do in an observed or predicted snapshot. Raises PlanError."""
+    action = action_named(name)
+    if not target and name not in TARGETLESS:
+        raise PlanError(f"{name} needs a target; there are: {', '.join(action.targets(snapshot)) or 'none'}")
+    plan = action.plan(snapshot, target, action.values(parameters))
+    plan = replace(
+        plan, checks=(*plan.checks, *_common_checks(snapshot, plan)), notes=(*_hold_notes(snapshot, plan), *plan.notes)
+    )
+    plan = _name_neighbours(snapshot, plan)
+    try:
+        steps = tuple(replace(step, command=step.op.command(reach)) for step in plan.steps)
+    except Refused as refusal:
+        can_be_sent = Check(says="commands for all steps", ok=False, value=str(refusal), limit="supported")
+        return replace(plan, checks=(*plan.checks, can_be_sent))
+    return replace(plan, steps=steps)
+
+
+def _name_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
+    """Add the other nodes with the target's address that keep serving: a warning if they do so in other backends."""
+    server = snapshot.app_server(plan.target)
+    if server is None or plan.action not in TAKING_OUT:
+        return plan
+    serving = {
+        other.name: backends
+        for other in find_neighbours(server, snapshot.app_servers)
+        if (backends := {entry.backend for entry in other.pools if entry.serving})
+    }
+    if not serving:
+        return plan
+    names = [f"{name} ({', '.join(sorted(backends))})" for name, backends in serving.items()]
+    if len(names) > NEIGHBOURS_NAMED:
+        names[NEIGHBOURS_NAMED:] = [count(len(names) - NEIGHBOURS_NAMED, "other node")]
+    fact = f"{listed(names)} {form(len(serving), 'keeps', 'keep')} serving"
+    own = {entry.backend for entry in server.pools}
+    if all(backends & own for backends in serving.values()):  # several instances of one application
+        return replace(plan, notes=(*plan.notes, f"{fact} at the address of {server.name}."))
+    fix = "take them out too, or give the machine one node without `port` in the cluster file"
+    says = f"other nodes with the address of {server.name}"
+    check = Check(says=says, ok=False, value=fact, limit=f"none in service; {fix}", warns=True)
+    return replace(plan, checks=(*plan.checks, check))
+
+
+def _hold_notes(snapshot: Snapshot, plan: Plan) -> Iterator[str]:
+    """Who has taken the target out of service, and why: somebody may be working on it."""
+    for hold in snapshot.holds:
+        if hold.target == plan.target and plan.steps:
+            since = f"{hold.since:%Y-%m-%d %H:%M} UTC"
+            yield f"{hold.target} is out of service ({hold.admin}) since {since}, by {hold.owner}: {hold.reason}"
+
+
+def _common_checks(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
+    """Checks for every plan: no other change is running, the target is known, and the replica set is stable."""
+    checks = []
+    if (lease := snapshot.lease) and not lease.ours:
+        value = f"{lease.says} by {lease.owner} (run {lease.run}, {snapshot.lease_says})"
+        checks.append(Check(says="other running changes", ok=False, value=value, limit="none", warns=True))
+    if (node := snapshot.node(plan.target)) and node.unclear:
+        says = f"member or pool server of {node.name}"
+        checks.append(Check(says=says, ok=False, value=node.unclear, limit="exactly one"))
+    if snapshot.lease_reason:
+        checks.append(Check(says="lease", ok=False, value=snapshot.lease_reason, limit="available", warns=True))
+    if plan.unsettles:
+        elections = snapshot.replica_set.elections_last_minute
+        checks.append(
+            Check(
+                says="elections in the last minute",
+                ok=elections <= ELECTIONS_MOST,
+                value=str(elections),
+                limit=f"at most {ELECTIONS_MOST}",
+            )
+        )
+    return tuple(checks)

@@ -1,0 +1,95 @@
+"""What an operator has left changed: servers out of service, stopped nodes, frozen members and interrupted changes."""
+
+from collections.abc import Collection, Iterable, Iterator
+from datetime import datetime
+
+from console.change.engine.cluster_lock import owner
+from console.change.engine.run import Run
+from console.change.journal import PastChange, operator
+from console.change.model.events import EventKind, Outcome
+from console.change.model.operation import Op, Wait
+from console.change.model.plan import Plan
+from console.change.nodes.operations import TurnService
+from console.change.pools.operations import SetAdmin
+from console.cluster.snapshot import Admin, Hold, ServiceState, Snapshot
+
+STAYS = {"drain": "drained", "maint": "in maintenance", "stop": "stopped", "freeze": "frozen"}
+"""Actions whose effect lasts until the operator ends it, and the state that they leave."""
+ENDS = ("ready", "start", "unfreeze")
+UNTIL = "until you resume or roll back this run: press u after the next start"
+
+
+def remaining(changes: Iterable[PastChange], snapshot: Snapshot, stopped: Collection[str] = ()) -> tuple[str, ...]:
+    """One line for each change of this operator that is still in effect; `changes` has the newest first.
+
+    `stopped` has the runs that were stopped between two steps and can be resumed.
+    """
+    return tuple(_remaining(changes, snapshot, stopped))
+
+
+def left_by(run: Run) -> str:
+    """What a run leaves if it is stopped during its current step, or was; empty if nothing, or if it completes."""
+    if run.outcome is Outcome.UNKNOWN:
+        return f"{run.plan.title}: the result is unknown; press u after the next start"
+    rolls_back = any(event.kind is EventKind.UNDOING for event in run.events)
+    if run.outcome not in (None, Outcome.PARTIAL) or rolls_back:
+        return ""
+    sent = [step.op for step in run.plan.steps[: run.step] if not isinstance(step.op, Wait)]
+    if not sent or (run.step == len(run.plan.steps) and sent[-1] is run.plan.steps[-1].op):
+        return ""
+    state = _state_after(run.plan, sent)
+    return f"{run.plan.target} stays {state} {UNTIL}" if state else f"{run.plan.title}: incomplete {UNTIL}"
+
+
+def _state_after(plan: Plan, sent: Iterable[Op]) -> str:
+    """The state of the target after these operations; empty if it is in service or another property was changed."""
+    service, admin = "", ""
+    for op in sent:
+        if isinstance(op, TurnService) and op.node == plan.target:
+            service = STAYS.get(op.verb, "")
+        elif isinstance(op, SetAdmin):
+            admin = STAYS.get(op.states[-1][1], "")
+    return service or admin
+
+
+def _remaining(changes: Iterable[PastChange], snapshot: Snapshot, stopped: Collection[str]) -> Iterator[str]:
+    seen: set[str] = set()
+    for change in changes:
+        if change.cluster != snapshot.cluster:
+            continue
+        since = _clock(change.at, snapshot.at)
+        left = change.outcome in ("interrupted", "unknown") or change.run in stopped
+        if left and change.who == operator():
+            yield f"{change.what} of {since} UTC is not finished ({change.outcome})"
+        if change.outcome != "done" or change.does not in (*STAYS, *ENDS) or change.target in seen:
+            continue
+        seen.add(change.target)
+        hold = next((hold for hold in snapshot.holds if hold.target == change.target), None)
+        ours = change.who == operator() and (hold is None or hold.owner == owner())
+        if ours and change.does in STAYS and _in_effect(change, snapshot):
+            until = _until(change, hold, snapshot)
+            ends = f", until {_clock(until, snapshot.at)}" if until else ""
+            yield f"{change.target} stays {STAYS[change.does]} since {since}{ends} UTC"
+
+
+def _in_effect(change: PastChange, snapshot: Snapshot) -> bool:
+    """Whether the change is still seen; if the state is unknown, it counts as changed."""
+    if change.does == "freeze":
+        return _until(change, None, snapshot) is not None
+    if change.does == "stop":
+        node = snapshot.node(change.target)
+        return node is not None and node.service is not ServiceState.RUNNING
+    server = snapshot.app_server(change.target)
+    return server is not None and bool(server.admins - {Admin.READY})
+
+
+def _until(change: PastChange, hold: Hold | None, snapshot: Snapshot) -> datetime | None:
+    if change.does != "freeze":
+        return hold.until if hold else None
+    member = snapshot.member(change.target)
+    ends = (bar.until for bar in snapshot.bars if member and bar.address == member.address)
+    return next((until for until in ends if until > snapshot.at), None)
+
+
+def _clock(at: datetime, now: datetime) -> str:
+    return f"{at:%H:%M}" if at.date() == now.date() else f"{at:%Y-%m-%d %H:%M}"

@@ -1,0 +1,112 @@
+"""An event loop in its own thread, which keeps running while the main thread waits at a prompt."""
+
+import asyncio
+import queue
+import threading
+from collections.abc import Callable, Coroutine
+from concurrent.futures import Future
+from contextlib import suppress
+from functools import partial
+from typing import Any, TypeVar
+
+import click
+
+from console.cli.common.signals import Signals
+
+T = TypeVar("T")
+CANCEL_TIMEOUT_S = 5.0
+
+
+class BackgroundLoop:
+    """Runs an asyncio event loop in its own thread; prompts stay in the main thread."""
+
+    def __init__(self, signals: Signals) -> None:
+        self.stops: list[Callable[[str], None]] = []
+        """Functions that stop the current work after its current step, the innermost last."""
+        self.interrupted: Callable[[], None] = self.give_up
+        """Called at Ctrl-C while the main thread waits for work that can be stopped."""
+        self._signals = signals
+        self._loop = asyncio.new_event_loop()
+        self._calls: queue.SimpleQueue[Callable[[], None]] = queue.SimpleQueue()
+        self._task: asyncio.Task[Any] | None = None
+        self._thread = threading.Thread(target=self._loop.run_forever, name="background", daemon=True)
+        self._thread.start()
+
+    def begin(self, work: Coroutine[Any, Any, T]) -> None:
+        """Start work without waiting for it."""
+        asyncio.run_coroutine_threadsafe(work, self._loop)
+
+    def run(self, work: Coroutine[Any, Any, T]) -> T:
+        """Wait for the result of work, and ask its questions meanwhile. Raises KeyboardInterrupt if cancelled."""
+        context = click.get_current_context(silent=True)
+
+        async def within() -> T:
+            self._task = asyncio.current_task()
+            if context is None:
+                return await work
+            with context.scope(cleanup=False):  # commands read their settings from it
+                return await work
+
+        done = asyncio.run_coroutine_threadsafe(within(), self._loop)
+        done.add_done_callback(lambda _: self._calls.put(lambda: None))
+        self._signals.during(partial(self._serve, done), lambda: self._calls.put(self._interrupt))
+        if done.cancelled():
+            raise KeyboardInterrupt
+        return done.result()
+
+    def _serve(self, done: Future[Any]) -> None:
+        """Run the calls for the main thread until the work is done."""
+        while not done.done():
+            self._calls.get()()
+        while not self._calls.empty():
+            self._calls.get()  # a Ctrl-C that came too late
+
+    def _interrupt(self) -> None:
+        if self.stops:
+            with suppress(KeyboardInterrupt):
+                self._signals.interruptible(self.interrupted)
+        else:
+            self.give_up()
+
+    def give_up(self) -> None:
+        """Stop waiting; a run continues in the background."""
+        if self._task is not None:
+            self._loop.call_soon_threadsafe(self._task.cancel)
+
+    async def ask(self, question: Callable[[], T]) -> T:
+        """Ask a question in the main thread. Raises click.Abort if it is not answered."""
+        answered: asyncio.Future[T] = self._loop.create_future()
+
+        def resolve(set_it: Callable[[], None]) -> None:
+            if not answered.done():
+                set_it()
+
+        def call() -> None:
+            try:
+                answer = self._signals.interruptible(question)
+            except (click.Abort, KeyboardInterrupt, EOFError):
+                self._loop.call_soon_threadsafe(resolve, lambda: answered.set_exception(click.Abort()))
+            except click.ClickException as mistake:
+                self._loop.call_soon_threadsafe(resolve, lambda problem=mistake: answered.set_exception(problem))
+            else:
+                self._loop.call_soon_threadsafe(resolve, lambda: answered.set_result(answer))
+
+        self._calls.put(call)
+        return await answered
+
+    def close(self) -> None:
+        """Cancel what is left, such as connections to nodes that do not answer, and stop the loop."""
+        asyncio.run_coroutine_threadsafe(_cancel_other_tasks(), self._loop).result()
+        self._loop.call_soon_threadsafe(self._loop.stop)
+        self._thread.join()
+        self._loop.close()
+
+
+async def _cancel_other_tasks() -> None:
+    """A task that outlives its loop prints a traceback at exit; a cancelled one may start others to clean up."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(CANCEL_TIMEOUT_S):
+            while tasks := [task for task in asyncio.all_tasks() if task is not asyncio.current_task()]:
+                for task in tasks:
+                    task.cancel()
+                await asyncio.wait(tasks)

@@ -1,0 +1,1 @@
+"""What follows from one snapshot: capacity, quorum, and the effect of a loss."""

@@ -1,0 +1,100 @@
+"""Which running members can connect to each other. Replication can pass through other members; votes cannot."""
+
+from console.cluster.base.once import once
+from console.cluster.snapshot import Health, Member, MemberState, PeerView, ReplicaSet
+from console.cluster.text import listed
+
+SETTLED_HEARTBEATS = 5
+"""After a start, a member may be reported as down until this many heartbeats have passed."""
+
+
+@once
+def find_broken_links(replica_set: ReplicaSet) -> frozenset[tuple[str, str]]:
+    """(member, member that it cannot connect to), by name; both answer this console."""
+    running = {member.name: member for member in replica_set.members if member.up}
+    return frozenset(
+        (peer, name)
+        for name, member in running.items()
+        for peer, view in member.seen_by
+        if view.state is MemberState.DOWN
+        and peer in running
+        and _is_confirmed(view, dict(running[peer].seen_by).get(name), replica_set.heartbeat_s)
+    )
+
+
+def list_cut_off(replica_set: ReplicaSet, member: Member) -> list[str]:
+    """The members with which this one has a broken link, in either direction."""
+    links = [link for link in find_broken_links(replica_set) if member.name in link]
+    return sorted({name for link in links for name in link} - {member.name})
+
+
+def describe_broken_links(replica_set: ReplicaSet) -> dict[tuple[str, str], str]:
+    """One phrase for each pair of members with a broken link."""
+    broken, phrases = find_broken_links(replica_set), {}
+    for source, target in sorted(broken):
+        if (target, source) not in broken:
+            phrases[source, target] = f"{source} cannot reach {target}"
+        elif source < target:
+            phrases[source, target] = f"{listed((source, target))} cannot reach each other"
+    return phrases
+
+
+def describe_split(replica_set: ReplicaSet) -> str:
+    """The broken links, if no member can be elected with them; otherwise empty."""
+    if any(member.electable and reaches_voters(replica_set, member) for member in replica_set.members):
+        return ""
+    return "; ".join(describe_broken_links(replica_set).values())
+
+
+def reaches_voters(replica_set: ReplicaSet, candidate: Member) -> bool:
+    """No broken link keeps this member from getting a majority of the votes."""
+    broken = find_broken_links(replica_set)
+    if not broken:
+        return True
+    # A locked member cannot store its vote.
+    voters = [member.name for member in replica_set.members if member.voting and member.up and not member.backup_lock]
+    return sum((candidate.name, voter) not in broken for voter in voters) >= min(replica_set.majority, len(voters))
+
+
+def list_copies(replica_set: ReplicaSet, primary: Member | None) -> list[Member]:
+    """The members that get a write of this Primary at once, itself included; without one, all that apply writes."""
+    if primary and primary.backup_lock:
+        return []
+    members, broken = [m for m in replica_set.members if applies_writes(m)], find_broken_links(replica_set)
+    if primary is None or not broken:
+        return members
+    copies, sources = {primary.name: primary}, [primary]
+    while sources:
+        source = sources.pop()
+        for member in members:
+            # MongoDB does not let a voting member copy from one without a vote.
+            allowed = source.voting or not member.voting
+            if allowed and member.name not in copies and (member.name, source.name) not in broken:
+                copies[member.name] = member
+                if replica_set.facts.chaining is not False:
+                    sources.append(member)
+    return list(copies.values())
+
+
+def applies_writes(member: Member) -> bool:
+    """It applies new writes without a delay, whether it has a vote or not."""
+    return (
+        member.health is Health.UP
+        and member.state in (MemberState.PRIMARY, MemberState.SECONDARY)
+        and member.configured
+        and member.data_bearing
+        and not (member.too_stale or member.delay_s or member.backup_lock)
+    )
+
+
+def _is_confirmed(failure: PeerView, reverse: PeerView | None, heartbeat_s: float) -> bool:
+    """A failed heartbeat may be older than the start or the return of its target, so the target's view decides.
+
+    Either its own heartbeats fail too, or they have succeeded for some time and still arrive.
+    """
+    if reverse is None:
+        return False
+    if reverse.state is MemberState.DOWN:
+        return True
+    settled = reverse.health is Health.UP and (reverse.up_s or 0) >= SETTLED_HEARTBEATS * heartbeat_s
+    return settled and failure.heartbeat_age_s is not None and failure.heartbeat_age_s <= 2 * heartbeat_s

@@ -1,0 +1,130 @@
+"""The default write concern: what it needs, and whether the members can meet it.
+
+While no administrator has set one, MongoDB derives it from the configuration. Since 5.0 it refuses a configuration that
+would change this implicit default (code 103), a forced one as well.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+
+from msgspec.structs import replace
+
+from console.cluster.analysis.absence import lost
+from console.cluster.analysis.reachability import list_copies
+from console.cluster.base.immutable import Immutable
+from console.cluster.configuration import Lines
+from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet
+from console.cluster.text import are, count, whole
+from console.cluster.views import MemberConfig
+
+SET_DEFAULT = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
+"""Sets it for good; the configuration does not matter for it any more."""
+LOWER_DEFAULT = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}, writeConcern: {w: 1}})'
+"""Without a write concern of its own, the command would wait for the old default."""
+REFUSED_SINCE = 5
+"""The first major version that derives it from the configuration."""
+
+
+class Margin(Immutable, kw_only=True):
+    """How far some members exceed the default write concern."""
+
+    spare: int
+    """Members that may be lost in the worst case; negative if it is not met."""
+    description: str
+
+
+def measure_margin(replica_set: ReplicaSet, copies: Sequence[Member]) -> Margin | None:
+    """The margin if these members acknowledge; None for a custom mode whose definition is unknown."""
+    concern = replica_set.write_concern
+    if concern and concern.mode:
+        margins = (_measure_tag(str(concern.w), tag, needed, copies) for tag, needed in concern.mode)
+        return min(margins, key=lambda margin: margin.spare)
+    w = concern.w if concern else 1 if _defaults_to_one(replica_set.members) else "majority"
+    if w == "majority":
+        available, needed = sum(member.voting for member in copies), count_write_majority(replica_set)
+    elif isinstance(w, str):
+        return None
+    else:
+        available, needed = len(copies), max(1, int(w))
+    return Margin(spare=available - needed, description=_describe(w, count(needed, "member"), available))
+
+
+def count_write_majority(replica_set: ReplicaSet) -> int:
+    """How many members must acknowledge a majority write."""
+    return min(replica_set.majority, sum(member.voting and member.data_bearing for member in replica_set.members))
+
+
+def unmet_reason(replica_set: ReplicaSet) -> str:
+    """Why the Primary cannot get writes acknowledged, even if every unread member works; empty if it may."""
+    primary = replica_set.primary
+    if primary is None or not replica_set.known:
+        return ""
+    if primary.backup_lock:
+        return f"{primary.name} is locked for a backup"
+    best_case = replace(replica_set, members=tuple(map(_assume_working, replica_set.members)))
+    copies = list_copies(best_case, primary)
+    margin = measure_margin(best_case, copies)
+    if margin is None or margin.spare >= 0:
+        return ""
+    missing = [m for m in best_case.members if m.configured and m.data_bearing and m not in copies]
+    causes = ", ".join(f"{member.name} is {_describe_obstacle(member)}" for member in missing)
+    return f"{causes}; {margin.description}" if causes else margin.description
+
+
+def implicit_default(members: Iterable[Member | MemberConfig]) -> str:
+    """`w: "majority"`, or `w: 1` where arbiters could elect a Primary that no majority of the data can follow."""
+    return "w: 1" if _defaults_to_one(members) else 'w: "majority"'
+
+
+def changed_default(replica_set: ReplicaSet, after: Lines, *, forced: bool = False) -> tuple[str, str] | None:
+    """The implicit default now and in the new configuration; None where MongoDB would not mind the difference."""
+    explicit = replica_set.write_concern is not None and replica_set.write_concern.explicit
+    if explicit or _older(replica_set):
+        return None
+    # A member whose vote does not count yet keeps that mark in a new configuration, unless it is forced.
+    joining = {member.address for member in replica_set.members if member.newly_added and not forced}
+    now = implicit_default(member for member in replica_set.members if member.configured)
+    then = implicit_default(line for line in after if line.address not in joining)
+    return None if now == then else (now, then)
+
+
+def _older(replica_set: ReplicaSet) -> bool:
+    """Every member runs a version that has no implicit default of that kind, by its feature compatibility."""
+    versions = [m.compatibility or m.version for m in replica_set.members if m.compatibility or m.version]
+    majors = [whole(version.partition(".")[0]) for version in versions]
+    return bool(majors) and all(major is not None and major < REFUSED_SINCE for major in majors)
+
+
+def _defaults_to_one(members: Iterable[Member | MemberConfig]) -> bool:
+    voters = [member for member in members if member.votes and not member.newly_added]
+    with_data = sum(not member.arbiter for member in voters)
+    return with_data < len(voters) and with_data <= len(voters) // 2 + 1
+
+
+def _measure_tag(mode: str, tag: str, needed: int, copies: Sequence[Member]) -> Margin:
+    """The worst losses are those of the values with the fewest members."""
+    sizes = sorted(Counter(value for member in copies for name, value in member.tags if name == tag).values())
+    fatal_losses = sum(sizes[: max(0, len(sizes) - needed + 1)])
+    requirement = f"{count(needed, 'value')} of the tag {tag}"
+    return Margin(spare=fatal_losses - 1, description=_describe(mode, requirement, len(sizes)))
+
+
+def _describe(w: int | str, requirement: str, available: int) -> str:
+    return f"the default write concern (w: {w}) needs {requirement}, and {are(available)} available"
+
+
+def _assume_working(member: Member) -> Member:
+    """A member whose state this console cannot read, as a secondary; unless it is known to be down."""
+    unread = member.state is MemberState.UNKNOWN if member.health is Health.UP else member.may_vote and not lost(member)
+    return replace(member, health=Health.UP, state=MemberState.SECONDARY) if unread else member
+
+
+def _describe_obstacle(member: Member) -> str:
+    obstacles = {
+        "down": member.health is not Health.UP,
+        "locked for a backup": member.backup_lock,
+        "too stale": member.too_stale,
+        "delayed": member.delay_s,
+        str(member.state): member.state is not MemberState.SECONDARY,
+    }
+    return next((name for name, applies in obstacles.items() if applies), "cut off")

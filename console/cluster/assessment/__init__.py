@@ -1,0 +1,1 @@
+"""Conclusions from all findings: the verdict, next steps, and the topology."""

@@ -1,0 +1,51 @@
+"""The next step for a finding: an action, a runbook, or an instruction."""
+
+from msgspec.structs import replace
+
+from console.cluster.diagnoses.finding import DECLARATIONS, READ_DETAILS, NextStep
+from console.cluster.diagnoses.steps import offer_action, start_first
+from console.cluster.snapshot import Finding, Snapshot
+
+
+def next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
+    """The action that fixes it, a runbook, or else what to do by hand; it names an operator who works on the target."""
+    step = _next_step(finding, snapshot)
+    held = next((hold for hold in snapshot.holds if hold.target == step.target), None)
+    if held is None or step.action not in ("start", "ready"):
+        return step
+    return replace(step, says=f"{step.says} ({held.owner} works on it: {held.reason})")
+
+
+def _next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
+    if finding.mend:
+        action, _, target = finding.mend.partition(" ")
+        # A server that was stopped cannot be made ready before it is started.
+        started = start_first(snapshot, (target,)) if action == "ready" else None
+        return started or offer_action(action, target)
+    declared = DECLARATIONS.get(finding.code)
+    for choose in declared.preferred_steps if declared else ():
+        if step := choose(finding, snapshot):
+            return step
+    instruction = declared.step if declared else READ_DETAILS
+    return NextStep(says=instruction.replace("{subject}", finding.subject))
+
+
+def details_of(subject: str, snapshot: Snapshot) -> tuple[str, str] | None:
+    """Tier and name of the row that shows most about a subject; None for the cluster itself."""
+    name = subject.partition("/")[0]  # the subject of a backend is `lb1/app`
+    tiers = (
+        ("app", snapshot.app_servers),
+        ("balancer", snapshot.balancers),
+        ("replica_set", snapshot.replica_set.members),
+        ("node", snapshot.nodes),
+    )
+    for tier, rows in tiers:
+        if any(row.name == name for row in rows):
+            return tier, name
+    members = sorted(snapshot.replica_set.members, key=lambda member: (member.up, not member.writable))
+    return ("replica_set", members[0].name) if members and name == snapshot.replica_set.name else None
+
+
+def findings_about(snapshot: Snapshot, tier: str, name: str) -> tuple[Finding, ...]:
+    """The findings whose details are those of this row."""
+    return tuple(finding for finding in snapshot.findings if details_of(finding.subject, snapshot) == (tier, name))

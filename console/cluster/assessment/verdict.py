@@ -1,0 +1,116 @@
+"""The state of the whole cluster in one word, with the reason and what can still be lost."""
+
+from enum import StrEnum
+
+from console.cluster.base.freshness import awaited
+from console.cluster.base.immutable import Immutable
+from console.cluster.diagnoses.finding import harms_now
+from console.cluster.service.sight import is_disturbed
+from console.cluster.snapshot import Admin, AppServer, Balancer, Finding, Health, Member, Result, Severity, Snapshot
+from console.cluster.text import count
+
+ALL_UP = "all nodes are up"
+
+
+class Condition(StrEnum):
+    """The state of the whole cluster, as the screens name it."""
+
+    READING = "READING"
+    """Nothing has been read yet."""
+    HEALTHY = "HEALTHY"
+    DEGRADED = "DEGRADED"
+    """It works, with a warning."""
+    CRITICAL = "CRITICAL"
+    NOT_SERVING = "NOT SERVING"
+    """No request succeeds."""
+    NO_PRIMARY = "NO PRIMARY"
+    """Writes fail."""
+    NO_MAJORITY = "NO MAJORITY"
+    """Writes fail or are about to, unless a member that does not answer is Primary."""
+    UNKNOWN = "UNKNOWN"
+    """Whether it works cannot be seen from here."""
+
+
+class Verdict(Immutable):
+    """The state of the whole cluster, and why."""
+
+    condition: Condition
+    says: str
+
+
+def verdict(snapshot: Snapshot) -> Verdict:
+    """Judge a snapshot: what has stopped first, then the most important finding."""
+    if not snapshot.looked_at:
+        return Verdict(Condition.READING, "reading the state of every node for the first time")
+    servers, replica_set = snapshot.app_servers, snapshot.replica_set
+    if not (servers or replica_set.members or snapshot.balancers or snapshot.nodes):
+        return Verdict(Condition.UNKNOWN, "the cluster file defines nothing to watch")
+    worst = next(filter(harms_now, snapshot.findings), None)
+    failures = (answer.evidence for answer in snapshot.service.answers.values() if answer.failing)
+    says = worst.says if worst else next(failures, "")
+    if outage := _find_outage(snapshot, worst):
+        return Verdict(outage, says)
+    if is_disturbed(snapshot):
+        return Verdict(Condition.UNKNOWN, says)
+    if not worst and (tier := _find_unread_tier(snapshot)):
+        return Verdict(Condition.READING, f"reading {tier} for the first time")
+    if servers and not any(server.serving for server in servers):
+        return Verdict(_judge_without_servers(snapshot), says)
+    if replica_set.members and replica_set.has_primary is None:
+        return Verdict(Condition.UNKNOWN, says or "the replica set has not been read yet")
+    if worst:
+        return Verdict(Condition.CRITICAL if worst.severity is Severity.CRITICAL else Condition.DEGRADED, says)
+    return _without_finding(snapshot)
+
+
+def _find_outage(snapshot: Snapshot, worst: Finding | None) -> Condition | None:
+    """The condition if clients are known to fail."""
+    if snapshot.replica_set.members and snapshot.replica_set.has_primary is False:
+        return Condition.NO_PRIMARY
+    if worst and (worst.code, worst.severity) == ("quorum-lost", Severity.CRITICAL):
+        return Condition.NO_MAJORITY
+    if snapshot.service.requests.result is Result.NO:
+        return Condition.NOT_SERVING
+    return Condition.CRITICAL if snapshot.service.failing else None
+
+
+def _find_unread_tier(snapshot: Snapshot) -> str:
+    """A tier whose first read must end before anything can be said; empty if there is none."""
+    servers, replica_set = snapshot.app_servers, snapshot.replica_set
+    if servers and not any(server.serving for server in servers):
+        if any(balancer.age_s is None for balancer in snapshot.balancers):
+            return "the load balancers"
+        # Servers without a health check are never read, so this applies only until the first sample of the load.
+        if any(map(awaited, servers)) and not snapshot.load.over_s:
+            return "the application servers"
+    return "" if replica_set.known or replica_set.has_primary else "the replica set"
+
+
+def _judge_without_servers(snapshot: Snapshot) -> Condition:
+    """The condition if no server is known to be in service, and no request is known to fail."""
+    parts: tuple[AppServer | Balancer, ...] = (*snapshot.app_servers, *snapshot.balancers)
+    if any(part.health is Health.UNKNOWN for part in parts):
+        return Condition.UNKNOWN
+    return Condition.CRITICAL if snapshot.service.requests.result is Result.YES else Condition.NOT_SERVING
+
+
+def _without_finding(snapshot: Snapshot) -> Verdict:
+    """Healthy only if everything that must serve has been read, and serves."""
+    servers, replica_set = snapshot.app_servers, snapshot.replica_set
+    out = [server for server in servers if server.admins - {Admin.READY}]
+    needed: tuple[Balancer | Member | AppServer, ...] = (
+        *snapshot.balancers,
+        *replica_set.members,
+        *(server for server in servers if server not in out),
+    )
+    unread = [one for one in needed if one.age_s is None and one.health is Health.UNKNOWN]
+    if unread or not replica_set.known:
+        what = "the replica set" if not replica_set.known else count(len(unread), "node")
+        return Verdict(Condition.READING, f"reading {what} for the first time")
+    if missing := next((one for one in needed if one.health is not Health.UP), None):
+        return Verdict(Condition.DEGRADED, f"{missing.name} is {missing.health}")
+    says = ALL_UP
+    if out:
+        says = f"{len(out)} of {count(len(servers), 'application server')} out of service by plan"
+    warnings = sum(found.severity is not Severity.INFO for found in snapshot.findings)
+    return Verdict(Condition.HEALTHY, f"{says}, {count(warnings, 'warning')}" if warnings else says)

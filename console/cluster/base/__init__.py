@@ -1,0 +1,1 @@
+"""Values, units and caches that know nothing about clusters."""

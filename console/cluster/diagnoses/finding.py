@@ -1,0 +1,165 @@
+"""Declares, makes and sorts findings."""
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from enum import Enum, IntEnum, auto
+from functools import wraps
+from typing import ParamSpec
+
+from msgspec.structs import replace
+
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Finding, Severity, Snapshot
+
+Arguments = ParamSpec("Arguments")
+READ_DETAILS = "read the details of {subject}"
+
+
+class Rank(IntEnum):
+    """The order within a severity, the worst consequence first. Add a number to put a cause before its symptoms."""
+
+    OUTAGE = 1000
+    """Requests or writes fail, or that is unknown."""
+    DATA = 2000
+    """Data is at risk."""
+    REDUNDANCY = 3000
+    """Redundancy is lost: hosts, then what runs on them, then what that means for the cluster."""
+    RISK = 4000
+    """A later event will do harm. Findings from this rank on do not change the verdict."""
+    CONSOLE = 5000
+    """This console works with limits."""
+    DEPLOYMENT = 6000
+    """The deployment is not fault-tolerant."""
+    WAITING = 7000
+    """An operator waits, or has to finish something."""
+    NOTICE = 8000
+
+
+class Scope(Enum):
+    """When a diagnosis runs."""
+
+    CLUSTER = auto()
+    """For every snapshot."""
+    SERVER = auto()
+    """The same, but it depends only on the state of one application server, so equal servers are examined once."""
+    REQUIREMENT = auto()
+    """For `check` and the screen of findings."""
+    CALLER = auto()
+    """Only where it is called."""
+
+
+class NextStep(Immutable, kw_only=True):
+    """What to do about a finding; an instruction if it names no action and no runbook."""
+
+    says: str
+    """Short: `start db1`."""
+    action: str = ""
+    target: str = ""
+    """The target of the action."""
+    runbook: str = ""
+
+
+StepChooser = Callable[[Finding, Snapshot], NextStep | None]
+
+
+class Declaration(Immutable, kw_only=True):
+    """Everything about one kind of finding; see `diagnosis`."""
+
+    code: str
+    ranks: Mapping[Severity, int]
+    step: str
+    preferred_steps: tuple[StepChooser, ...]
+    advice: str
+    scope: Scope
+    from_silence: bool
+    detect: Callable[..., Iterator[Finding]]
+
+
+DECLARATIONS: dict[str, Declaration] = {}
+"""By code; complete once `console.cluster.diagnoses` has been imported."""
+
+
+def diagnosis(
+    code: str,
+    *,
+    critical: int | None = None,
+    warning: int | None = None,
+    info: int | None = None,
+    step: str = READ_DETAILS,
+    preferred_steps: tuple[StepChooser, ...] = (),
+    advice: str = "",
+    scope: Scope = Scope.CLUSTER,
+    from_silence: bool = False,
+) -> Callable[[Callable[Arguments, Iterator[Finding]]], Callable[Arguments, Iterator[Finding]]]:
+    """Declare a finding at the function that detects it, with a rank for each severity that it can have.
+
+    The next step is the finding's own action, else the first of `preferred_steps` that applies, else `step`.
+    The manual shows the function's docstring and `advice` (default: `step`) under the `SECTION` of its module.
+    `from_silence`: missing answers alone can cause it, so it is left out while this console is starved or suspended.
+    """
+    ranks = {Severity.CRITICAL: critical, Severity.WARNING: warning, Severity.INFO: info}
+
+    def declare(function: Callable[Arguments, Iterator[Finding]]) -> Callable[Arguments, Iterator[Finding]]:
+        @wraps(function)
+        def detect(*args: Arguments.args, **kwargs: Arguments.kwargs) -> Iterator[Finding]:
+            for finding in function(*args, **kwargs):
+                yield replace(finding, code=code)
+
+        if code in DECLARATIONS:
+            raise ValueError(f"the finding {code} is declared twice")
+        DECLARATIONS[code] = Declaration(
+            code=code,
+            ranks={severity: rank for severity, rank in ranks.items() if rank is not None},
+            step=step,
+            preferred_steps=preferred_steps,
+            advice=advice or step.replace("{subject}", "it"),
+            scope=scope,
+            from_silence=from_silence,
+            detect=detect,
+        )
+        return detect
+
+    return declare
+
+
+def run_diagnoses(scope: Scope, snapshot: Snapshot) -> list[Finding]:
+    """The findings of all diagnoses with this scope, unsorted."""
+    return [
+        finding
+        for declared in DECLARATIONS.values()
+        if declared.scope is scope
+        for finding in declared.detect(snapshot)
+    ]
+
+
+def critical(subject: str, message: str, action: str = "") -> Finding:
+    """Requests or writes fail, or data is at risk."""
+    return Finding(code="", severity=Severity.CRITICAL, subject=subject, says=message, mend=action)
+
+
+def warning(subject: str, message: str, action: str = "") -> Finding:
+    """Redundancy is lost, or a fault needs attention soon."""
+    return Finding(code="", severity=Severity.WARNING, subject=subject, says=message, mend=action)
+
+
+def info(subject: str, message: str, action: str = "") -> Finding:
+    """No redundancy is lost."""
+    return Finding(code="", severity=Severity.INFO, subject=subject, says=message, mend=action)
+
+
+def in_order(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+    """The most severe first, then by rank, then by subject."""
+    return tuple(sorted(findings, key=lambda f: (_SEVERITIES.index(f.severity), _rank(f), f.subject, f.code, f.says)))
+
+
+def harms_now(finding: Finding) -> bool:
+    """Something has stopped, is at risk, or has lost its redundancy; not only after a later event."""
+    return finding.severity is not Severity.INFO and _rank(finding) < Rank.RISK
+
+
+def _rank(finding: Finding) -> int:
+    """Without a declared rank, a finding is the last of those that change the verdict."""
+    ranks = DECLARATIONS[finding.code].ranks if finding.code in DECLARATIONS else {}
+    return ranks.get(finding.severity, Rank.RISK - 1)
+
+
+_SEVERITIES = tuple(Severity)

@@ -1,0 +1,1 @@
+"""Reads the cluster file, and writes a first one."""

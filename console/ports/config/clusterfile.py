@@ -1,0 +1,280 @@
+"""Reads and validates the cluster file; errors name the path into it and what was expected."""
+
+import re
+from collections import defaultdict
+from collections.abc import Mapping
+from functools import cache, cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeVar
+
+import msgspec
+
+from console.cluster.layout import BalancerLine, Layout, NodeLine
+from console.cluster.text import cleaned
+from console.ports.plugins import Context, PluginError, Plugins
+from console.ports.secrets import Secret, resolve
+from console.ports.system.bounded import head
+from console.ports.system.error import OperatorError
+from console.ports.system.permissions import changeable_by_anyone
+from console.ports.system.query_secrets import find_query_secrets
+from console.ports.toml.decode import Mistake, convert
+from console.ports.toml.textfile import decoded, parsed
+
+if TYPE_CHECKING:
+    from console.ports.protocols import Shells
+
+SIZE_LIMIT_BYTES = 4 * 2**20
+"""Enough for 5,000 nodes with 800 bytes each."""
+
+
+class ClusterFileError(OperatorError):
+    """The cluster file cannot be used; the message is one sentence with the path into the file and the fix."""
+
+
+class NodeTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """One `[[nodes]]` table."""
+
+    name: str
+    address: str
+    """Host name or IP address, without a port."""
+    domain: str = ""
+    """Failure domain: rack or data centre."""
+    roles: list[Literal["app", "balancer", "member"]] = msgspec.field(default_factory=list)
+    port: int | None = None
+    """Of its service, where it is not the health table's, or where several nodes share one address."""
+    ssh: str | None = None
+    """Name for the shell, where it is not the node's own; empty: no shell on this node."""
+    spare: bool = False
+    """Prepared but not in use: watched for `add-server` or `add-secondary`, and not counted."""
+    also: list[str] = msgspec.field(default_factory=list)
+    """Other names and addresses of this machine: in the replica set's configuration, or in a load balancer's pools."""
+    health: dict[str, Any] | None = None
+    """Settings in which its health check differs from `[health]`; with `plugin`, all of them."""
+    service: dict[str, Any] | None = None
+    size: dict[str, Any] | None = None
+
+
+class WatchTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """The `[watch]` table: how often each tier is read, in seconds."""
+
+    health_s: float = 2.0
+    balancers_s: float = 1.0
+    hosts_s: float = 10.0
+    services_s: float = 30.0
+    """Services and sizes of nodes; read every second while an action changes the node."""
+    lease_s: float = 1.0
+    probes_s: Annotated[float, msgspec.Meta(ge=1)] = 2.0
+    stale_after_s: float = 10.0
+
+
+class SafetyTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """The `[safety]` table: protection against conflicting changes."""
+
+    lease: bool = True
+    """False: no lease is kept in the replica set, and consoles on other machines are not excluded."""
+    lease_ttl_s: Annotated[float, msgspec.Meta(ge=2, le=600)] = 60.0
+    """How long the lease stays after a console has died; it is renewed after a quarter of that time."""
+    block_s: Annotated[float, msgspec.Meta(ge=0, le=86400)] = 300.0
+    """How long after a step-down or a reconfiguration another one needs a confirmation."""
+
+
+class ClusterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """The whole file; the tables of plugins are decoded by their plugins."""
+
+    name: str
+    environment: str = ""
+    theme: str = ""
+    """The console's theme for this cluster; overrides the remembered one."""
+    replica_set: dict[str, Any] | None = None
+    health: dict[str, Any] | None = None
+    shell: dict[str, Any] | None = None
+    facts: dict[str, Any] | None = None
+    balancers: list[dict[str, Any]] = msgspec.field(default_factory=list)
+    nodes: list[NodeTable] = msgspec.field(default_factory=list)
+    journal: list[dict[str, Any]] = msgspec.field(default_factory=list)
+    """Where the journal is copied to."""
+    probes: list[dict[str, Any]] = msgspec.field(default_factory=list)
+    """The addresses that clients use."""
+    watch: WatchTable = msgspec.field(default_factory=WatchTable)
+    safety: SafetyTable = msgspec.field(default_factory=SafetyTable)
+
+    @property
+    def twins(self) -> dict[str, str]:
+        """Application servers whose health checks test the same server, each with the name of another one."""
+        from console.cluster.identity import canonical  # here, to show the first frame earlier
+
+        same: defaultdict[tuple[object, ...], list[str]] = defaultdict(list)
+        for node in self.nodes:
+            own = node.health or {}
+            port = own.get("port") or node.port or (self.health or {}).get("port")
+            if "app" in node.roles and (port or own or self.health):
+                same[canonical(node.address), node.port or port, str({**own, "port": port})].append(node.name)
+        return {name: next(one for one in its if one != name) for its in same.values() if len(its) > 1 for name in its}
+
+
+class ClusterFile:
+    """A valid cluster file, from which layout and plugins are made."""
+
+    def __init__(self, table: ClusterTable, path: Path, plugins: Plugins) -> None:
+        self.table = table
+        self.path = path
+        self.secrets: list[Secret] = []
+        """Every secret that a plugin was given; the journal must not contain them."""
+        self.plugins = plugins
+        self._load_plugin = cache(plugins.load)
+        self._text = ""
+
+    @classmethod
+    def read(cls, path: Path, plugins: Plugins) -> "ClusterFile":
+        """Read and validate everything that can be validated without connecting. Raises ClusterFileError."""
+        try:
+            if insecure := changeable_by_anyone(path):
+                raise ClusterFileError(f"{path} names commands to execute, but {insecure}")
+            text = decoded(head(path, SIZE_LIMIT_BYTES))
+        except OSError as error:
+            raise ClusterFileError(f"cluster file {path} cannot be read: {error.strerror}") from None
+        except ValueError as error:
+            raise ClusterFileError(f"{path}: {error}") from None
+        file = cls.decode(text, path, plugins)
+        file._text = text
+        return file
+
+    def has_changed(self) -> bool:
+        """Whether the file now has another text than when it was read; a file that is missing for a moment has not."""
+        try:
+            return bool(self._text) and decoded(head(self.path, SIZE_LIMIT_BYTES)) != self._text
+        except OSError:
+            return False
+        except ValueError:
+            return True
+
+    @classmethod
+    def decode(cls, text: str, path: Path, plugins: Plugins) -> "ClusterFile":
+        """Validate the text of a cluster file. Raises ClusterFileError."""
+        try:
+            raw = parsed(text)
+        except ValueError as error:
+            raise ClusterFileError(f"{path}: {error}") from None
+        try:
+            if not str(raw.get("name", "x")).strip():
+                raw["name"] = path.stem  # unsafe changes are confirmed with the name
+            table = _convert(raw, ClusterTable, "$", [])
+            _unique("$.nodes", [node.name for node in table.nodes])
+            _unique("$.balancers", [str(balancer.get("name", "")) for balancer in table.balancers])
+            _check_probes(table)
+            _unique("$.journal", [str(copy.get("name") or copy.get("plugin", "")) for copy in table.journal])
+        except ClusterFileError as error:
+            raise ClusterFileError(f"{path}: {error}") from None
+        return cls(table, path, plugins)
+
+    def has_shell(self, node: NodeTable) -> bool:
+        """There is a `[shell]` table, and the node is not excluded with `ssh = \"\"`."""
+        return self.table.shell is not None and node.ssh != ""
+
+    @cached_property
+    def layout(self) -> Layout:
+        """The configured nodes and load balancers, in text that is safe to show."""
+        twins = self.table.twins
+        layout = Layout(
+            cluster=self.table.name,
+            environment=self.table.environment,
+            nodes=tuple(
+                NodeLine(
+                    name=n.name,
+                    address=n.address,
+                    domain=n.domain,
+                    roles=tuple(n.roles),
+                    port=n.port,
+                    own_check_port="port" in (n.health or {}),
+                    shell=self.has_shell(n),
+                    service=n.service is not None,
+                    size=n.size is not None,
+                    spare=n.spare,
+                    also=tuple(n.also),
+                    twin=twins.get(n.name, ""),
+                )
+                for n in self.table.nodes
+            ),
+            balancers=tuple(
+                BalancerLine(name=str(b.get("name", "")), plugin=str(b.get("plugin", ""))) for b in self.table.balancers
+            ),
+            stale_after_s=self.table.watch.stale_after_s,
+        )
+        return cleaned(layout)
+
+    @cached_property
+    def hosts(self) -> dict[str, str]:
+        """The shell name of each node that has a shell."""
+        return {node.name: node.ssh or node.name for node in self.table.nodes if self.has_shell(node)}
+
+    @cached_property
+    def _addresses(self) -> dict[str, str]:
+        return {node.name: node.address for node in self.table.nodes}
+
+    def make(self, port: str, table: Mapping[str, Any], at: str, name: str, shells: "Shells | None") -> Any:
+        """The plugin that a table names, with its settings decoded. Raises ClusterFileError with the path."""
+        from console.ports.interface import checked  # here, to show the first frame earlier
+
+        settings = {key: value for key, value in table.items() if key not in ("plugin", "name")}
+        self.secrets += map(Secret, find_query_secrets(settings))
+        plugin = table.get("plugin")
+        if not isinstance(plugin, str):
+            raise ClusterFileError(f"{self.path}: {at}.plugin: expected the name of a plugin")
+        try:
+            provider = self._load_plugin(plugin, port)
+        except PluginError as error:
+            raise ClusterFileError(f"{self.path}: {at}.plugin: {error}") from None
+        context = Context(
+            name=name,
+            shells=shells,
+            nodes=self._addresses,
+            lines=self.layout.nodes,
+            hosts=self.hosts if shells else {},
+        )
+        try:
+            return checked(provider(_convert(settings, provider.Settings, at, self.secrets), context), port, plugin)
+        except ClusterFileError as error:
+            raise ClusterFileError(f"{self.path}: {error}") from None
+        except ValueError as error:
+            raise ClusterFileError(f"{self.path}: {at}: {error}") from None
+
+
+T = TypeVar("T")
+
+
+def _convert(raw: object, into: type[T], at: str, secrets: list[Secret]) -> T:
+    def decode_secret(kind: type, value: object) -> Secret:
+        if kind is not Secret:
+            raise NotImplementedError(f"no rule to decode {kind}")
+        secrets.append(resolve(value))
+        return secrets[-1]
+
+    try:
+        return convert(raw, into, at, decode_secret)
+    except Mistake as mistake:
+        raise ClusterFileError(str(mistake)) from None
+
+
+def name_probe(probe: Mapping[str, Any]) -> str:
+    """Its name, or else its URL without the parts that may be secret."""
+    return str(probe.get("name") or re.sub(r"(?<=//)[^/]*@|[?#].*", "", str(probe.get("url", ""))))
+
+
+def _check_probes(table: ClusterTable) -> None:
+    balancers = [str(balancer["name"]) for balancer in table.balancers]
+    for index, probe in enumerate(table.probes):
+        if not name_probe(probe):
+            raise ClusterFileError(f"$.probes[{index}].url: missing; it is required")
+        if (balancer := probe.get("balancer", "")) not in ("", *balancers):
+            known = ", ".join(balancers) or "none"
+            raise ClusterFileError(f"$.probes[{index}].balancer: no load balancer '{balancer}'; there are: {known}")
+    _unique("$.probes", [name_probe(probe) for probe in table.probes])
+
+
+def _unique(at: str, names: list[str]) -> None:
+    first_index: dict[str, int] = {}
+    for index, name in enumerate(names):
+        if not name:
+            raise ClusterFileError(f"{at}[{index}].name: missing; it is required")
+        if first_index.setdefault(name, index) != index:
+            raise ClusterFileError(f"{at}[{index}].name: '{name}' is already the name of {at}[{first_index[name]}]")

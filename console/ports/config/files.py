@@ -1,0 +1,107 @@
+"""Reads text files of this machine, or of a host through its shell."""
+
+import asyncio
+import re
+from base64 import b64decode
+from collections.abc import Sequence
+from pathlib import Path
+
+from console.cluster.text import clean, whole
+from console.ports.protocols import Shell, ShellError
+from console.ports.protocols.written import Unread
+from console.ports.system.bounded import head
+from console.ports.toml.textfile import MARKS, TextError, decoded
+
+LIMIT_BYTES = 4 * 2**20
+MATCHING = 'IFS=; for file in $1; do if [ -f "$file" ]; then printf "%s\\n" "$file"; fi; done'
+"""Unquoted, `$1` is only matched against file names: nothing in it is run, and it is not split at spaces."""
+PART = 'exec <"$1" || exit; tail -c "+$2" | head -c "$3" | base64'
+"""Prints some bytes of a file, from a position that counts from 1."""
+PART_BYTES = 180_000
+"""Shells return at most 256 KiB, and base64 needs a third more."""
+COPY_IT = "copy it to this machine, and give the path of the copy"
+TOO_LARGE = f"larger than {LIMIT_BYTES // 1024} KiB: check that this is the right file, or shorten it"
+MENDS = {
+    "No such file or directory": "check the path on that host",
+    "Permission denied": f"make it readable for this user there, or {COPY_IT}",
+}
+
+
+class LocalFiles:
+    """The files of this machine."""
+
+    host = ""
+    address = "127.0.0.1"
+
+    async def read(self, path: str) -> str:
+        """All of one. Raises Unread."""
+        try:
+            raw = await asyncio.to_thread(head, Path(path), LIMIT_BYTES)
+        except OSError as error:
+            raise Unread(f"{path} cannot be read: {error.strerror}") from None
+        except ValueError as error:
+            raise Unread(f"{path}: {error}") from None
+        return _text(path, raw)
+
+    async def matching(self, pattern: str) -> Sequence[str]:
+        """As a shell matches."""
+        return await asyncio.to_thread(_matching, pattern)
+
+
+class RemoteFiles:
+    """The files of a host that its shell's user may read."""
+
+    def __init__(self, host: str, address: str, shell: Shell) -> None:
+        self.host = host
+        self.address = address
+        self._shell = shell
+
+    async def read(self, path: str) -> str:
+        """All of one. Raises Unread."""
+        size = whole((await self._said(path, "stat", "-L", "-c", "%s", "--", path)).strip())
+        if size is None:
+            raise Unread(f"{path} on {self.host} cannot be read: `stat` printed no size there; {COPY_IT}")
+        if size > LIMIT_BYTES:
+            raise Unread(f"{path} on {self.host}: {TOO_LARGE}")
+        raw = bytearray()
+        while len(raw) < size:
+            part = await self._said(path, "sh", "-c", PART, "sh", path, str(len(raw) + 1), str(PART_BYTES))
+            try:
+                found = b64decode(part)
+            except ValueError:
+                found = b""
+            if not found:
+                raise Unread(f"{path} on {self.host} was only read in part: {COPY_IT}")
+            raw += found
+        return _text(f"{path} on {self.host}", bytes(raw))
+
+    async def matching(self, pattern: str) -> Sequence[str]:
+        """As a shell matches. Raises Unread."""
+        return sorted((await self._said(pattern, "sh", "-c", MATCHING, "sh", pattern)).splitlines())
+
+    async def _said(self, path: str, *argv: str) -> str:
+        try:
+            done = await self._shell.run(argv)
+        except ShellError as problem:
+            raise Unread(str(problem)) from None
+        if done.status:
+            why = clean(done.stderr.strip().rpartition(": ")[2] or f"{argv[0]} ended with status {done.status}")
+            raise Unread(f"{path} on {self.host} cannot be read: {why}; {MENDS.get(why, COPY_IT)}")
+        return done.stdout
+
+
+def _matching(pattern: str) -> Sequence[str]:
+    path = Path(pattern)
+    found = Path(path.anchor or ".").glob(str(path.relative_to(path.anchor)))
+    hidden = path.name.startswith(".")
+    return sorted(str(one) for one in found if one.is_file() and (hidden or not one.name.startswith(".")))
+
+
+def _text(path: str, raw: bytes) -> str:
+    """Raises Unread. Bytes that are not UTF-8 are replaced: load balancers accept them in comments and texts."""
+    if b"\0" in raw or any(raw.startswith(mark) for mark, _ in MARKS):
+        try:
+            return decoded(raw)
+        except TextError as error:
+            raise Unread(f"{path}: {error}") from None
+    return re.sub("\r\n?", "\n", raw.decode("utf-8", "replace"))

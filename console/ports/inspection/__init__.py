@@ -1,0 +1,1 @@
+"""What is read only on request: raw answers, logs and SSH connections."""

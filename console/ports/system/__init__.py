@@ -1,0 +1,1 @@
+"""This machine: files, name resolution, and the installation."""

@@ -1,0 +1,1 @@
+"""Reads TOML files that people write, and explains their mistakes."""

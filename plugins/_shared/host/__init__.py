@@ -1,0 +1,1 @@
+"""Commands, files and processes on a host."""

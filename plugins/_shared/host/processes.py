@@ -1,0 +1,132 @@
+"""The processes of a program on a Linux host and their connections, from what every user may read in /proc."""
+
+from collections.abc import Sequence
+from ipaddress import ip_address
+from itertools import pairwise
+
+from console.cluster.base.immutable import Immutable
+from console.cluster.identity.address import split
+from console.ports.protocols import MALFORMED, Shell
+from plugins._shared.host.output import TRUNCATED, first_line
+
+END = "end of list"
+LIST = f"""
+[ -r /proc/1/status ] || {{ echo "/proc does not show the processes of other users" >&2; exit 1; }}
+for file in $(echo /proc/[0-9]*/comm | xargs grep -slE "$1"); do
+    grep -sHE '^(State|PPid|Uid|NSpid):' "${{file%comm}}status"
+    grep -saH '' "${{file%comm}}cmdline"
+done
+echo /proc/1/comm | xargs grep -q '' && echo {END}
+"""
+"""The last line proves that the programs work: without it, an empty list would mean nothing."""
+ESTABLISHED = "01"
+UID_COLUMN, INODE_COLUMN = 7, 9
+"""In /proc/net/tcp."""
+
+
+class ProcessesUnknown(Exception):
+    """The processes of a host cannot be listed; the message has the reason."""
+
+
+class HostProcess(Immutable, kw_only=True):
+    """One running process."""
+
+    pid: int
+    own_pid: int
+    """The ID that it reports itself, which differs in a container."""
+    parent: int
+    uid: str
+    arguments: tuple[str, ...]
+
+    @property
+    def title(self) -> str:
+        """The command line, or the title that the process has set."""
+        return " ".join(self.arguments).strip()
+
+    @property
+    def in_container(self) -> bool:
+        """Its paths may not be those of the host."""
+        return self.pid != self.own_pid
+
+
+async def list_processes(shell: Shell, name: str, deadline_s: float) -> list[HostProcess]:
+    """The processes whose name matches a regular expression. Raises ProcessesUnknown or ShellError."""
+    done = await shell.run(["sh", "-c", LIST, "sh", name], timeout_s=deadline_s)
+    if not done.stdout.rstrip().endswith(END) or TRUNCATED in done.stdout:
+        raise ProcessesUnknown(first_line(done.stderr) or "the list of processes is incomplete")
+    fields: dict[str, dict[str, str]] = {}
+    for line in done.stdout.split("\n"):
+        if line.startswith("/proc/"):
+            pid, _, rest = line.removeprefix("/proc/").partition("/")
+            key, _, value = rest.removeprefix("status:").partition(":")
+            fields.setdefault(pid, {}).setdefault(key, value.strip())
+    try:
+        return [_parse(pid, found) for pid, found in fields.items() if not found["State"].startswith(("Z", "X"))]
+    except MALFORMED as problem:
+        raise ProcessesUnknown(f"unexpected content of /proc: {problem!r}") from None
+
+
+def _parse(pid: str, fields: dict[str, str]) -> HostProcess:
+    return HostProcess(
+        pid=int(pid),
+        own_pid=int(fields.get("NSpid", pid).split()[-1]),
+        parent=int(fields["PPid"]),
+        uid=fields["Uid"].split()[-1],
+        arguments=tuple(filter(None, fields.get("cmdline", "").split("\0"))),
+    )
+
+
+def find_values(arguments: Sequence[str], option: str) -> list[str]:
+    """The values of an option in a command line."""
+    return [value for word, value in pairwise(arguments) if word == option]
+
+
+async def resolve_paths(shell: Shell, paths: Sequence[str], deadline_s: float) -> dict[str, str]:
+    """Each absolute path without symbolic links, as far as they can be read. Raises ProcessesUnknown or ShellError."""
+    absolute = sorted({path for path in paths if path.startswith("/")})
+    script = 'for path; do readlink -f "$path" || printf "%s\\n" "$path"; done'
+    lines = (await shell.run(["sh", "-c", script, "sh", *absolute], timeout_s=deadline_s)).stdout.splitlines()
+    if len(lines) != len(absolute):
+        raise ProcessesUnknown("the paths of the processes cannot be resolved")
+    return dict(zip(absolute, lines, strict=True))
+
+
+async def count_connections(
+    shell: Shell, processes: Sequence[HostProcess], addresses: Sequence[str], deadline_s: float
+) -> int | None:
+    """The TCP connections of these processes to these addresses; None: unknown. Raises ShellError.
+
+    Without the permission to list their open files, all connections of their user are counted.
+    """
+    if not processes:
+        return 0
+    patterns = [_make_pattern(address) for address in addresses]
+    if not all(patterns):
+        return None
+    tables = [f"/proc/{processes[0].pid}/net/{name}" for name in ("tcp", "tcp6")]
+    done = await shell.run(["grep", "-shE", "|".join(["local_address", *patterns]), *tables], timeout_s=deadline_s)
+    if "local_address" not in done.stdout or TRUNCATED in done.stdout:
+        return None
+    rows = [row for row in map(str.split, done.stdout.splitlines()) if len(row) > INODE_COLUMN and row[0] != "sl"]
+    if not rows:
+        return 0
+    files = await shell.run(["ls", "-l", *(f"/proc/{process.pid}/fd" for process in processes)], timeout_s=deadline_s)
+    if files.status or files.stderr or TRUNCATED in files.stdout:
+        users = {process.uid for process in processes}
+        return sum(row[UID_COLUMN] in users for row in rows)
+    targets = set(files.stdout.split())
+    return sum(f"socket:[{row[INODE_COLUMN]}]" in targets for row in rows)
+
+
+def _make_pattern(address: str) -> str:
+    """Matches connections to this address in /proc/net/tcp; for a host name, to its port; empty without a port."""
+    host, port = split(address)
+    if port is None:
+        return ""
+    try:
+        packed = ip_address(host).packed
+    except ValueError:
+        return f":{port:04X} {ESTABLISHED} "
+    # The kernel prints groups of four bytes in the byte order of the host.
+    swapped = b"".join(packed[start : start + 4][::-1] for start in range(0, len(packed), 4))
+    return f"({swapped.hex().upper()}|{packed.hex().upper()}):{port:04X} {ESTABLISHED} "

@@ -1,0 +1,128 @@
+"""Settings, answers and errors of all plugins that use HTTP."""
+
+import socket
+import ssl
+from collections.abc import Iterator, Mapping
+from datetime import datetime
+from pathlib import Path
+from urllib.parse import urlsplit
+
+import msgspec
+
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Health
+from console.ports.secrets import Secret
+
+BODY_LIMIT_BYTES = 64 * 1024
+LOCAL = ("127.0.0.1", "::1", "localhost")
+
+
+class Unfit(Exception):
+    """There is no answer, or not the expected one; the message has the reason."""
+
+    def __init__(self, reason: str, health: Health = Health.DOWN, *, sent: bool = True) -> None:
+        super().__init__(reason)
+        self.health = health
+        self.sent = sent
+        """Whether the request may have reached the server."""
+
+
+class Connection(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """The settings of every HTTP client."""
+
+    ca_file: str = ""
+    """A file with certificate authorities in PEM format; empty: those of this system."""
+    deadline_s: float = 5.0
+
+    def __post_init__(self) -> None:
+        """Raises ValueError for an invalid deadline."""
+        if self.deadline_s <= 0:
+            raise ValueError("deadline_s must be more than 0")
+
+
+class Endpoint(Connection, kw_only=True, forbid_unknown_fields=True):
+    """The settings of every plugin with one URL; their secrets are sent over https only."""
+
+    url: str
+
+    @property
+    def scheme(self) -> str:
+        """http or https."""
+        return urlsplit(self.url).scheme
+
+    def __post_init__(self) -> None:
+        """Raises ValueError for an invalid URL, or one that would reveal a secret."""
+        super().__post_init__()
+        parts = urlsplit(self.url)
+        if self.scheme not in ("http", "https") or not parts.hostname:
+            raise ValueError("url: expected http:// or https:// and a host")
+        if parts.username or parts.password:
+            raise ValueError("url: must not contain credentials; use the separate settings for them")
+        secrets = any(isinstance(getattr(self, name), Secret) for name in self.__struct_fields__)
+        if secrets and self.scheme == "http" and parts.hostname not in LOCAL:
+            raise ValueError(f"url: credentials are sent over https only; got http://{parts.hostname}")
+
+
+class Answer(Immutable):
+    """An answer, truncated soon after the size limit."""
+
+    status: int
+    phrase: str
+    """The text next to the status, which some APIs use for the error."""
+    headers: Mapping[str, str]
+    """By lower-case name."""
+    raw: bytes
+    limit_bytes: int
+    certificate_expires_at: datetime | None = None
+
+    def body(self) -> bytes:
+        """The whole body. Raises Unfit if it exceeds the size limit."""
+        if len(self.raw) > self.limit_bytes:
+            raise Unfit(f"more than {self.limit_bytes // 1024} KiB")
+        return self.raw
+
+    def unexpected(self) -> str:
+        """The status as shown to operators."""
+        location = self.headers.get("location", "")
+        if 300 <= self.status < 400 and location:
+            # Without the query, which may repeat a token.
+            return f"redirect to {location.partition('?')[0]} (not followed)"
+        return f"HTTP {self.status}"
+
+
+def trust(scheme: str, ca_file: str) -> ssl.SSLContext:
+    """TLS settings with the authorities in a file, or those of this system. Raises ValueError for an invalid file."""
+    if scheme != "https":
+        return ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # has no authorities, and is fast to create
+    try:
+        return ssl.create_default_context(cafile=Path(ca_file).expanduser() if ca_file else None)
+    except OSError as error:
+        why = error.strerror or "no certificates in PEM format"
+        raise ValueError(f"cannot use ca_file {ca_file}: {why}") from None
+
+
+def transport_problem(error: Exception, host: str) -> Unfit:
+    """Why a request failed: down if the host refused or closed the connection, otherwise unknown."""
+    for cause in _causes(error):
+        match cause:
+            case socket.gaierror():
+                return Unfit(f"name {host} cannot be resolved", Health.UNKNOWN)
+            case ssl.SSLCertVerificationError():
+                return Unfit(f"TLS: {cause.verify_message}", Health.UNKNOWN)
+            case ssl.SSLError():
+                return Unfit(f"TLS: {cause.reason or cause}", Health.UNKNOWN)
+            case ConnectionRefusedError():
+                return Unfit("connection refused")
+            case ConnectionError():
+                return Unfit("connection closed")
+            case OSError() if cause.strerror:
+                return Unfit(f"cannot connect: {cause.strerror}", Health.UNKNOWN)
+    return Unfit(f"request failed: {type(error).__name__}", Health.UNKNOWN)
+
+
+def _causes(error: BaseException | None) -> Iterator[BaseException]:
+    while error is not None:
+        yield error
+        if isinstance(error, BaseExceptionGroup):
+            yield from error.exceptions
+        error = error.__cause__ or error.__context__

@@ -1,0 +1,118 @@
+"""One HTTP request over a connection of its own: ten times cheaper than with an HTTP library.
+
+Health checks need no more than this. A reused connection would hide that a server refuses new clients.
+"""
+
+import re
+import ssl
+from asyncio import IncompleteReadError, StreamReader
+from collections.abc import Mapping
+from datetime import UTC, datetime
+
+from msgspec.structs import replace
+
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Health
+from console.ports.system.resolver import connect
+from plugins._shared.http.settings import Answer, Unfit
+
+STATUS = re.compile(rb"HTTP/1\.[01] ([1-9]\d\d)(?: (.*))?")
+HEADER = re.compile(rb"([!#$%&'*+.^_`|~0-9A-Za-z-]+):(.*)")
+CHUNK = re.compile(rb"([0-9A-Fa-f]{1,8})(?:[;\s].*)?")
+HEADERS_MOST = 200
+WITHOUT_BODY = (204, 304)
+
+
+class Request(Immutable, kw_only=True):
+    """One request; its texts are sent as they are."""
+
+    method: str
+    target: str
+    headers: Mapping[str, str]
+    body: bytes = b""
+
+    def encoded(self) -> bytes:
+        """Raises Unfit if a text contains a line break or another character that HTTP does not allow."""
+        lines = [f"{self.method} {self.target} HTTP/1.1", *(f"{name}: {value}" for name, value in self.headers.items())]
+        if not all(line.isascii() and line.isprintable() for line in lines):
+            raise Unfit("the request contains characters that HTTP does not allow", Health.UNKNOWN, sent=False)
+        return "\r\n".join([*lines, "Connection: close", "", ""]).encode("ascii") + self.body
+
+
+async def answer_to(
+    request: Request, host: str, port: int, *, tls: ssl.SSLContext | None, name: str, read: bool, limit_bytes: int
+) -> Answer:
+    """The final answer; `name` is the one in the certificate. Raises Unfit, OSError or ValueError."""
+    sent = request.encoded()
+    options = {"ssl": tls, "server_hostname": name, "ssl_shutdown_timeout": 1.0} if tls else {}
+    reader, writer = await connect(host, port, **options)
+    try:
+        end = (writer.get_extra_info("peercert") or {}).get("notAfter")
+        expires_at = datetime.fromtimestamp(ssl.cert_time_to_seconds(end), UTC) if end else None
+        writer.write(sent)
+        return replace(await _answer(reader, read, limit_bytes), certificate_expires_at=expires_at)
+    except (IncompleteReadError, ValueError):
+        raise Unfit("not an HTTP answer") from None
+    finally:
+        writer.close()
+
+
+async def _answer(reader: StreamReader, read: bool, limit_bytes: int) -> Answer:
+    """Informational answers precede the final one."""
+    while True:
+        if not (first := await reader.readline()):
+            raise Unfit("empty answer")
+        if (status_line := STATUS.fullmatch(first.rstrip(b"\r\n"))) is None:
+            raise ValueError
+        status, phrase, headers = int(status_line[1]), (status_line[2] or b"").decode("latin-1"), await _headers(reader)
+        if status >= 200:
+            raw = await _body(reader, headers, limit_bytes) if read and status not in WITHOUT_BODY else b""
+            return Answer(status, phrase, headers, raw, limit_bytes)
+
+
+async def _headers(reader: StreamReader) -> dict[str, str]:
+    """By lower-case name; the values of a repeated one are joined. Raises ValueError."""
+    headers: dict[str, str] = {}
+    for _ in range(HEADERS_MOST):
+        if not (line := await _line(reader)):
+            return headers
+        if (found := HEADER.fullmatch(line)) is None:
+            raise ValueError
+        name, value = found[1].decode("ascii").lower(), found[2].strip().decode("latin-1")
+        headers[name] = f"{headers[name]}, {value}" if name in headers else value
+    raise ValueError
+
+
+async def _body(reader: StreamReader, headers: Mapping[str, str], limit_bytes: int) -> bytes:
+    """The body, or its beginning if it exceeds the limit. Raises IncompleteReadError or ValueError."""
+    if headers.get("transfer-encoding", "").lower().endswith("chunked"):
+        return await _chunks(reader, limit_bytes)
+    if (length := headers.get("content-length")) is not None:
+        if not (length.isascii() and length.isdigit()):
+            raise ValueError
+        return await reader.readexactly(min(int(length), limit_bytes + 1))
+    body = bytearray()
+    while len(body) <= limit_bytes and (more := await reader.read(limit_bytes)):
+        body += more
+    return bytes(body)
+
+
+async def _chunks(reader: StreamReader, limit_bytes: int) -> bytes:
+    body = bytearray()
+    while len(body) <= limit_bytes:
+        if (size := CHUNK.fullmatch(await _line(reader))) is None:
+            raise ValueError
+        if not (length := int(size[1], 16)):
+            break
+        body += await reader.readexactly(min(length, limit_bytes + 1))
+        if len(body) <= limit_bytes:
+            await _line(reader)
+    return bytes(body)
+
+
+async def _line(reader: StreamReader) -> bytes:
+    """A line without its end. Raises ValueError if it is incomplete or too long."""
+    line = await reader.readline()
+    if not line.endswith(b"\n"):
+        raise ValueError
+    return line.rstrip(b"\r\n")

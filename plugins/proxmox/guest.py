@@ -1,0 +1,127 @@
+"""One virtual machine of Proxmox VE, through its HTTP API; each change is a task, and its end is awaited."""
+
+import asyncio
+import re
+import shlex
+import time
+from collections.abc import Mapping
+from typing import Any
+
+from console.cluster.text import clean
+from console.ports.protocols import Permission, Refused, Unclear, Use
+from console.ports.secrets import Secret
+from plugins._shared.http.api import Api, said
+from plugins._shared.http.settings import Endpoint, Unfit
+
+TASK_EVERY_S = 0.5
+WARNINGS = re.compile(r"WARNINGS: \d+")
+"""The exit status of a task that succeeded with warnings."""
+ROLES = {
+    Use.READ_ONLY: ("WatchkeeperReadOnly", "VM.Audit"),
+    Use.OPERATOR: ("WatchkeeperOperator", "VM.Audit VM.PowerMgmt"),
+    Use.ADMINISTRATOR: ("WatchkeeperAdministrator", "VM.Audit VM.PowerMgmt VM.Config.CPU VM.Config.Memory"),
+}
+"""Name and privileges of the role for each use."""
+LOG_LINES = "200"
+
+
+class Machine(Endpoint, kw_only=True, forbid_unknown_fields=True):
+    """The settings common to the service and size of a virtual machine."""
+
+    proxmox_node: str
+    """The name of the Proxmox node that runs the virtual machine."""
+    vmid: int
+    token_id: str
+    """The ID of an API token, `user@realm!name`."""
+    token: Secret
+    task_deadline_s: float = 120.0
+    """Seconds for a task, including the shutdown of the guest."""
+
+    def __post_init__(self) -> None:
+        """Raises ValueError for an invalid token ID or URL."""
+        super().__post_init__()
+        if "@" not in self.token_id or "!" not in self.token_id:
+            raise ValueError(f"token_id {self.token_id!r}: expected user@realm!name")
+
+
+class Guest:
+    """The API requests for one virtual machine."""
+
+    def __init__(self, settings: Machine) -> None:
+        self._vmid, self._token_id = settings.vmid, settings.token_id
+        self._node = ("api2", "json", "nodes", settings.proxmox_node)
+        self._path = (*self._node, "qemu", str(settings.vmid))
+        self._name = f"virtual machine {settings.vmid}"
+        self._task_deadline_s = settings.task_deadline_s
+        token = f"PVEAPIToken={settings.token_id}={settings.token.reveal()}"
+        self._api = Api(settings, headers={"Authorization": token})
+        self.warnings = ""
+        """The warnings of the last task."""
+
+    async def read(self, *path: str, **query: str) -> Any:
+        """The `data` of an answer. Raises Unfit."""
+        return _data(await self._api.get(*self._path, *path, **query))
+
+    async def config(self) -> Any:
+        """The current configuration without pending changes. Raises Unfit."""
+        return await self.read("config", current="1")
+
+    async def task(self, *path: str, form: Mapping[str, str]) -> None:
+        """Start a change, and return when its task has succeeded. Raises Refused or Unclear."""
+        answer = await self._api.ask("POST", *self._path, *path, form=form)
+        if not answer.ok:
+            raise Refused(f"{self._name}: {said(answer)}")
+        upid = answer.body.get("data") if isinstance(answer.body, dict) else None
+        if isinstance(upid, str) and upid.startswith("UPID:"):
+            await self._ended(upid)
+
+    def command(self, *path: str, form: Mapping[str, str]) -> str:
+        """The request, without its credentials."""
+        return " ".join([self._api.command("POST", *self._path, *path), *(f"{k}={v}" for k, v in form.items())])
+
+    def permissions(self, use: Use) -> tuple[Permission, ...]:
+        """The role of the API token on this machine."""
+        role, privileges = ROLES[use]
+        commands = (
+            f'pveum role add {role} --privs "{privileges}"',
+            f"pveum acl modify /vms/{self._vmid} --roles {role} --tokens {shlex.quote(self._token_id)}",
+        )
+        note = "The user of the token needs the same role."
+        return tuple(Permission(where="root shell on a Proxmox VE host", text=text, note=note) for text in commands)
+
+    async def close(self) -> None:
+        """Close the connections."""
+        await self._api.close()
+
+    async def _ended(self, upid: str) -> None:
+        until_s = time.monotonic() + self._task_deadline_s
+        while True:
+            try:
+                task = _data(await self._api.get(*self._node, "tasks", upid, "status"))
+            except Unfit as problem:
+                raise Unclear(f"cannot read the status of task {upid}: {problem}") from None
+            if task.get("status") == "stopped":
+                result = str(task.get("exitstatus") or "the task failed")
+                self.warnings = await self._warnings(upid, result) if WARNINGS.fullmatch(result) else ""
+                if result != "OK" and not self.warnings:
+                    raise Refused(f"{self._name}: {result}")
+                return
+            if time.monotonic() > until_s:
+                raise Unclear(f"task {upid} did not finish within {self._task_deadline_s:g} s")
+            await asyncio.sleep(TASK_EVERY_S)
+
+    async def _warnings(self, upid: str, result: str) -> str:
+        """The warnings of a task that succeeded, from its log."""
+        try:
+            log = _data(await self._api.get(*self._node, "tasks", upid, "log", limit=LOG_LINES))
+            lines = [str(line["t"]).removeprefix("WARN: ") for line in log if str(line["t"]).startswith("WARN: ")]
+        except (Unfit, KeyError, TypeError):
+            lines = []
+        return clean("; ".join(lines) or f"{result} (see the log of task {upid})")
+
+
+def _data(document: Any) -> Any:
+    """The `data` of an answer. Raises Unfit if it is missing."""
+    if not isinstance(document, dict) or "data" not in document:
+        raise Unfit("the answer has no `data`")
+    return document["data"]

@@ -1,0 +1,98 @@
+"""A run stops when service gets worse."""
+
+import asyncio
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+import pytest
+
+from console.change.engine.run import Confirmation
+from console.change.model.events import Outcome
+from console.cluster.snapshot import Admin, Result, ServiceState
+from console.session import Session
+from plugins.memory import World
+from tests.change.memory_session import memory_session
+
+YES = Confirmation("a test", "app2")
+
+
+@asynccontextmanager
+async def send_traffic(session: Session, world: World, fails: Callable[[str], bool]) -> AsyncIterator[None]:
+    async def send() -> None:
+        while True:
+            for name in ("app1", "app2", "app3"):
+                if world.admins(name) == {Admin.READY}:
+                    world.serve(name, 10, 10 * fails(name))
+            await asyncio.sleep(0.05)
+
+    task = asyncio.create_task(send())
+    try:
+        async for snapshot in session.follow():
+            if snapshot.service.requests.result is not Result.NOT_MEASURED and snapshot.load.requests_s:
+                break
+        yield
+    finally:
+        task.cancel()
+
+
+@pytest.mark.parametrize("sessions", [0, 3])
+async def test_errors_after_the_drain_stop_a_restart_which_can_be_rolled_back(tmp_path: Path, sessions: int) -> None:
+    async with (
+        memory_session(tmp_path) as (session, world),
+        send_traffic(session, world, lambda _: world.admins("app2") != {Admin.READY}),
+    ):
+        world.set_sessions("app2", sessions)
+        run = session.start(session.plan("restart", "app2"), YES)
+        assert await run.finished() is Outcome.PARTIAL
+        assert run.events[-1].says.startswith("service got worse after step ")
+        assert f"journal undo {run.id}" in run.events[-1].says
+        node = (await session.look("app2")).node("app2")
+        assert node
+        assert node.service is ServiceState.RUNNING
+        assert await session.undo(run.id, YES).finished() is Outcome.DONE
+        assert world.admins("app2") == {Admin.READY}
+
+
+async def test_errors_from_before_the_run_do_not_stop_it(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world), send_traffic(session, world, lambda name: name == "app2"):
+        assert session.snapshot.service.requests.failing
+        assert await session.start(session.plan("maint", "app2"), YES).finished() is Outcome.DONE
+
+
+async def test_errors_after_the_last_step_are_reported(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        assert await session.start(session.plan("maint", "app2"), YES).finished() is Outcome.DONE
+        async with send_traffic(session, world, lambda name: name == "app2"):
+            run = session.start(session.plan("ready", "app2"), YES)
+            assert await run.finished() is Outcome.PARTIAL
+            assert "some requests fail" in run.events[-1].says
+
+
+async def test_errors_during_an_announced_election_do_not_count(tmp_path: Path) -> None:
+    failures = iter([True] * 30)
+    async with (
+        memory_session(tmp_path) as (session, world),
+        send_traffic(session, world, lambda _: world.primary != "db1" and next(failures, False)),
+    ):
+        assert await session.start(session.plan("step-down", "db1"), YES).finished() is Outcome.DONE
+        assert next(failures, None) is None
+
+
+async def test_the_rollback_of_a_start_waits_for_requests_in_flight(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        assert await session.start(session.plan("stop", "app2"), YES).finished() is Outcome.DONE
+        await session.look("app2")
+        async with send_traffic(session, world, lambda name: name == "app2"):
+            run = session.start(session.plan("start", "app2"), YES)
+            assert await run.finished() is Outcome.PARTIAL
+        world.set_sessions("app2", 3)
+        rollback = session.undo(run.id, YES)
+        async for event in rollback.follow():
+            if "has no sessions" in event.says:
+                break
+        await asyncio.sleep(0.5)
+        assert rollback.events[-1] is event
+        assert rollback.outcome is None
+        world.set_sessions("app2", 0)
+        assert await rollback.finished() is Outcome.DONE

@@ -1,0 +1,108 @@
+"""What an operator has left changed when the console closes."""
+
+from dataclasses import replace
+from datetime import timedelta
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from console.change.engine.cluster_lock import owner
+from console.change.engine.run import Confirmation
+from console.change.journal import PastChange, operator
+from console.change.model.events import Outcome
+from console.change.reports.remaining import UNTIL, left_by, remaining
+from console.cluster.snapshot import Admin, Hold, ServiceState, Snapshot
+from console.cluster.snapshot.picture import Bar
+from tests.change.memory_session import memory_session
+from tests.cluster.pictures import AT, calm, draining, with_node, with_server
+
+HOLD = Hold(target="app2", admin=Admin.DRAIN, owner=owner(), reason="kernel", since=AT, until=AT + timedelta(hours=1))
+
+
+def past(does: str, target: str, minutes: int = 42, **changes: Any) -> PastChange:
+    about: dict[str, Any] = {"who": operator(), "why": "kernel", "outcome": "done", "run": "1a"} | changes
+    at = AT - timedelta(minutes=minutes)
+    return PastChange(at=at, does=does, target=target, cluster=calm().cluster, **about)
+
+
+@pytest.mark.parametrize(
+    ("changes", "snapshot", "expected"),
+    [
+        ([past("drain", "app2")], draining(), "app2 stays drained since 02:18 UTC"),
+        (
+            [past("drain", "app2")],
+            replace(draining(), holds=(HOLD,)),
+            "app2 stays drained since 02:18, until 04:00 UTC",
+        ),
+        (
+            [past("stop", "db2", 24 * 60)],
+            with_node(calm(), "db2", service=ServiceState.STOPPED),
+            "db2 stays stopped since 2026-11-22 03:00 UTC",
+        ),
+        (
+            [past("freeze", "db3")],
+            replace(calm(), bars=(Bar(address="10.0.2.13:27017", until=AT + timedelta(minutes=5)),)),
+            "db3 stays frozen since 02:18, until 03:05 UTC",
+        ),
+        (
+            [past("resize", "db3", outcome="interrupted")],
+            calm(),
+            "resize db3 of 02:18 UTC is not finished (interrupted)",
+        ),
+    ],
+)
+def test_a_change_that_is_still_in_effect_remains(changes: list[PastChange], snapshot: Snapshot, expected: str) -> None:
+    assert remaining(changes, snapshot) == (expected,)
+
+
+@pytest.mark.parametrize(
+    ("changes", "snapshot"),
+    [
+        ([], draining()),
+        ([past("drain", "app2")], calm()),
+        ([past("drain", "app2", who="bob")], draining()),
+        ([past("drain", "app2", outcome="refused")], draining()),
+        ([past("drain", "app2", outcome="rolled back")], draining()),
+        ([past("drain", "app2")], replace(draining(), holds=(replace(HOLD, owner="bob@bastion2"),))),
+        ([past("ready", "app2", 5), past("drain", "app2")], draining()),
+        ([past("stop", "db2")], calm()),
+        ([past("freeze", "db3")], calm()),
+        ([past("remove-server", "app2", 5), past("drain", "app2")], with_server(calm(), "app2", pools=())),
+    ],
+)
+def test_what_is_over_or_was_done_by_another_operator_does_not_remain(
+    changes: list[PastChange], snapshot: Snapshot
+) -> None:
+    assert remaining(changes, snapshot) == ()
+
+
+def test_a_change_that_was_stopped_is_shown_while_it_can_be_resumed() -> None:
+    changes = [past("restart", "db3", outcome="partial")]
+    assert remaining(changes, calm()) == ()
+    assert remaining(changes, calm(), ["1a"]) == ("restart db3 of 02:18 UTC is not finished (partial)",)
+
+
+@pytest.mark.parametrize(
+    ("action", "target", "step", "outcome", "left"),
+    [
+        ("restart", "db3", 1, Outcome.PARTIAL, f"db3 stays stopped {UNTIL}"),
+        ("restart", "db3", 2, Outcome.DONE, ""),
+        ("maint", "app2", 1, Outcome.PARTIAL, f"app2 stays drained {UNTIL}"),
+        ("add-server", "app4", 1, Outcome.PARTIAL, f"Add app4 to the pools: incomplete {UNTIL}"),
+    ],
+)
+async def test_a_run_that_is_stopped_shows_what_it_leaves(
+    tmp_path: Path, action: str, target: str, step: int, outcome: Outcome, left: str
+) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        await session.look(target)
+        plan = session.plan(action, target)
+        run = session.start(plan, Confirmation("a test", plan.confirm_words))
+        async for event in run.follow():
+            if event.step == step:
+                break
+        assert left_by(run) == left
+        run.stop("quit")
+        assert await run.finished() is outcome
+        assert left_by(run) == left

@@ -1,0 +1,35 @@
+"""Holds: who took a server out of service, and whether the load balancers still agree."""
+
+from dataclasses import replace
+
+from console.cluster.merging.observation_store import judged
+from console.cluster.snapshot import Admin, Finding, Snapshot
+from tests.cluster.diagnoses.test_diagnoses import HOLD as EXPIRED
+from tests.cluster.merging.test_lease import LEASE
+from tests.cluster.pictures import calm, with_pools
+
+HOLD = replace(EXPIRED, until=None)
+
+
+def not_kept(snapshot: Snapshot) -> list[Finding]:
+    return [finding for finding in judged(snapshot).findings if finding.code == "hold-not-kept"]
+
+
+def test_a_hold_that_a_balancer_does_not_follow_is_reported() -> None:
+    kept = replace(with_pools(calm(), "app2", admin=Admin.DRAIN), holds=(HOLD,))
+    assert not_kept(kept) == []
+    half = with_pools(kept, "app2", balancer="lb2", admin=Admin.READY)
+    [finding] = not_kept(half)
+    assert (finding.severity, finding.subject, finding.mend) == ("warning", "app2", "drain app2")
+    assert "on lb2, but ann@bastion1 put it into drain at 2026-11-23 02:00 UTC (kernel)" in finding.says
+    assert "lb1" not in finding.says
+    assert not_kept(replace(half, lease=LEASE)) == [], "a change is under way"
+
+
+def test_a_server_on_hold_in_maintenance_that_serves_is_critical() -> None:
+    [finding] = not_kept(replace(calm(), holds=(replace(HOLD, admin=Admin.MAINT),)))
+    assert finding.severity == "critical"
+
+
+def test_a_hold_of_an_unknown_server_is_no_finding() -> None:
+    assert not_kept(replace(calm(), holds=(replace(HOLD, target="app9"),))) == []

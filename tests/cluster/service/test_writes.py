@@ -1,0 +1,150 @@
+"""The answer on writes, and the findings that explain it or warn before."""
+
+from dataclasses import replace
+from datetime import timedelta
+from typing import Any
+
+import pytest
+
+from console.cluster.assessment.verdict import Condition, verdict
+from console.cluster.merging.observation_store import judged
+from console.cluster.snapshot import (
+    Connections,
+    Health,
+    MemberState,
+    MissingPrivilege,
+    Result,
+    Rollback,
+    SetFacts,
+    Severity,
+    Snapshot,
+    WriteConcern,
+    WriteProbe,
+)
+from tests.cluster.pictures import AT, HOUR, calm, primary_lost, unknown, with_member
+
+UNREAD: dict[str, Any] = {"health": Health.DOWN, "state": MemberState.DOWN, "writable": False}
+
+
+def measured(snapshot: Snapshot, w: int | str = "majority", **facts: Any) -> Snapshot:
+    values = {"write_concern": WriteConcern(w=w, explicit=True), "facts": SetFacts(**{"commit_wait_s": 0.0, **facts})}
+    return judged(replace(snapshot, replica_set=replace(snapshot.replica_set, **values)))
+
+
+def changed(*names: str, **values: Any) -> Snapshot:
+    snapshot = calm()
+    for name in names:
+        snapshot = with_member(snapshot, name, **values)
+    return measured(snapshot)
+
+
+def outcome(snapshot: Snapshot) -> tuple[Result, str]:
+    return snapshot.service.writes.result, next((f"{f.severity} {f.code}" for f in snapshot.findings), "")
+
+
+def test_votes_alone_are_no_evidence_that_writes_succeed() -> None:
+    assert outcome(measured(calm(), commit_wait_s=None)) == (Result.NOT_MEASURED, "")
+    assert unknown().service.writes.result is Result.NOT_MEASURED
+    assert primary_lost().service.writes.result is Result.NO
+
+
+@pytest.mark.parametrize(
+    ("w", "facts", "result", "first"),
+    [
+        ("majority", {}, Result.YES, ""),
+        ("majority", {"commit_wait_s": 3.0}, Result.NOT_MEASURED, ""),
+        ("majority", {"commit_wait_s": 3.0, "commit_advances": True}, Result.YES, ""),
+        ("majority", {"commit_wait_s": 6.0}, Result.NO, "critical writes-stalled"),
+        ("majority", {"commit_wait_s": 6.0, "commit_advances": True}, Result.PARTLY, "critical writes-stalled"),
+        (2, {"commit_wait_s": 6.0, "write_probe": WriteProbe(latency_ms=4)}, Result.NO, "critical writes-stalled"),
+        (1, {"commit_wait_s": 6.0}, Result.YES, "warning writes-stalled"),
+        (1, {"write_probe": WriteProbe(error="blocked")}, Result.YES, ""),
+        (1, {"write_probe": WriteProbe(error="blocked", repeated=True)}, Result.NO, "critical write-probe-failing"),
+        (1, {"write_probe": WriteProbe(refusal="no operator user")}, Result.YES, "info not-measured"),
+    ],
+)
+def test_the_commit_point_and_the_probe(w: int | str, facts: dict[str, Any], result: Result, first: str) -> None:
+    assert outcome(measured(calm(), w, **facts)) == (result, first)
+
+
+@pytest.mark.parametrize(("wait_s", "pending"), [(0.0, False), (2.0, True), (6.0, False)])
+def test_only_an_undecided_wait_needs_another_reading(wait_s: float, pending: bool) -> None:
+    assert measured(calm(), commit_wait_s=wait_s).service.writes.pending is pending
+
+
+def test_the_answer_has_the_latency_and_the_age_of_the_probe() -> None:
+    writes = measured(calm(), write_probe=WriteProbe(latency_ms=4.2, age_s=2.0)).service.writes
+    assert (writes.figure, writes.age_s) == ("4 ms", 2.2)
+
+
+@pytest.mark.parametrize(
+    ("names", "values", "result", "first"),
+    [
+        ("db1", {"backup_lock": True}, Result.NO, "critical backup-lock"),
+        ("db2", {"backup_lock": True, "lag_s": 60.0}, Result.YES, "warning backup-lock"),
+        ("db2 db3", {"backup_lock": True}, Result.NO, "critical backup-lock"),
+        ("db1", {"connections": Connections.of(80, 80)}, Result.PARTLY, "critical connections-used-up"),
+        ("db1", {"connections": Connections.of(75, 80, rejects=True)}, Result.PARTLY, "critical connections-used-up"),
+        ("db1", {"connections": Connections.of(20, 80, rejects=True)}, Result.YES, ""),
+        ("db2", {"connections": Connections.of(80, 80)}, Result.YES, "warning connections-used-up"),
+        ("db1", {**UNREAD, "closing_s": 3.0}, Result.PARTLY, "critical connections-used-up"),
+        ("db1", {"certificate_expired": True}, Result.PARTLY, "critical certificate-expired"),
+        ("db2", {"certificate_expired": True}, Result.YES, "critical certificate-expired"),
+        ("db1", {"certificate_expires_at": AT + timedelta(days=15)}, Result.YES, ""),
+        ("db1", {"end_of_life": AT.date()}, Result.YES, ""),
+        ("db1 db2", {"version": "7.0.3"}, Result.YES, "info versions-differ"),
+    ],
+)
+def test_the_cause_is_the_first_finding(names: str, values: dict[str, Any], result: Result, first: str) -> None:
+    assert outcome(changed(*names.split(), **values)) == (result, first)
+
+
+def test_stalled_writes_name_the_lost_member_first() -> None:
+    snapshot = with_member(
+        changed("db3", **UNREAD, seen_by=()), "db2", sync_source=calm().replica_set.members[2].address
+    )
+    messages = {finding.code: finding.says for finding in measured(snapshot, commit_wait_s=6.0).findings}
+    assert list(messages)[:2] == ["member-down", "writes-stalled"]
+    assert messages["writes-stalled"].startswith("db3 is down; db2 still copies from db3. Writes are not")
+
+
+def test_a_member_that_has_just_crashed_has_not_used_up_its_connections() -> None:
+    snapshot = changed("db1", **UNREAD, closing_s=0.5)
+    assert "connections-used-up" not in [finding.code for finding in snapshot.findings]
+    assert snapshot.service.writes.pending
+
+
+@pytest.mark.parametrize(
+    ("values", "code", "advice"),
+    [
+        ({"connections": Connections.of(64, 80)}, "connections-nearly-used", "net.maxIncomingConnections"),
+        ({"certificate_expires_at": AT + HOUR}, "certificate-expiring", "rotateCertificates"),
+        ({"version": "7.0.3"}, "compatibility-version-behind", 'Version: "7.0", confirm: true}'),
+        ({"compatibility": "5.0"}, "compatibility-version-behind", 'Version: "6.0"}'),
+        ({"end_of_life": AT.date() - timedelta(days=1)}, "version-end-of-life", "one series at a time"),
+        ({"oplog_full_s": 600.0}, "oplog-window-short", "storage.oplogMinRetentionHours: 24"),
+        ({"missing_privileges": (MissingPrivilege(subject="x", grant="grant()"),)}, "not-measured", "run `grant()`."),
+    ],
+)
+def test_a_warning_about_the_future_leaves_the_cluster_healthy(values: dict[str, Any], code: str, advice: str) -> None:
+    snapshot = changed("db1", "db2", "db3", **values)
+    assert {finding.code for finding in snapshot.findings} == {code}
+    assert advice in snapshot.findings[0].says
+    assert snapshot.findings[0].severity is not Severity.CRITICAL
+    assert verdict(snapshot).condition is Condition.HEALTHY
+
+
+@pytest.mark.parametrize(
+    ("w", "rollback", "first"),
+    [
+        (1, Rollback(at=AT, writes=50), "warning writes-rolled-back"),
+        (1, Rollback(at=AT), "warning writes-rolled-back"),
+        (1, Rollback(at=AT, writes=0), ""),
+        (1, Rollback(at=AT - 2 * HOUR, writes=50), "info writes-rolled-back"),
+        (1, Rollback(at=AT - 200 * HOUR, writes=50), ""),
+        (1, Rollback(at=AT - 200 * HOUR, time_known=False), "info writes-rolled-back"),
+        ("majority", Rollback(at=AT, writes=50), "info writes-rolled-back"),
+    ],
+)
+def test_a_rollback_warns_if_its_writes_were_acknowledged(w: int | str, rollback: Rollback, first: str) -> None:
+    assert outcome(measured(changed("db2", rollback=rollback), w)) == (Result.YES, first)

@@ -1,0 +1,90 @@
+"""Probes of real HTTP and TLS servers, from the cluster file to the result."""
+
+import asyncio
+import ssl
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+from itertools import chain, cycle, repeat
+from pathlib import Path
+
+import pytest
+
+from console.cluster.snapshot import ProbeFailure, Result
+from console.ports.config.clusterfile import ClusterFile, ClusterFileError
+from console.ports.instances import PluginInstances
+from console.ports.plugins import Plugins, bundled
+from console.ports.prober import Prober
+from tests.live.sites.certificates import Authority
+from tests.plugins.support.http_server import answer, serving
+
+
+def make_prober(settings: str) -> Prober:
+    text = f'name = "shop"\n[[probes]]\ndeadline_s = 9\n{settings}'
+    return PluginInstances.of(ClusterFile.decode(text, Path("shop.toml"), Plugins((bundled("plugins"),)))).probers[0]
+
+
+@pytest.mark.parametrize(
+    ("statuses", "results"),
+    [
+        (cycle([302, 401, 404]), ["yes", "yes"]),
+        (chain([500], repeat(200)), ["yes", "yes"]),
+        (cycle([200, 200, 502]), ["partly", "partly"]),
+        (repeat(503), ["no", "no"]),
+    ],
+)
+async def test_only_repeated_server_errors_are_a_failure(statuses: Iterator[int], results: list[str]) -> None:
+    async with serving(lambda reader, writer: answer(b"", f"{next(statuses)} X")(reader, writer)) as port:
+        prober = make_prober(f'url = "http://127.0.0.1:{port}"')
+        assert [(await prober.measure(counted=False)).result for _ in results] == results
+
+
+async def test_the_query_is_sent_but_not_shown() -> None:
+    seen: list[bytes] = []
+    async with serving(answer(b"", seen=seen)) as port:
+        prober = make_prober(f'url = "http://127.0.0.1:{port}/login?token=hunter22"')
+        await prober.measure(counted=True)
+    refused = await prober.measure(counted=True)
+    assert seen[0].startswith(b"GET /login?token=hunter22 ")
+    assert (refused.result, refused.reason) == (Result.NO, "connection refused")
+    assert "hunter22" not in repr(refused)
+
+
+@pytest.mark.parametrize(
+    ("hours", "host", "failure"),
+    [(5, "shop.test", None), (-5, "shop.test", ProbeFailure.EXPIRED), (5, "other.test", ProbeFailure.UNREACHED)],
+)
+async def test_the_certificate_is_checked(tmp_path: Path, hours: int, host: str, failure: ProbeFailure | None) -> None:
+    authority, context = Authority(tmp_path), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(authority.server("site", "shop.test", lifetime=timedelta(hours=hours)))
+
+    async def talk(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await answer(b"")(reader, writer)
+        writer.close()
+
+    async with await asyncio.start_server(talk, "127.0.0.1", 0, ssl=context) as server:
+        url = f"https://127.0.0.1:{server.sockets[0].getsockname()[1]}/"
+        probe = await make_prober(f'url = "{url}"\nhost = "{host}"\nca_file = "{authority.ca_file}"').measure(
+            counted=True
+        )
+        await asyncio.sleep(0.2)  # TLS connections close in the background
+    assert probe.failure is failure
+    if failure is None:
+        assert probe.certificate_expires_at
+        assert round((probe.certificate_expires_at - datetime.now(UTC)) / timedelta(hours=1)) == hours
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ("", "url: missing"),
+        ('url = "shop.test"', "expected http:// or https://"),
+        ('url = "http://shop.test:99999"', "expected a port"),
+        ('url = "http://ann:secret@shop.test"', "must not contain credentials"),
+        ('url = "http://shop.test"\nbalancer = "lb9"', "no load balancer 'lb9'"),
+        ('url = "https://shop.test"\nca_file = "/missing"', "cannot use ca_file"),
+        ('url = "http://shop.test"\n[[probes]]\nurl = "http://shop.test"', "is already the name"),
+    ],
+)
+def test_a_wrong_setting_is_named(settings: str, message: str) -> None:
+    with pytest.raises(ClusterFileError, match=message):
+        make_prober(settings)

@@ -1,0 +1,109 @@
+"""Limits and usage of a service in both versions of cgroups."""
+
+import asyncio
+from collections.abc import Mapping
+
+import pytest
+
+from console.cluster.snapshot import Size
+from console.ports.plugins import Context
+from plugins._shared.host.cgroups import MEASURED_S, Meter
+from plugins._shared.host.node_commands import Commands
+from tests.contract.podman import PodmanHost
+from tests.contract.replay.host import GIB, ReplayHost
+
+GROUP = "/system.slice/app.service"
+
+
+class Host(ReplayHost):
+    """A host with one cgroup, whose files are replaced for each reading."""
+
+    def __init__(self) -> None:
+        super().__init__({})
+
+    def now(self, uptime_s: float, files: Mapping[str, str]) -> None:
+        self.files = {"/proc/uptime": f"{uptime_s:.2f} 1.00\n"}
+        self.files |= {f"/sys/fs/cgroup/{path}": text for path, text in files.items()}
+
+
+def v2(cpu_s: float) -> dict[str, str]:
+    folder = GROUP.strip("/")
+    return {
+        f"{folder}/memory.max": "max\n",
+        f"{folder}/memory.current": f"{GIB}\n",
+        f"{folder}/cpu.max": "150000 100000\n",
+        f"{folder}/cpu.stat": f"usage_usec {cpu_s * 1e6:.0f}\nuser_usec 1\n",
+    }
+
+
+def v1(cpu_s: float) -> dict[str, str]:
+    folder = GROUP.strip("/")
+    return {
+        f"memory/{folder}/memory.limit_in_bytes": "9223372036854771712\n",
+        f"memory/{folder}/memory.usage_in_bytes": f"{GIB}\n",
+        f"cpu/{folder}/cpu.cfs_quota_us": "150000\n",
+        f"cpu/{folder}/cpu.cfs_period_us": "100000\n",
+        f"cpu/{folder}/cpu.stat": "nr_periods 7\n",
+        f"cpuacct/{folder}/cpuacct.usage": f"{cpu_s * 1e9:.0f}\n",
+    }
+
+
+@pytest.mark.parametrize("files", [v2, v1])
+async def test_cpu_use_is_the_difference_between_two_readings(files: type[dict[str, str]]) -> None:
+    host = Host()
+    meter = Meter(Commands(Context(name="app1", shells=host), 5.0))
+    host.now(100.0, files(40.0))
+    first = await meter.read(GROUP)
+    assert (first.size, first.memory_bytes, first.cpus) == (Size(cpus=1.5), GIB, None)
+    host.now(110.0, files(47.5))
+    assert (await meter.read(GROUP)).cpus == pytest.approx(0.75)
+
+
+@pytest.mark.parametrize("files", [v2, v1])
+async def test_a_service_has_no_more_than_the_groups_that_it_is_in(files: type[dict[str, str]]) -> None:
+    host = Host()
+    limited = {"system.slice/memory.max": f"{2 * GIB}\n", "system.slice/cpu.max": "100000 100000\n"}
+    if files is v1:
+        limited = {"memory/system.slice/memory.limit_in_bytes": f"{2 * GIB}\n"}
+        limited |= {"cpu/system.slice/cpu.cfs_quota_us": "100000\n", "cpu/system.slice/cpu.cfs_period_us": "100000\n"}
+    host.now(100.0, files(1.0) | limited)
+    usage = await Meter(Commands(Context(name="app1", shells=host), 5.0)).read(GROUP)
+    assert (usage.size, usage.memory_bytes) == (Size(cpus=1.0, memory_bytes=2 * GIB), GIB)
+
+
+async def test_two_readings_at_once_keep_the_measured_value() -> None:
+    host = Host()
+    meter = Meter(Commands(Context(name="app1", shells=host), 5.0))
+    for uptime_s, cpu_s in ((100.0, 40.0), (110.0, 50.0), (110.0 + MEASURED_S / 2, 50.0)):
+        host.now(uptime_s, v2(cpu_s))
+        usage = await meter.read(GROUP)
+    assert usage.cpus == pytest.approx(1.0)
+
+
+@pytest.mark.parametrize(("uptime_s", "cpu_s"), [(110.0, 0.2), (5.0, 41.0)], ids=["service", "host"])
+async def test_after_a_restart_cpu_use_is_unknown_until_the_next_reading(uptime_s: float, cpu_s: float) -> None:
+    host = Host()
+    meter = Meter(Commands(Context(name="app1", shells=host), 5.0))
+    host.now(100.0, v2(40.0))
+    await meter.read(GROUP)
+    host.now(uptime_s, v2(cpu_s))
+    assert (await meter.read(GROUP)).cpus is None
+    host.now(uptime_s + 10, v2(cpu_s + 5))
+    assert (await meter.read(GROUP)).cpus == pytest.approx(0.5)
+
+
+async def test_a_kernel_that_does_not_count_cpu_time_leaves_it_unknown() -> None:
+    host = Host()
+    meter = Meter(Commands(Context(name="app1", shells=host), 5.0))
+    for uptime_s in (100.0, 110.0):
+        host.now(uptime_s, {path: text for path, text in v2(1.0).items() if not path.endswith("cpu.stat")})
+        assert (await meter.read(GROUP)).cpus is None
+
+
+async def test_the_real_kernel_counts_the_cpu_time_of_all_processes() -> None:
+    meter = Meter(Commands(Context(name="here", shells=PodmanHost(())), 5.0))
+    assert (await meter.read("/")).cpus is None
+    async with asyncio.timeout(30):
+        while (usage := await meter.read("/")).cpus is None:
+            sum(range(100_000))
+    assert usage.cpus > 0

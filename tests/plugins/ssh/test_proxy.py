@@ -1,0 +1,87 @@
+"""Hosts behind a ProxyCommand, and the results of the connection test for SSH."""
+
+import asyncio
+import sys
+from collections.abc import AsyncIterator
+
+import psutil
+import pytest
+
+from console.ports.connections import Row, connection_test
+from console.ports.plugins import Plugins, bundled
+from tests.plugins.support.ssh_server import Network, SSHServer, refusal
+
+
+@pytest.fixture
+async def proxies_end(network: Network) -> AsyncIterator[None]:
+    """Wait for the end of every ProxyCommand, because the event loop would report an error otherwise."""
+    before = psutil.Process().children()
+    yield
+    await network.close()
+    for _ in range(500):
+        if not set(psutil.Process().children()) - set(before):
+            break
+        await asyncio.sleep(0.01)
+    await asyncio.sleep(0.01)
+
+
+def proxy(network: Network, server: SSHServer) -> str:
+    """A ProxyCommand that connects to a server, and writes to stderr."""
+    program = network.folder / "proxy.py"
+    program.write_text(
+        "import os, socket, sys, threading\n"
+        "print('a word of warning', file=sys.stderr, flush=True)\n"
+        "there = socket.create_connection((sys.argv[1], int(sys.argv[2])))\n"
+        "def back():\n"
+        "    while data := there.recv(65536): os.write(1, data)\n"
+        "threading.Thread(target=back, daemon=True).start()\n"
+        "while data := os.read(0, 65536): there.sendall(data)\n"
+    )
+    return f"ProxyCommand {sys.executable} '{program}' %h {server.port}"
+
+
+async def connections(network: Network) -> dict[str, Row]:
+    """The rows of the connection test for db1, by topic."""
+    file = network.folder / "cluster.toml"
+    file.write_text(
+        f'name = "c"\n[shell]\nplugin = "ssh"\nagent = false\nconfig = "{network.folder / "config"}"\n'
+        '[[nodes]]\nname = "db1"\naddress = "127.0.0.1"\n'
+    )
+    rows = connection_test(file, Plugins((bundled("plugins"),)), network.folder / "state")
+    return {row.what: row async for row in rows if row.subject == "db1"}
+
+
+async def test_the_connection_of_a_proxy_command_is_used_and_its_complaints_are_not(
+    network: Network, proxies_end: None
+) -> None:
+    server = await network.server()
+    network.know(server)
+    network.alias("db1", server.port, proxy(network, server))
+    assert (await network.shells().on("db1").run(["echo", "here"])).stdout == "here\n"
+
+
+async def test_a_proxy_command_that_fails_is_named(network: Network, proxies_end: None) -> None:
+    network.alias("db1", 22, "ProxyCommand false")
+    assert await refusal(network.shells().on("db1")) == (
+        "db1: the ProxyCommand exited without a connection; test it with: ssh db1"
+    )
+
+
+async def test_the_connection_test_passes_a_host_that_only_a_proxy_command_reaches(
+    network: Network, proxies_end: None, unused_port: int
+) -> None:
+    server = await network.server()
+    network.know(server)
+    network.alias("db1", unused_port, f"HostKeyAlias [127.0.0.1]:{server.port}", proxy(network, server))
+    rows = await connections(network)
+    assert [rows[what].verdict for what in ("port", "host key", "login")] == ["skipped", "ok", "ok"]
+
+
+async def test_the_connection_test_names_the_fix_of_a_refused_login(network: Network) -> None:
+    server = await network.server()
+    network.know(server)
+    network.alias("db1", server.port)
+    (network.folder / "client_key").chmod(0o644)
+    login = (await connections(network))["login"]
+    assert login.says.endswith("is not used because other users can read it")
+    assert login.mend == f"run: chmod 600 {network.folder}/client_key"

@@ -1,0 +1,61 @@
+"""The cluster file that `init` writes: its comments for a replica set with and without access control."""
+
+import tomllib
+from typing import Any
+
+from console.ports.config.init_template import InitTemplate, text_of
+from console.ports.protocols.written import WrittenBalancer, WrittenCheck, WrittenServer, WrittenSet
+
+
+def test_an_operator_user_is_only_required_with_access_control() -> None:
+    member = WrittenServer(name="db1", address="10.0.2.11", port=27017)
+    found = WrittenSet(uri="mongodb://10.0.2.11:27017/?replicaSet=rs0", username="", members=(member,))
+    template = InitTemplate(name="prod", environment="", balancers=(), replica_set=("mongodb", found))
+    [note] = [note for note in template.notes if "[replica_set.operator]" in note]
+    assert note.startswith("a replica set that requires a login ")
+    [line] = [line for line in text_of(template).splitlines() if "[replica_set.operator]" in line]
+    assert line.endswith("# needed to change a set that requires a login")
+
+
+def health(*checks: WrittenCheck, path: str = "", balancers_path: str = "") -> list[Any]:
+    """The `health` tables that are written for one server with each check: the shared one first."""
+    servers = tuple(
+        WrittenServer(name=f"app{number}", address=f"10.0.0.{number}", port=8080, check=check)
+        for number, check in enumerate(checks, 1)
+    )
+    balancer = WrittenBalancer(settings={}, servers=servers, health_path=balancers_path)
+    balancers = [("lb1", "haproxy", balancer)]
+    begun = InitTemplate(name="a", environment="", balancers=balancers, replica_set=None, health_path=path)
+    table = tomllib.loads(text_of(begun))
+    return [table["health"], *(node.get("health") for node in table["nodes"])]
+
+
+def test_the_check_of_most_servers_is_shared_and_others_have_their_differences() -> None:
+    usual = WrittenCheck(path="/health", host="shop.example")
+    shared = {"plugin": "http", "path": "/health", "host": "shop.example"}
+    assert health(usual, usual, WrittenCheck(path="/ping", host="shop.example", port=81)) == [
+        *(shared, None, None, {"path": "/ping", "port": 81})
+    ]
+    assert health(usual, usual, WrittenCheck(path="/health")) == [
+        *(shared, None, None, {"plugin": "http", "path": "/health"})
+    ]
+    assert health(usual, usual, WrittenCheck()) == [*(shared, None, None, {"plugin": "tcp", "port": 8080})]
+
+
+def test_every_setting_of_a_check_is_written() -> None:
+    check = WrittenCheck(path="/", tls=True, statuses=(200, 204), text='"ok"')
+    written = {"plugin": "http", "path": "/", "scheme": "https", "expect_status": [200, 204], "expect": '"ok"'}
+    assert health(check) == [written, None]
+
+
+def test_a_path_that_was_given_is_used_for_every_server() -> None:
+    assert health(WrittenCheck(), WrittenCheck(path="/a"), path="/b") == [{"plugin": "http", "path": "/b"}, None, None]
+
+
+def test_a_plugin_can_give_one_path_for_all_servers_of_a_load_balancer() -> None:
+    expected = [{"plugin": "http", "path": "/up"}, None, {"path": "/a"}]
+    assert health(WrittenCheck(), WrittenCheck(path="/a"), balancers_path="/up") == expected
+
+
+def test_servers_without_a_request_are_only_connected_to() -> None:
+    assert health(WrittenCheck(), WrittenCheck(port=25)) == [{"plugin": "tcp", "port": 8080}, None, {"port": 25}]

@@ -1,0 +1,260 @@
+"""How often sources are read, and when their changes are published."""
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import aclosing
+from dataclasses import replace
+from functools import partial
+from types import SimpleNamespace
+from typing import cast
+
+import pytest
+
+from console.cluster.base.freshness import NOT_LOOKED_AT
+from console.cluster.layout import Layout, NodeLine
+from console.cluster.merging.observation_store import ObservationStore
+from console.cluster.observed import INTERVALS
+from console.cluster.snapshot import Admin, Health, PoolMember
+from console.cluster.views import BalancerView, HealthView, View
+from console.ports.config.clusterfile import WatchTable
+from console.ports.instances import PluginInstances
+from console.ports.watch import polling as watching
+from console.ports.watch.attention import RESTS_AFTER_S
+from console.ports.watch.balancer_checks import BalancerChecks
+from console.ports.watch.pace import Pace, state_of
+from console.ports.watch.polling import Watch
+from console.ports.watch.source import CHECKED_TIMES, Source
+from tests.cluster.pictures import calm, with_member
+
+LAYOUT = Layout(
+    cluster="small",
+    nodes=(
+        NodeLine(name="app1", address="10.0.0.1", roles=("app",), port=80),
+        NodeLine(name="app2", address="10.0.0.2", roles=("app",), port=80, spare=True),
+    ),
+)
+RARELY = WatchTable(health_s=1000.0, balancers_s=1000.0, stale_after_s=5000.0)
+
+
+def entry(check: Health = Health.UP, sessions: int = 0) -> PoolMember:
+    return PoolMember(
+        balancer="lb1",
+        backend="app",
+        server="app1",
+        admin=Admin.READY,
+        check=check,
+        check_says="",
+        weight=1,
+        sessions=sessions,
+        queue=0,
+        address="10.0.0.1:80",
+    )
+
+
+class Balancer:
+    """A load balancer with one server, whose entry a test sets."""
+
+    def __init__(self) -> None:
+        self.entry = entry()
+
+    async def look(self) -> BalancerView:
+        return BalancerView(balancer="lb1", health=Health.UP, backends=("app",), servers=(self.entry,))
+
+    async def close(self) -> None:
+        """Nothing to close."""
+
+
+class Check:
+    """A health check that counts its reads."""
+
+    def __init__(self) -> None:
+        self.servers: list[str] = []
+        self.asked = asyncio.Event()
+
+    async def look(self, server: str, address: str, port: int | None) -> HealthView:
+        self.servers.append(server)
+        self.asked.set()
+        return HealthView(server=server, health=Health.UP)
+
+    async def close(self) -> None:
+        """Nothing to close."""
+
+
+async def test_a_state_is_published_at_once_and_numbers_later(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(watching, "NUMBERS_EVERY_S", 1000.0)
+    balancer = Balancer()
+    async with Watch(PluginInstances(balancers={"lb1": balancer}, hosts={}), ObservationStore(LAYOUT), RARELY) as watch:
+        await watch.look()
+        snapshots = watch.follow()
+        await anext(snapshots)
+        following = asyncio.ensure_future(anext(snapshots))
+        balancer.entry = entry(sessions=7)
+        assert (await watch.look()).app_servers[0].sessions == 7
+        balancer.entry = entry(Health.DOWN, sessions=8)
+        await watch.look()
+        assert (await following).app_servers[0].pools[0].sessions == 8
+        await snapshots.aclose()
+
+
+async def test_a_changed_check_of_a_load_balancer_repeats_the_health_check_of_that_server() -> None:
+    balancer, check = Balancer(), Check()
+    plugins = PluginInstances(balancers={"lb1": balancer}, hosts={}, health=check)
+    paces = WatchTable(health_s=1000.0, balancers_s=0.05)
+    async with Watch(plugins, ObservationStore(LAYOUT), paces) as watch:
+        await watch.look()
+        snapshots = watch.follow()
+        await anext(snapshots)
+        check.servers.clear()
+        check.asked.clear()
+        balancer.entry = entry(Health.DOWN)
+        await anext(snapshots)
+        await check.asked.wait()
+        assert check.servers == ["app1"]
+        await snapshots.aclose()
+
+
+async def test_old_data_is_read_again_as_soon_as_a_change_is_planned(monkeypatch: pytest.MonkeyPatch) -> None:
+    check = Check()
+    async with Watch(PluginInstances(balancers={}, hosts={}, health=check), ObservationStore(LAYOUT), RARELY) as watch:
+        await watch.look()
+        check.servers.clear()
+        check.asked.clear()
+        watch.attend("app1")
+        await asyncio.sleep(0.05)
+        assert check.servers == []  # it is fresh
+        now_s = watching.time.monotonic
+        monkeypatch.setattr(watching.time, "monotonic", lambda: now_s() + 1500.0)
+        watch.attend("app1")
+        await check.asked.wait()
+
+
+@pytest.mark.parametrize(
+    ("checks", "suffice"),
+    [
+        ([Health.UP], True),
+        ([Health.UP, Health.UNKNOWN], True),
+        ([Health.UP, Health.DOWN], False),
+        ([Health.UNKNOWN], False),
+        ([], False),
+    ],
+)
+def test_only_a_passed_check_of_a_load_balancer_replaces_health_checks(checks: Sequence[Health], suffice: bool) -> None:
+    snapshot = ObservationStore(LAYOUT).snapshot(0.0, watching.datetime.now(watching.UTC))
+    [server] = snapshot.app_servers
+    known = BalancerChecks()
+    changed = known.changed(
+        replace(snapshot, app_servers=(replace(server, pools=tuple(entry(check) for check in checks)),))
+    )
+    assert list(changed) == []
+    assert known.suffice("app1") is suffice
+    assert known.suffice("app2")  # a spare without clients
+
+
+def test_a_source_is_read_less_often_while_nothing_changes(monkeypatch: pytest.MonkeyPatch) -> None:
+    now_s = [0.0]
+    monkeypatch.setattr("console.ports.watch.pace.time.monotonic", lambda: now_s[0])
+    pace = Pace(1.0, 2.0)
+    assert pace.interval_s == 1.0
+    now_s[0] = 60.0
+    assert pace.interval_s == 2.0
+    pace.hasten()
+    assert pace.interval_s == 1.0
+
+
+@pytest.mark.parametrize(("server", "same"), [(entry(sessions=5), True), (entry(Health.DOWN), False)])
+def test_sessions_are_no_state(server: PoolMember, same: bool) -> None:
+    def view(one: PoolMember) -> View:
+        return BalancerView(balancer="lb1", health=Health.UP, servers=(one,))
+
+    assert (state_of(view(server)) == state_of(view(entry()))) is same
+
+
+async def test_a_shorter_interval_also_shortens_a_wait_that_has_begun() -> None:
+    interval_s, reads = 3600.0, 0
+
+    async def look() -> View:
+        nonlocal reads
+        reads += 1
+        return HealthView(server="app1", health=Health.UP)
+
+    source = Source(look, lambda why: HealthView(server="app1", health=Health.UNKNOWN, reason=why), Pace(1.0, 1.0))
+    async with aclosing(source.views(lambda _: interval_s)) as views:
+        await anext(views)
+        second = asyncio.ensure_future(anext(views))
+        await asyncio.sleep(0.05)
+        assert reads == 1
+        interval_s = 0.0
+        source.reconsider()
+        await asyncio.wait_for(second, 30)
+    assert reads == 2
+
+
+@pytest.mark.parametrize("down_at_the_start", [True, False])
+async def test_the_service_of_a_member_that_fails_is_read_at_once(
+    monkeypatch: pytest.MonkeyPatch, down_at_the_start: bool
+) -> None:
+    unread = with_member(calm(), "db1", health=Health.UNKNOWN, reason=NOT_LOOKED_AT)
+    failed = with_member(calm(), "db2", health=Health.DOWN)
+    snapshots = [failed] if down_at_the_start else [unread, calm(), failed]
+    watch = Watch(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
+    reads: list[str] = []
+    watch._sources = [  # services of two nodes
+        cast("Source", SimpleNamespace(node=name, server="", ask=partial(reads.append, name)))
+        for name in ("db1", "db2")
+    ]
+    monkeypatch.setattr(watching, "NUMBERS_EVERY_S", 0.01)
+    monkeypatch.setattr(watch, "snapshot", iter(snapshots).__next__)
+    async with aclosing(watch.follow()) as found:
+        for _ in snapshots:
+            assert reads == []
+            await anext(found)
+    assert reads == ["db2"]
+
+
+def test_less_is_read_while_nothing_needs_attention(monkeypatch: pytest.MonkeyPatch) -> None:
+    now_s = [1000.0]
+    monkeypatch.setattr("console.ports.watch.attention.time.monotonic", lambda: now_s[0])
+    watch = Watch(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
+    source = cast("Source", SimpleNamespace(node="", server="", background=False, pace=Pace(2.0, 2.0)))
+    now_s[0] += RESTS_AFTER_S - 1
+    assert (watch.numbers_every_s, watch._interval_s(source)) == (1.0, 2.0)
+    now_s[0] += 1
+    assert (watch.numbers_every_s, watch._interval_s(source)) == (5.0, 3.0)
+    watch.use()
+    assert (watch.numbers_every_s, watch._interval_s(source)) == (1.0, 2.0)
+
+
+def test_a_late_answer_is_not_too_old_while_nothing_needs_attention() -> None:
+    paces, jitter, deadline_s = WatchTable(), 1.1, 2.0
+    calm_s = paces.health_s * CHECKED_TIMES
+    oldest_s = calm_s * watching.RESTING_TIMES * jitter + deadline_s
+    assert oldest_s < max(paces.stale_after_s, INTERVALS * calm_s)
+
+
+async def test_a_change_needs_attention(monkeypatch: pytest.MonkeyPatch) -> None:
+    now_s = [1000.0]
+    monkeypatch.setattr("console.ports.watch.attention.time.monotonic", lambda: now_s[0])
+    watch = Watch(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
+    await watch._put(HealthView(server="app1", health=Health.UP), 1.0)
+    now_s[0] += RESTS_AFTER_S
+    await watch._put(HealthView(server="app1", health=Health.UP), 2.0)
+    assert watch.numbers_every_s == 5.0
+    await watch._put(HealthView(server="app1", health=Health.DOWN, reason="refused"), 3.0)
+    assert watch.numbers_every_s == 1.0
+
+
+async def test_a_critical_finding_needs_attention(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(watching, "NUMBERS_RESTING_S", 0.01)
+    balancer = Balancer()
+    balancer.entry = entry(Health.DOWN)  # no server is in service
+    async with Watch(PluginInstances(balancers={"lb1": balancer}, hosts={}), ObservationStore(LAYOUT), RARELY) as watch:
+        await watch.look()
+        watch._attention._woken_s = float("-inf")
+        assert watch._attention.resting
+        snapshots = watch.follow()
+        await anext(snapshots)
+        following = asyncio.ensure_future(anext(snapshots))
+        async with asyncio.timeout(30):
+            while watch._attention.resting:  # noqa: ASYNC110 - it sets no event
+                await asyncio.sleep(0.01)
+        following.cancel()

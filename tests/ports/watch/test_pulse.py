@@ -1,0 +1,25 @@
+import os
+import signal
+import subprocess
+import sys
+import time
+
+from console.ports.watch.starvation import SUSPENDED_S, TICK_S
+
+PROGRAM = """
+from console.ports.watch.starvation import Pulse
+pulse = Pulse()
+print(pulse.tick().suspended_s, flush=True)
+input()
+print(pulse.tick().suspended_s)
+"""
+
+
+def test_a_stopped_process_knows_that_it_was_suspended() -> None:
+    with subprocess.Popen([sys.executable, "-c", PROGRAM], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        assert process.stdout
+        assert float(process.stdout.readline()) == 0
+        os.kill(process.pid, signal.SIGSTOP)
+        time.sleep(SUSPENDED_S + 1.5 * TICK_S)
+        os.kill(process.pid, signal.SIGCONT)
+        assert float(process.communicate(b"\n")[0]) >= SUSPENDED_S

@@ -1,0 +1,27 @@
+"""When a source is read."""
+
+import asyncio
+
+from console.cluster.snapshot import Health
+from console.cluster.views import HostView
+from console.ports.watch.pace import Pace
+from console.ports.watch.source import Source
+
+
+async def test_a_source_that_may_begin_late_is_read_at_once_on_request() -> None:
+    reads = []
+
+    async def look() -> HostView:
+        reads.append("host")
+        return HostView(node="db1", health=Health.UP)
+
+    source = Source(
+        look, lambda why: HostView(node="db1", health=Health.UNKNOWN, reason=why), Pace(9, 9), background=True
+    )
+    first = asyncio.ensure_future(anext(source.views(lambda _: 9.0)))
+    for _ in range(5):
+        await asyncio.sleep(0)
+    assert not reads
+    source.ask()
+    view, _ = await first
+    assert view == HostView(node="db1", health=Health.UP)

@@ -1,0 +1,80 @@
+"""Observations of one source that arrive from several reads at once."""
+
+import asyncio
+from collections.abc import AsyncIterator
+
+import pytest
+
+from console.cluster.layout import Layout
+from console.cluster.merging.observation_store import ObservationStore
+from console.cluster.snapshot import Health, Member, MemberState
+from console.cluster.views import MemberConfig, MemberView
+from console.ports.config.clusterfile import WatchTable
+from console.ports.instances import PluginInstances
+from console.ports.watch.polling import Watch
+
+
+def view(**known: object) -> MemberView:
+    itself = Member(name="", address="a:1", state=MemberState.PRIMARY, health=Health.UP, writable=True)
+    return MemberView(address="a:1", itself=itself, config=(MemberConfig(address="a:1"),), **known)
+
+
+class HeardWhileLooking:
+    """A replica set whose member sends a short observation while a complete read is in progress."""
+
+    def __init__(self) -> None:
+        self._asked = asyncio.Event()
+        self._heard = asyncio.Event()
+
+    async def follow(self) -> AsyncIterator[MemberView]:
+        await self._asked.wait()
+        yield view()
+        self._heard.set()
+        await asyncio.Event().wait()
+
+    async def look(self) -> tuple[MemberView, ...]:
+        self._asked.set()
+        await self._heard.wait()
+        return (view(set_name="rs0"),)
+
+    async def close(self) -> None:
+        """Nothing to close."""
+
+
+async def test_a_complete_read_counts_even_if_a_short_observation_came_meanwhile() -> None:
+    plugins = PluginInstances(balancers={}, hosts={}, replica_set=HeardWhileLooking())
+    async with Watch(plugins, ObservationStore(Layout(cluster="small")), WatchTable()) as watch:
+        assert (await watch.look()).replica_set.name == "rs0"
+
+
+class Silent:
+    """A replica set whose member answers once and then misses its deadline."""
+
+    def __init__(self) -> None:
+        self._answers = [view(), unseen()]
+
+    async def follow(self) -> AsyncIterator[MemberView]:
+        await asyncio.Event().wait()
+        yield view()
+
+    async def look(self) -> tuple[MemberView, ...]:
+        return (self._answers.pop(0),)
+
+    async def close(self) -> None:
+        """Nothing to close."""
+
+
+def unseen() -> MemberView:
+    itself = Member(name="", address="a:1", health=Health.UNKNOWN, reason="no answer within 1.5 s")
+    return MemberView(address="a:1", itself=itself)
+
+
+@pytest.mark.parametrize(("starved", "health"), [(True, Health.UP), (False, Health.UNKNOWN)])
+async def test_a_missed_deadline_is_ignored_if_this_machine_was_too_busy(
+    starved: bool, health: Health, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("console.ports.watch.starvation.Starvation.now", lambda _: starved)
+    plugins = PluginInstances(balancers={}, hosts={}, replica_set=Silent())
+    async with Watch(plugins, ObservationStore(Layout(cluster="small")), WatchTable()) as watch:
+        assert (await watch.look()).replica_set.members[0].health is Health.UP
+        assert (await watch.look()).replica_set.members[0].health is health
