@@ -31,6 +31,16 @@ def hide_machine_load(request: pytest.FixtureRequest) -> Iterator[None]:
         yield
 
 
+@pytest.fixture(autouse=True)
+def hide_lab_programs(request: pytest.FixtureRequest) -> Iterator[None]:
+    """`make test` must not need or download mongod and haproxy, so a test that lacks its marker fails everywhere."""
+    with pytest.MonkeyPatch.context() as patch:
+        if not (request.node.get_closest_marker("live") or request.node.get_closest_marker("hosts")):
+            for variable in ("WATCHKEEPER_MONGOD", "WATCHKEEPER_HAPROXY"):
+                patch.setenv(variable, "/this-test-needs-the-marker-live")
+        yield
+
+
 def pytest_unconfigure() -> None:
     """Such a socket may be collected only after the last test."""
     warnings.filterwarnings("default", "unclosed <socket", ResourceWarning)

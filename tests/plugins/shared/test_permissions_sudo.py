@@ -168,6 +168,7 @@ backend app
 """
 
 
+@pytest.mark.live
 async def test_haproxy_cfg_is_read_checked_and_replaced(tmp_path: Path) -> None:
     path = tmp_path / "haproxy.cfg"
     path.write_text(CONFIG)
@@ -192,6 +193,7 @@ async def test_haproxy_cfg_is_read_checked_and_replaced(tmp_path: Path) -> None:
     ]
 
 
+@pytest.mark.live
 async def test_nginx_is_read_changed_and_reloaded(tmp_path: Path) -> None:
     addresses = [f"127.0.0.1:{port}" for port in free_ports(4)]
     with nginx_process(draining_nginx(), addresses[:3]) as process:
