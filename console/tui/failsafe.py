@@ -8,7 +8,6 @@ from logging.handlers import RotatingFileHandler
 from pathlib import Path
 
 from rich.text import Text
-from textual._context import active_message_pump
 from textual.dom import DOMNode
 from textual.message import Message
 from textual.notifications import SeverityLevel
@@ -17,6 +16,7 @@ from textual.worker import WorkerFailed, get_current_worker
 
 from console.cluster.text import clean
 from console.tui.terminal.app import TerminalApp
+from console.tui.terminal.internals import active_message_pump
 
 LOG = logging.getLogger("console.tui")
 FILE = "errors.log"

@@ -3,12 +3,12 @@
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from textual._time import get_time
 from textual.dom import DOMNode
 from textual.signal import Signal
 
 from console.cluster.events.grouping import EventLog
 from console.ports.system.error import OperatorError
+from console.tui.terminal.internals import get_time
 
 if TYPE_CHECKING:
     from console.change.planning.reversal import Reversal

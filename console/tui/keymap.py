@@ -9,13 +9,14 @@ An invalid entry is reported and its command keeps its default keys, so that no 
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from textual.keys import Keys, _character_to_key, key_to_character
+from textual.keys import Keys, key_to_character
 
 from console.cluster.text import meant
 from console.ports.system.bounded import head
 from console.ports.system.permissions import changeable_by_anyone
 from console.ports.toml.textfile import SIZE_LIMIT_BYTES, decoded, parsed
 from console.tui.commands import COMMANDS, Command, commands, key_names
+from console.tui.terminal.internals import character_to_key
 
 FILE = "keys.toml"
 TAKEN = {
@@ -109,7 +110,7 @@ def _read(id: str, value: object) -> str:
 
 
 def _key(id: str, key: str) -> str:
-    name = _character_to_key(key) if len(key) == 1 else key.lower()
+    name = character_to_key(key) if len(key) == 1 else key.lower()
     if name in TAKEN:
         raise ValueError(f"{id}: {key} is used by {TAKEN[name]} and does not reach the console; choose another key")
     plain = name.rpartition("+")[2]

@@ -9,6 +9,7 @@ from console.change.engine.run import Run
 from console.change.members.operations import Freeze, StepDown
 from console.change.model.plan import Holding, Plan
 from console.change.nodes.operations import TurnService
+from console.cluster.base.times import format_time
 from console.cluster.snapshot import Admin, Hold
 from console.ports.protocols import LeaseStore, Refused, Unclear
 
@@ -35,7 +36,7 @@ async def _record_hold(
     if rolled_back:
         holding = Holding(admin=Admin.READY)
     if store and not run.plan.steps and (other := await _existing_hold(store, target, holding)):
-        return f"; {other.admin} set by {other.owner} at {other.since:%H:%M:%S} UTC: {other.reason}"
+        return f"; {other.describe()}"
     since = datetime.now(UTC)
     until = None if holding.for_s is None else since + timedelta(seconds=holding.for_s)
     hold = Hold(
@@ -59,7 +60,7 @@ async def _record_hold(
     except (Refused, Unclear, LockLost) as problem:
         what = "end of the hold" if ready else "hold"
         return f"; the {what} was recorded in the local journal only, other consoles will not show it: {problem}"
-    return "" if until is None else f"; hold until {until:%Y-%m-%d %H:%M} UTC"
+    return "" if until is None else f"; hold until {format_time(until, 'minutes')}"
 
 
 async def _record_bars(run: Run, lock: ClusterLock, store: LeaseStore | None, rolled_back: bool) -> str:

@@ -8,8 +8,8 @@ import secrets
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from datetime import UTC
 
+from console.cluster.base.times import format_clock
 from console.ports.protocols import Claim, Holder, LeaseState, LeaseStore, Refused, Unclear
 
 MARGIN = 0.1
@@ -158,5 +158,5 @@ def _holder(state: LeaseState) -> str:
 
 def holder_says(holder: Holder) -> str:
     """Holder, time, action, reason and run, as text."""
-    since = f"{holder.since.astimezone(UTC):%H:%M:%S} UTC"
+    since = format_clock(holder.since)
     return f"lease held by {holder.owner} since {since}: {holder.says} (reason: {holder.reason}, run {holder.run})"

@@ -88,7 +88,7 @@ def start_checks(snapshot: Snapshot, found: StartedNode) -> Iterator[Check]:
         limit = "configured; to add it again, set `spare = true` in its [[nodes]] table"
         yield Check(says=f"{node.name} in the replica set", ok=False, value="not configured", limit=limit)
     if hold := found.held:
-        value = f"{hold.admin} by {hold.owner}: {hold.reason}"
+        value = hold.describe()
         yield Check(says=f"reason why {node.name} is out of service", ok=False, value=value, limit="none", warns=True)
 
 

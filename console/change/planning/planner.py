@@ -69,8 +69,7 @@ def _hold_notes(snapshot: Snapshot, plan: Plan) -> Iterator[str]:
     """Who has taken the target out of service, and why: somebody may be working on it."""
     for hold in snapshot.holds:
         if hold.target == plan.target and plan.steps:
-            since = f"{hold.since:%Y-%m-%d %H:%M} UTC"
-            yield f"{hold.target} is out of service ({hold.admin}) since {since}, by {hold.owner}: {hold.reason}"
+            yield f"{hold.target} is out of service: {hold.describe()}"
 
 
 def _common_checks(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:

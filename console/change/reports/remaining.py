@@ -11,6 +11,7 @@ from console.change.model.operation import Op, Wait
 from console.change.model.plan import Plan
 from console.change.nodes.operations import TurnService
 from console.change.pools.operations import SetAdmin
+from console.cluster.base.times import format_time
 from console.cluster.snapshot import Admin, Hold, ServiceState, Snapshot
 
 STAYS = {"drain": "drained", "maint": "in maintenance", "stop": "stopped", "freeze": "frozen"}
@@ -57,10 +58,10 @@ def _remaining(changes: Iterable[PastChange], snapshot: Snapshot, stopped: Colle
     for change in changes:
         if change.cluster != snapshot.cluster:
             continue
-        since = _clock(change.at, snapshot.at)
+        since = format_time(change.at, "minutes", snapshot.at)
         left = change.outcome in ("interrupted", "unknown") or change.run in stopped
         if left and change.who == operator():
-            yield f"{change.what} of {since} UTC is not finished ({change.outcome})"
+            yield f"{change.what} of {since} is not finished ({change.outcome})"
         if change.outcome != "done" or change.does not in (*STAYS, *ENDS) or change.target in seen:
             continue
         seen.add(change.target)
@@ -68,8 +69,8 @@ def _remaining(changes: Iterable[PastChange], snapshot: Snapshot, stopped: Colle
         ours = change.who == operator() and (hold is None or hold.owner == owner())
         if ours and change.does in STAYS and _in_effect(change, snapshot):
             until = _until(change, hold, snapshot)
-            ends = f", until {_clock(until, snapshot.at)}" if until else ""
-            yield f"{change.target} stays {STAYS[change.does]} since {since}{ends} UTC"
+            ends = f", until {format_time(until, 'minutes', snapshot.at)}" if until else ""
+            yield f"{change.target} stays {STAYS[change.does]} since {since}{ends}"
 
 
 def _in_effect(change: PastChange, snapshot: Snapshot) -> bool:
@@ -89,7 +90,3 @@ def _until(change: PastChange, hold: Hold | None, snapshot: Snapshot) -> datetim
     member = snapshot.member(change.target)
     ends = (bar.until for bar in snapshot.bars if member and bar.address == member.address)
     return next((until for until in ends if until > snapshot.at), None)
-
-
-def _clock(at: datetime, now: datetime) -> str:
-    return f"{at:%H:%M}" if at.date() == now.date() else f"{at:%Y-%m-%d %H:%M}"

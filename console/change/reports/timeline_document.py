@@ -6,6 +6,7 @@ from pathlib import Path
 
 from console.change.journal.files import replace_text
 from console.change.runbook.report import escaped
+from console.cluster.base.times import format_clock, format_time
 from console.cluster.events.timeline import Incident
 from console.cluster.text import clean
 
@@ -20,7 +21,7 @@ def markdown(cluster: str, found: Sequence[Incident], made: datetime, since: str
     head = [
         f"# Timeline of {escaped(clean(cluster))}",
         "",
-        f"Created at {made:%Y-%m-%d %H:%M:%S} UTC. {since} {CLOCK}",
+        f"Created at {format_time(made)}. {since} {CLOCK}",
         "",
     ]
     parts = [line for incident in found for line in _incident(incident)]
@@ -37,7 +38,7 @@ def export(folder: Path, cluster: str, found: Sequence[Incident], made: datetime
 
 
 def _incident(incident: Incident) -> Iterator[str]:
-    yield f"## {incident.begin:%Y-%m-%d %H:%M:%S} UTC, {incident.lasted_s:.1f} s: {escaped(clean(incident.title))}"
+    yield f"## {format_time(incident.begin)}, {incident.lasted_s:.1f} s: {escaped(clean(incident.title))}"
     yield ""
     if len(incident.entries) > 1:
         yield escaped(clean(incident.says, limit=1000))
@@ -47,5 +48,5 @@ def _incident(incident: Incident) -> Iterator[str]:
     for entry in incident.entries:
         cells = entry.tier, entry.subject, f"{entry.kind} {entry.after or ''}".strip(), entry.says
         words = " | ".join(escaped(clean(cell, limit=400)) for cell in cells)
-        yield f"| {incident.after_s(entry):.1f} | {entry.at:%H:%M:%S.%f}"[:-3] + f" | {words} |"
+        yield f"| {incident.after_s(entry):.1f} | {format_clock(entry.at, 'milliseconds', zone=False)} | {words} |"
     yield ""

@@ -1,7 +1,7 @@
 """The report of a runbook run as one HTML file, without scripts or external content."""
 
 from collections.abc import Sequence
-from datetime import datetime
+from functools import partial
 from pathlib import Path
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
@@ -9,6 +9,7 @@ from markupsafe import Markup
 
 from console.change.runbook.evidence import Evidence, Moment
 from console.change.runbook.report import ended, facts, integrity, measured
+from console.cluster.base.times import format_time
 
 TEMPLATE = "report.html"
 
@@ -30,9 +31,5 @@ def page(evidence: Evidence, drawings: Sequence[tuple[Moment, str]] = ()) -> str
         ended=ended,
         measured=measured,
         integrity=integrity(evidence),
-        time=_time,
+        time=partial(format_time, zone=False),
     )
-
-
-def _time(at: datetime) -> str:
-    return f"{at:%Y-%m-%d %H:%M:%S}"

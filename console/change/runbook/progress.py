@@ -16,6 +16,7 @@ from console.change.model.plan import PlanError
 from console.change.planning.reversal import Reversal
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
+from console.cluster.base.times import format_time
 from console.ports.protocols import MALFORMED
 
 BEGAN, RESUMED, TARGETS, REACHED, STARTED, ENDED, FINISHED = (
@@ -97,9 +98,8 @@ class Progress(msgspec.Struct, kw_only=True):
         ended = sum(self.passed(key) for key in self.ended)
         state = f"{'rollback ' if self.unwinding else ''}not finished, {ended} stage{'s' * (ended != 1)} completed"
         state = "rolled back" if self.outcome == "unwound" else self.outcome or state
-        return (
-            f"{self.id}: {self.runbook.name} on {self.cluster} by {self.who}, {self.began:%Y-%m-%d %H:%M} UTC: {state}"
-        )
+        began = format_time(self.began, "minutes")
+        return f"{self.id}: {self.runbook.name} on {self.cluster} by {self.who}, {began}: {state}"
 
 
 def progress(records: Iterable[Record]) -> list[Progress]:

@@ -5,10 +5,10 @@ Names, reasons and other external texts are escaped, so that they cannot become 
 
 import re
 from collections.abc import Iterable, Iterator
-from datetime import datetime
 
 from console.change.runbook.evidence import Change, Evidence, Line, StageEvidence
 from console.change.runbook.measurements import gap
+from console.cluster.base.times import format_time
 
 SPECIAL_CHARACTERS = re.compile(r"([\\`*_{}\[\]<>#|~&$!])")
 
@@ -30,8 +30,10 @@ def facts(evidence: Evidence) -> Iterator[tuple[str, str]]:
     yield "reason", evidence.reason
     if evidence.values:
         yield "parameters", ", ".join(f"{name} = {value}" for name, value in evidence.values)
-    ended = f"ended {time(evidence.ended)}; duration {took(evidence.took_s)}" if evidence.ended else "not finished"
-    yield "time", f"started {time(evidence.began)}; {ended}"
+    ended = (
+        f"ended {format_time(evidence.ended)}; duration {took(evidence.took_s)}" if evidence.ended else "not finished"
+    )
+    yield "time", f"started {format_time(evidence.began)}; {ended}"
     yield "requests", evidence.counted.says
     yield "writes", writes(evidence)
 
@@ -69,11 +71,6 @@ def took(seconds: float | None) -> str:
         return "not ended"
     minutes, rest_s = divmod(round(seconds), 60)
     return f"{minutes} min {rest_s:02} s" if minutes else f"{seconds:.1f} s"
-
-
-def time(at: datetime) -> str:
-    """A time as text, to the second."""
-    return f"{at:%Y-%m-%d %H:%M:%S} UTC"
 
 
 def integrity(evidence: Evidence) -> str:
@@ -121,7 +118,7 @@ def _table(lines: Iterable[Line]) -> Iterator[str]:
     for line in lines:
         step = line.stage if line.step is None else str(line.step)
         what = f"{line.kind}: {line.says}" if line.says else line.kind
-        yield f"| {time(line.at)} | {escaped(step)} | {escaped(what)} | {line.seq} `{line.hash[:12]}` |"
+        yield f"| {format_time(line.at)} | {escaped(step)} | {escaped(what)} | {line.seq} `{line.hash[:12]}` |"
     yield ""
 
 

@@ -9,6 +9,7 @@ from console.change.runbook.operator import Task
 from console.change.runbook.progress import Progress
 from console.cluster.analysis import oplog
 from console.cluster.base.duration import span
+from console.cluster.base.times import format_time
 from console.cluster.snapshot import Snapshot
 
 
@@ -32,7 +33,7 @@ def _facts(snapshot: Snapshot, task: Task, progress: Progress) -> Iterator[str]:
     state = picture["members"].get(target) or picture["servers"].get(target)
     if since and state and state not in WELL:
         away_s = max(0.0, (snapshot.at - since).total_seconds())
-        yield f"{target} has been out of service for {span(away_s)}, since {since:%Y-%m-%d %H:%M} UTC"
+        yield f"{target} has been out of service for {span(away_s)}, since {format_time(since, 'minutes')}"
         member = snapshot.member(target)
         others = [one for one in snapshot.replica_set.members if one is not member]
         if member and member.data_bearing and (window_s := oplog.longest_s(others)) is not None:

@@ -29,6 +29,7 @@ from console.cli.commands.runbook_run import WAYS
 from console.cli.commands.status import open_session, waited
 from console.cli.common.echo import echo, echo_encoded, echo_json
 from console.cli.common.settings import JSON_DOCUMENT, JSON_LINES, settings, shared
+from console.cluster.base.times import format_time
 from console.cluster.text import clean, count, form
 from console.ports.instances import PluginInstances
 from console.session import Session
@@ -238,7 +239,7 @@ def _say(record: Record, as_json: bool) -> None:
     says = " ".join(str(text) for text in texts if text and not isinstance(text, dict))
     says = f"CORRUPT: {record.corrupt}" if record.corrupt else says
     run = record.run or str(detail.get("runbook_run", ""))
-    words = (str(record.seq), f"{record.at:%Y-%m-%d %H:%M:%S} UTC", record.who, run, record.kind)
+    words = (str(record.seq), format_time(record.at), record.who, run, record.kind)
     of_runbook = _of_runbook(detail) if record.kind.startswith("runbook.") and not record.corrupt else ()
     tail = "  ".join(filter(None, (about + step, *of_runbook, record.outcome, record.reason, says)))
     echo(clean("  ".join(words) + "  " + tail, limit=1000))
@@ -271,5 +272,5 @@ def _say_change(change: PastChange, as_json: bool) -> None:
         echo_json({name: getattr(change, name) for name in names})
         return
     ended = f": {change.says}" if change.outcome in ("refused", "CORRUPT") else ""
-    words = (f"{change.at:%Y-%m-%d %H:%M:%S} UTC", change.who, change.what, f"{change.outcome or 'running'}{ended}")
+    words = (format_time(change.at), change.who, change.what, f"{change.outcome or 'running'}{ended}")
     echo(clean("  ".join(filter(None, (*words, change.why))), limit=1000))

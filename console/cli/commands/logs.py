@@ -9,6 +9,7 @@ import click
 from console.cli.commands.status import open_session, waited
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_DOCUMENT, settings, shared
+from console.cluster.base.times import format_time
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.inspection.logs import FOLLOW_EVERY_S, LINES, LINES_LIMIT, Log, added, described
@@ -35,7 +36,7 @@ def raw(node: str, as_json: bool) -> None:
         echo_json({"node": found.node, "at": found.at, "took_s": round(found.took_s, 3), "documents": documents})
     else:
         for one in found.documents:
-            _print(f"── {one.title}  ({found.at:%Y-%m-%d %H:%M:%S} UTC)")
+            _print(f"── {one.title}  ({format_time(found.at)})")
             _print(one.text)
             if one.problem:
                 echo(clean(f"{one.title}: {one.problem}", LINE), err=True)

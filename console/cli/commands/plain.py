@@ -21,6 +21,7 @@ from console.cli.common.echo import echo
 from console.cli.common.settings import Settings
 from console.cli.common.signals import Leaves, Signals
 from console.cli.output import tables
+from console.cluster.base.times import format_time
 from console.cluster.events.changes import changes
 from console.cluster.events.grouping import together
 from console.cluster.service.sight import bridge_gap
@@ -241,7 +242,7 @@ class Prompt:
         session = self.here.session
         snapshot = session.snapshot
         kind = f" ({session.environment})" if session.environment else ""
-        yield f"{session.cluster}{kind} at {snapshot.at:%Y-%m-%d %H:%M:%S} UTC"
+        yield f"{session.cluster}{kind} at {format_time(snapshot.at)}"
         yield f"tolerates the loss of: {snapshot.tolerates.says}"
         yield from (f"{name} succeed: {answer.describe()}" for name, answer in snapshot.service.answers.items())
         yield f"findings: {len(snapshot.findings)}"

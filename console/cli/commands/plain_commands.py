@@ -28,6 +28,7 @@ from console.cli.output.tables import (
 )
 from console.cli.verbs import VERBS as COMMAND_LINE
 from console.cluster.base.immutable import Immutable
+from console.cluster.base.times import format_clock
 from console.cluster.events.changes import Change
 from console.cluster.events.timeline import incidents, seen
 from console.cluster.text import clean, meant
@@ -264,4 +265,4 @@ def _event_lines(events: Iterable[tuple[datetime, Change]]) -> Sequence[str]:
 
 def event_line(at: datetime, change: Change) -> str:
     """One change as one line."""
-    return f"{at:%H:%M:%S} UTC {change.subject}: {change.says}"
+    return f"{format_clock(at)} {change.subject}: {change.says}"

@@ -14,6 +14,7 @@ from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_DOCUMENT, JSON_LINES, settings, shared
 from console.cli.output.document import change_document, finding_document, service_document, status_document
 from console.cli.output.tables import print_findings, print_service, print_snapshot
+from console.cluster.base.times import format_clock
 from console.cluster.diagnoses.finding import in_order
 from console.cluster.diagnoses.own_state import unread
 from console.cluster.diagnoses.requirements import check as requirements
@@ -170,4 +171,4 @@ async def _events(file: ClusterFile, as_json: bool, seconds: float | None) -> No
             if as_json:
                 echo_json(change_document(at, change))
             else:
-                echo(f"{at:%H:%M:%S.%f}"[:-3] + f" UTC  {change.subject}: {change.says}")
+                echo(f"{format_clock(at, 'milliseconds')}  {change.subject}: {change.says}")

@@ -10,6 +10,7 @@ from console.cli.commands.status import changing, open_session, waited
 from console.cli.common.duration_range import DurationRange
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import settings, shared
+from console.cluster.base.times import format_clock, format_time
 from console.cluster.events.timeline import Entry, Incident, incidents, seen
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
@@ -36,7 +37,7 @@ def timeline(as_json: bool, as_markdown: bool, seconds: float | None) -> None:
     looked = waited(_watched(file, seconds)) if seconds else []
     found = incidents([*looked, *done(None, settings().state_dir, file.table.name)])
     if as_markdown:
-        says = f"All events since {since:%H:%M:%S} UTC; before that, only changes from the journal."
+        says = f"All events since {format_clock(since)}; before that, only changes from the journal."
         says = says if seconds else "Only changes from the journal; the cluster was not watched."
         echo(markdown(file.table.name, found, datetime.now(UTC), says), nl=False)
     elif as_json:
@@ -82,7 +83,7 @@ async def _watched(file: ClusterFile, seconds: float) -> list[Entry]:
 
 def incident_lines(incident: Incident) -> list[str]:
     """One incident as text, with its entries below."""
-    head = f"{incident.begin:%Y-%m-%d %H:%M:%S} UTC, {incident.lasted_s:.1f} s: {incident.says}"
+    head = f"{format_time(incident.begin)}, {incident.lasted_s:.1f} s: {incident.says}"
     if len(incident.entries) == 1:
-        return [f"{incident.begin:%Y-%m-%d %H:%M:%S} UTC: {incident.entries[0].says}"]
+        return [f"{format_time(incident.begin)}: {incident.entries[0].says}"]
     return [head, *(f"  t+{incident.after_s(entry):.1f} s {entry.says}" for entry in incident.entries)]

@@ -8,6 +8,7 @@ from console.change.journal import PastChange
 from console.cluster.analysis.oplog import reach_s
 from console.cluster.base import duration
 from console.cluster.base.immutable import Immutable
+from console.cluster.base.times import format_time
 from console.cluster.history.samples import Sample
 from console.cluster.history.series import KINDS, MEASURES, series
 from console.cluster.snapshot import AppServer, Balancer, Member, Node, Snapshot, SpareMember
@@ -94,7 +95,7 @@ def _words(value: object) -> str:
         case float():
             return f"{value:.1f}".removesuffix(".0") if abs(value) < 100 else f"{value:.0f}"
         case datetime():
-            return f"{value:%Y-%m-%d %H:%M:%S} UTC"
+            return format_time(value)
         case Enum():
             return str(value.value)
         case tuple():
@@ -121,4 +122,4 @@ def done(changes: Iterable[PastChange]) -> Iterator[str]:
     """Its latest changes from the journal."""
     for one in changes:
         reason = f": {one.reason}" if one.reason else ""
-        yield f"  {one.at:%Y-%m-%d %H:%M} UTC {one.outcome or 'started'}: {one.does} by {one.who}{reason}"
+        yield f"  {format_time(one.at, 'minutes')} {one.outcome or 'started'}: {one.does} by {one.who}{reason}"

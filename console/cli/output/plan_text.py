@@ -4,6 +4,7 @@ from console.change.model.events import Event, EventKind
 from console.change.model.plan import Plan
 from console.change.reports.aftercare import Aftercare, AftercareResult
 from console.cli.output.tables import say, text
+from console.cluster.base.times import format_clock
 
 
 def print_plan(plan: Plan) -> None:
@@ -35,7 +36,7 @@ def print_event(event: Event) -> None:
     """One line of a run."""
     step = f"step {event.step}: " if event.step else ""
     style = str(event.kind) if event.kind is not EventKind.DOING else ""
-    say(text(f"{event.at:%H:%M:%S} UTC  {event.kind:<8} {step}{event.says}", style))
+    say(text(f"{format_clock(event.at)}  {event.kind:<8} {step}{event.says}", style))
 
 
 def print_aftercare(found: Aftercare) -> None:

@@ -18,6 +18,7 @@ from console.change.runbook.html_report import page
 from console.change.runbook.measurements import Picture
 from console.change.runbook.observation import ANSWERS, SERVES, WELL
 from console.cli.common.settings import Mistake
+from console.cluster.base.times import format_time
 from console.cluster.snapshot import MemberState
 from console.cluster.text import clean
 from console.ports.plugins import bundled
@@ -82,7 +83,7 @@ def drawn(moment: Moment, evidence: Evidence, unique_id: str) -> str:
         legacy_windows=False,
         highlight=False,
     )
-    head = (f" {evidence.cluster}", "strong"), (f"  {moment.at:%Y-%m-%d %H:%M:%S} UTC  record {moment.record}", "quiet")
+    head = (f" {evidence.cluster}", "strong"), (f"  {format_time(moment.at)}  record {moment.record}", "quiet")
     console.print(_text(*head), no_wrap=True, overflow="ellipsis")
     console.print()
     console.print(_tiers(moment.picture))

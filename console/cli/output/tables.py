@@ -10,6 +10,7 @@ from rich.text import Text
 from console.cluster.assessment.next_step import next_step
 from console.cluster.assessment.verdict import verdict
 from console.cluster.base.matching import matches
+from console.cluster.base.times import format_time
 from console.cluster.snapshot import AppServer, Balancer, Finding, Member, Node, PoolMember, Snapshot
 from console.cluster.text import clean
 
@@ -39,16 +40,14 @@ def print_lines_only() -> None:
 def print_snapshot(snapshot: Snapshot) -> None:
     """Print the three tiers, how many nodes can be lost, and the findings."""
     environment = f" ({snapshot.environment})" if snapshot.environment else ""
-    say(text(f"{snapshot.cluster}{environment} at {snapshot.at:%Y-%m-%d %H:%M:%S} UTC"))
+    say(text(f"{snapshot.cluster}{environment} at {format_time(snapshot.at)}"))
     say(text(f"tolerates the loss of: {snapshot.tolerates.says}"))
     print_service(snapshot)
     print_servers(snapshot)
     print_balancers(snapshot)
     print_members(snapshot)
     for hold in snapshot.holds:
-        until = f"until {hold.until:%Y-%m-%d %H:%M} UTC" if hold.until else "no end set"
-        since = f"since {hold.since:%Y-%m-%d %H:%M} UTC, {until}"
-        say(text(f"{hold.target} is out of service ({hold.admin}), set by {hold.owner} {since}: {hold.reason}"))
+        say(text(f"{hold.target} is out of service: {hold.describe(snapshot.at)}"))
     if lease := snapshot.lease:
         about = f"run {lease.run}, {snapshot.lease_says}"
         say(text(f"{lease.owner} is changing the cluster: {lease.says} ({about}): {lease.reason}", "warning"))

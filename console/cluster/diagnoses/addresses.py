@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from datetime import timedelta
 
+from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
 from console.cluster.service.probes import is_blocked, list_failing_addresses, list_failing_probes
 from console.cluster.snapshot import Finding, ProbeFailure, Result, Snapshot
@@ -54,4 +55,4 @@ def frontend_certificate_expiring(snapshot: Snapshot) -> Iterator[Finding]:
     """The certificate at the address of a probe expires within 14 days."""
     for probe in snapshot.probes:
         if (end := probe.certificate_expires_at) and end - snapshot.at < RENEW_WITHIN:
-            yield warning(probe.name, f"The certificate of {probe.name} expires on {end:%Y-%m-%d %H:%M} UTC.")
+            yield warning(probe.name, f"The certificate of {probe.name} expires on {format_time(end, 'minutes')}.")

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.diagnoses.pools import places
 from console.cluster.snapshot import Admin, Finding, Snapshot
@@ -18,10 +19,9 @@ def hold_expired(snapshot: Snapshot) -> Iterator[Finding]:
     """A server should be back in service, according to `--until`."""
     for hold in snapshot.holds:
         if hold.until is not None and hold.until <= snapshot.at:
-            until = f"{hold.until:%Y-%m-%d %H:%M} UTC"
             says = (
-                f"{hold.target} should have been ready since {until}: {hold.owner} put it into {hold.admin} "
-                f"({hold.reason}). Run `ready {hold.target}`, or extend it: `{hold.admin} {hold.target} --until 2h`."
+                f"{hold.target} should be ready by now ({hold.describe(snapshot.at)}). "
+                f"Run `ready {hold.target}`, or extend it: `{hold.admin} {hold.target} --until 2h`."
             )
             yield warning(hold.target, says, f"ready {hold.target}")
 
@@ -43,9 +43,9 @@ def hold_not_kept(snapshot: Snapshot) -> Iterator[Finding]:
         taking = [e for e in entries if e.known and e.admin is Admin.READY and not e.lost]
         if taking:
             says = (
-                f"{hold.target} is ready in {places(taking)}, but {hold.owner} put it into {hold.admin} at "
-                f"{hold.since:%Y-%m-%d %H:%M} UTC ({hold.reason}). Run `{hold.admin} {hold.target}` to take it out of "
-                f"service again, or `ready {hold.target}` to end the hold."
+                f"{hold.target} is ready in {places(taking)}, despite its hold ({hold.describe(snapshot.at)}). Run "
+                f"`{hold.admin} {hold.target}` to take it out of service again, "
+                f"or `ready {hold.target}` to end the hold."
             )
             finding = critical if hold.admin is Admin.MAINT else warning
             yield finding(hold.target, says, f"{hold.admin} {hold.target}")
@@ -61,6 +61,7 @@ def approval_wanted(snapshot: Snapshot) -> Iterator[Finding]:
     """A runbook waits for another operator."""
     for one in snapshot.approvals:
         if one.agreed is None:
-            asks = f"{one.owner} has been waiting for another operator's approval since {one.since:%Y-%m-%d %H:%M} UTC"
+            since = format_time(one.since, "minutes")
+            asks = f"{one.owner} has been waiting for another operator's approval since {since}"
             says = f"{asks}: {one.says} ({one.reason}). To approve, run `watchkeeper runbook approve {one.run}`."
             yield info(one.run, says)

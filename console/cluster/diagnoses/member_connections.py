@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from datetime import timedelta
 
+from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
 from console.cluster.service.writes import may_be_primary, refuses_connections
 from console.cluster.snapshot import Finding, Snapshot
@@ -61,7 +62,7 @@ def certificate_expired(snapshot: Snapshot) -> Iterator[Finding]:
     for member in snapshot.replica_set.members:
         if member.certificate_expired:
             expiry = member.certificate_expires_at
-            expired = f"expired at {expiry:%Y-%m-%d %H:%M} UTC" if expiry else "has expired"
+            expired = f"expired at {format_time(expiry, 'minutes')}" if expiry else "has expired"
             message = (
                 f"The certificate of {member.name} {expired}: new connections fail. {ROTATE} on its host (mongosh "
                 "needs `--tlsAllowInvalidCertificates` for this), or restart it."
@@ -81,7 +82,8 @@ def certificate_expiring(snapshot: Snapshot) -> Iterator[Finding]:
         expiry = member.certificate_expires_at
         if expiry and not member.certificate_expired and expiry - snapshot.at < EXPIRES_WITHIN:
             message = (
-                f"The certificate of {member.name} expires at {expiry:%Y-%m-%d %H:%M} UTC: then new connections fail. "
+                f"The certificate of {member.name} expires at {format_time(expiry, 'minutes')}: "
+                "then new connections fail. "
                 f"{ROTATE} on {member.name}, and test a new connection."
             )
             yield warning(member.name, message)

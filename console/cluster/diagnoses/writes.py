@@ -5,6 +5,7 @@ from datetime import timedelta
 
 from console.cluster.analysis.redundancy import quorum
 from console.cluster.base.duration import span
+from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.service.writes import needs_majority, stalled_s
 from console.cluster.snapshot import Finding, Health, Rollback, Snapshot
@@ -128,4 +129,4 @@ def _describe(rollback: Rollback) -> str:
     writes = "writes" if rollback.writes is None else count(rollback.writes, "write operation")
     collections = f" on {listed(rollback.collections)}" if rollback.collections else ""
     when = "at" if rollback.time_known else "since its start at"
-    return f"rolled back {writes}{collections} {when} {rollback.at:%Y-%m-%d %H:%M} UTC"
+    return f"rolled back {writes}{collections} {when} {format_time(rollback.at, 'minutes')}"

@@ -1,11 +1,11 @@
 """What changed from one snapshot to the next: the event stream."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from datetime import UTC
 
 from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
+from console.cluster.base.times import format_time
 from console.cluster.events.kinds import SERVING
 from console.cluster.merging.handover import gap_words
 from console.cluster.snapshot import (
@@ -156,8 +156,8 @@ def _leads(primary: Member) -> str:
     term = "" if primary.term is None else f" in term {primary.term}"
     if primary.election_at is None:
         return f"{primary.name} is Primary{term}"
-    began = f"{primary.election_at.astimezone(UTC):%Y-%m-%d %H:%M:%S.%f}"[:-3]
-    return f"{primary.name} is Primary{term} since {began} UTC"
+    began = format_time(primary.election_at, "milliseconds")
+    return f"{primary.name} is Primary{term} since {began}"
 
 
 def _lease(before: Lease | None, after: Lease | None) -> Iterator[Change]:
@@ -174,8 +174,7 @@ def _holds(before: Snapshot, after: Snapshot) -> Iterator[Change]:
     was, now = {hold.target: hold for hold in before.holds}, {hold.target: hold for hold in after.holds}
     for target, hold in now.items():
         if hold != was.get(target):
-            until = f" until {hold.until:%Y-%m-%d %H:%M} UTC" if hold.until else ""
-            says = f"{hold.owner} put {target} into {hold.admin}{until}{f': {hold.reason}' if hold.reason else ''}"
+            says = f"{target}: {hold.describe(after.at)}"
             yield _change("hold", "app", target, was[target].admin if target in was else None, hold.admin, says)
     for target in was.keys() - now.keys():
         yield _change("hold", "app", target, was[target].admin, None, f"the hold on {target} was removed")

@@ -5,6 +5,7 @@ from datetime import datetime, timedelta
 from msgspec import field
 
 from console.cluster.base.immutable import Immutable, Uncompared
+from console.cluster.base.times import format_clock, format_time
 from console.cluster.snapshot.load import Load
 from console.cluster.snapshot.node import Node
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer
@@ -93,6 +94,12 @@ class Hold(Immutable, kw_only=True):
     stopped: bool = False
     """Its service was stopped, too: the action `start` ends the hold."""
 
+    def describe(self, now: datetime | None = None) -> str:
+        """`drain set by ann@bastion1 at 02:00 UTC, until 2026-11-24 02:00 UTC: kernel`; `now` as in `format_time`."""
+        since = format_time(self.since, "minutes", now)
+        until = f"until {format_time(self.until, 'minutes', now)}" if self.until else "no end time"
+        return f"{self.admin} set by {self.owner} at {since}, {until}: {self.reason or 'no reason given'}"
+
 
 class Bar(Immutable, kw_only=True):
     """A member that cannot be elected for a while: a console stepped it down or froze it."""
@@ -161,7 +168,7 @@ class Snapshot(Immutable, kw_only=True):
         """Until when the lease is valid; empty if it is free."""
         if self.lease is None:
             return ""
-        return f"lease until {self.at + timedelta(seconds=self.lease.left_s):%H:%M:%S} UTC unless renewed"
+        return f"lease until {format_clock(self.at + timedelta(seconds=self.lease.left_s))} unless renewed"
 
     def app_server(self, name: str) -> AppServer | None:
         """The application server of that name, or None."""

@@ -2,6 +2,7 @@
 
 from functools import partial
 
+from console.cluster.base.times import format_date
 from console.cluster.snapshot import ProbeFailure
 from console.ports.connections.row import Failed, Trial, Tries
 from console.ports.instances import PluginInstances
@@ -27,4 +28,4 @@ async def _request(prober: Prober) -> str:
         raise Failed(reply.reason, FIXES.get(reply.failure, UNREACHED_FIX))
     latency = "" if reply.latency_ms is None else f" in {reply.latency_ms:.0f} ms"
     expiry = reply.certificate_expires_at
-    return f"answered{latency}" + (f"; certificate valid until {expiry:%Y-%m-%d}" if expiry else "")
+    return f"answered{latency}" + (f"; certificate valid until {format_date(expiry)}" if expiry else "")

@@ -10,6 +10,7 @@ from textual.app import ComposeResult
 from textual.content import Content
 from textual.timer import Timer
 
+from console.cluster.base.times import format_with_age
 from console.cluster.snapshot import Snapshot
 from console.ports.connections import Row as Tried
 from console.ports.connections import TrialResult
@@ -23,7 +24,7 @@ from console.tui.view import View
 from console.tui.widgets.parts import KeyBar, TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
 from console.tui.widgets.table import Table
-from console.tui.widgets.words import CHANGING, DOWN, OFF, QUIET, STRONG, UP, Cell, heading, line, paragraph, span
+from console.tui.widgets.words import CHANGING, DOWN, OFF, QUIET, STRONG, UP, Cell, heading, line, paragraph
 
 VERDICT = {
     TrialResult.FAILED: Cell("■ failed", DOWN),
@@ -177,8 +178,7 @@ class ConnectionsScreen(View[None]):
         if self._at is None:
             return [line(Cell(" testing every connection of the cluster file…", CHANGING))]
         now = self._feed.snapshot.at if self._feed.snapshot else self._at
-        ago = span(max(0.0, (now - self._at).total_seconds()))
-        return [line(Cell(f" tested {self._at:%H:%M:%S} UTC, {ago} ago", QUIET))]
+        return [line(Cell(f" tested {format_with_age(self._at, now)}", QUIET))]
 
     def _whole(self, width: int) -> list[Content]:
         one = self._selected

@@ -7,6 +7,7 @@ from textual.app import ComposeResult
 from textual.content import Content
 from textual.message import Message
 
+from console.cluster.base.times import format_clock
 from console.cluster.snapshot import Severity
 from console.cluster.text import clean, count
 from console.fleet import Fleet, Look
@@ -122,7 +123,7 @@ class FleetScreen(View[None]):
 
 def _cells(look: Look, here: str) -> tuple[Cell, ...]:
     name = Cell(f"{look.name} ◄" if look.name == here else look.name, STRONG)
-    seen = Cell(f"{look.at:%H:%M:%S}" if look.at else "-", QUIET)
+    seen = Cell(format_clock(look.at, zone=False) if look.at else "-", QUIET)
     none = Cell("-", QUIET)
     snapshot = look.snapshot
     if snapshot is None:

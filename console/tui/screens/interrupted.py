@@ -10,6 +10,7 @@ from console.change.engine.reconcile import StepObservation, StepState
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import JournalError, Unfinished
 from console.change.model.plan import PlanError
+from console.cluster.base.times import format_time
 from console.cluster.text import count
 from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
@@ -178,7 +179,7 @@ def _cells(left: Unfinished) -> tuple[Cell, ...]:
         Cell(left.run),
         Cell(f"{left.action} {left.target}", "bold"),
         Cell(left.who),
-        Cell(f"{left.began:%Y-%m-%d %H:%M:%S}"),
+        Cell(format_time(left.began, zone=False)),
         Cell(f"{left.proved}/{left.steps}"),
         Cell(left.intent or "none", "" if left.intent else QUIET),
     )

@@ -9,6 +9,7 @@ from textual.app import ComposeResult
 from textual.content import Content
 
 from console.change.journal import FILE, Journal, JournalError, PastChange, VerificationResult, past_changes, verify
+from console.cluster.base.times import format_time
 from console.cluster.text import clean, count
 from console.tui.commands import bindings
 from console.tui.feed import Feed
@@ -23,7 +24,7 @@ from console.tui.widgets.table import Table
 from console.tui.widgets.words import CHANGING, DOWN, QUIET, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 
 COLUMNS = (
-    Column("UTC", 5, 11),
+    Column("UTC", 5, 16),
     Column("who", 3, 12),
     Column("what", 4, 32),
     Column("result", 6, 13),
@@ -80,7 +81,7 @@ class JournalScreen(View[None]):
     def copied(self) -> str:
         """The change as one line."""
         one = self._selected
-        return f"{one.at:%Y-%m-%d %H:%M} UTC {one.who}: {one.what}: {one.outcome} ({one.why})" if one else ""
+        return f"{format_time(one.at, 'minutes')} {one.who}: {one.what}: {one.outcome} ({one.why})" if one else ""
 
     def on_table_moved(self) -> None:
         """Show the selected change."""
@@ -144,8 +145,7 @@ class JournalScreen(View[None]):
 
 
 def _cells(change: PastChange, cluster: str, today: datetime | None) -> tuple[Cell, ...]:
-    same = today is not None and change.at.date() == today.date()
-    when = f"{change.at:%H:%M}" if same else f"{change.at:%m-%d %H:%M}"
+    when = format_time(change.at, "minutes", today, zone=False)
     where = f" on {change.cluster}" if change.cluster not in ("", cluster) else ""
     texts = when, change.who, f"{change.title or change.what}{where}"
     why = change.reason if change.outcome == "refused" else change.why or change.says

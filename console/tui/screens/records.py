@@ -7,6 +7,7 @@ from textual.app import ComposeResult
 from textual.content import Content
 
 from console.change.journal import PastChange, Record
+from console.cluster.base.times import format_clock, format_time
 from console.cluster.text import clean, count
 from console.tui.commands import bindings
 from console.tui.feed import Feed
@@ -80,7 +81,7 @@ class RecordsScreen(View[None]):
 def change_lines(change: PastChange, width: int) -> list[Content]:
     """A change in full: who and when, why, and how it ended."""
     run = f", run {change.run}" if change.run else ""
-    when = f"{change.at:%Y-%m-%d %H:%M:%S} UTC by {change.who or 'unknown'}{run}"
+    when = f"{format_time(change.at)} by {change.who or 'unknown'}{run}"
     facts = ((Cell(" when  ", QUIET), when), (Cell(" why   ", QUIET), change.why))
     lines = [paragraph((name,), clean(text, 1000), width) for name, text in facts if text]
     result = outcome_cell(change.outcome)
@@ -95,7 +96,7 @@ def _cells(record: Record) -> tuple[Cell, ...]:
         outcome, says = Cell("CORRUPT", DOWN), record.corrupt
     kind = Cell(clean(record.kind), OFF if record.kind.startswith("plan") else "")
     step = Cell(str(record.step or ""))
-    return (Cell(f"{record.at:%H:%M:%S}"), kind, step, outcome, Cell(clean(says, limit=400)))
+    return (Cell(format_clock(record.at, zone=False)), kind, step, outcome, Cell(clean(says, limit=400)))
 
 
 def _indent(row: str) -> int:

@@ -11,6 +11,7 @@ from textual.content import Content
 from console.change.journal import JournalError
 from console.change.journal.history import done
 from console.change.reports.timeline_document import export
+from console.cluster.base.times import format_clock, format_time
 from console.cluster.events.timeline import Entry, Incident, incidents, seen
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import count
@@ -27,7 +28,7 @@ from console.tui.widgets.table import Table
 from console.tui.widgets.words import DOWN, OFF, QUIET, WARN, Cell, heading, paragraph, span
 
 COLUMNS = (
-    Column("UTC", 8, 14),
+    Column("UTC", 8, 19),
     Column("lasted", 4, 7, right=True, weight=5),
     Column("what", 6, 13),
     Column("message", 24, rest=True),
@@ -142,11 +143,7 @@ class TimelineScreen(View[None]):
     def _whole(self, width: int) -> list[Content]:
         """The complete message of the selected row."""
         one = self._selected
-        return (
-            [heading(f"{one.begin:%Y-%m-%d %H:%M:%S} UTC", width), paragraph((Cell("  "),), one.says, width)]
-            if one
-            else []
-        )
+        return [heading(format_time(one.begin), width), paragraph((Cell("  "),), one.says, width)] if one else []
 
     def _title(self, width: int) -> list[Content]:
         return [titled("Timeline, newest first", self._feed, width)]
@@ -156,7 +153,7 @@ class TimelineScreen(View[None]):
         if since is None:
             return "Not connected yet: only changes from the journal are shown."
         kept = f" Only the newest {KEPT} events are kept." if len(self._feed.events.changes) >= KEPT else ""
-        return f"Events since {since:%H:%M:%S} UTC; before that, only changes from the journal.{kept}"
+        return f"Events since {format_clock(since)}; before that, only changes from the journal.{kept}"
 
     def _since(self, width: int) -> list[Content]:
         lines = [paragraph((Cell(" ", QUIET),), f"{self._says()} Times use this host's clock.", width, QUIET)]
@@ -166,7 +163,7 @@ class TimelineScreen(View[None]):
 def _cells(incident: Incident, today: datetime | None) -> tuple[Cell, ...]:
     style = DOWN if incident.failure and incident.not_back else ""
     return (
-        Cell(_clock(incident.begin, today)),
+        Cell(format_time(incident.begin, now=today, zone=False)),
         Cell(span(incident.lasted_s), QUIET),
         _what(incident),
         Cell(incident.short, style),
@@ -181,14 +178,8 @@ def _what(incident: Incident) -> Cell:
     return Cell("■ INCIDENT", DOWN) if incident.not_back else Cell("○ incident", WARN)
 
 
-def _clock(at: datetime, today: datetime | None) -> str:
-    """The time, with the date if it is not today."""
-    same = today is not None and at.date() == today.date()
-    return f"{at:%H:%M:%S}" if same else f"{at:%m-%d %H:%M:%S}"
-
-
 def _whole(incident: Incident) -> list[str]:
     """The main events, then every single one."""
     facts = (*incident.milestones, incident.recovered, incident.not_back, incident.writes)
     events = (f"t+{incident.after_s(entry):<7.1f} {entry.says}" for entry in incident.entries)
-    return [f"Began at {incident.begin:%Y-%m-%d %H:%M:%S} UTC.", *filter(None, facts), "", "All events:", *events]
+    return [f"Began at {format_time(incident.begin)}.", *filter(None, facts), "", "All events:", *events]

@@ -8,7 +8,6 @@ from contextlib import suppress
 from typing import Any
 
 from rich.console import COLOR_SYSTEMS, Console, RenderableType
-from textual._compositor import CompositorUpdate
 from textual.app import App
 from textual.drivers.linux_driver import LinuxDriver
 from textual.filter import LineFilter, Monochrome, NoColor
@@ -17,6 +16,7 @@ from textual.screen import Screen
 
 from console.tui.terminal.framebuffer import FrameBuffer
 from console.tui.terminal.glyphs import CharacterSet
+from console.tui.terminal.internals import CompositorUpdate
 from console.tui.terminal.safety import MARKING, SupportedCharacters, WithoutColour
 
 BEHIND = 6

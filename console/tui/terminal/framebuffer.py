@@ -8,8 +8,9 @@ from typing import NamedTuple
 from rich.cells import cell_len
 from rich.color import Color, ColorSystem
 from rich.style import Style
-from textual._compositor import ChopsUpdate, CompositorUpdate, LayoutUpdate
 from textual.strip import Strip
+
+from console.tui.terminal.internals import ChopsUpdate, CompositorUpdate, LayoutUpdate
 
 NEAR = 4
 """Up to this many unchanged cells are written again, because moving the cursor takes as many bytes."""

@@ -2,8 +2,7 @@
 
 from collections.abc import Sequence
 
-from textual._time import get_time
-
+from console.tui.terminal.internals import get_time
 from console.tui.widgets.sheet import Column, Row
 
 MOMENT_S = 5.0

@@ -33,7 +33,7 @@ def past(does: str, target: str, minutes: int = 42, **changes: Any) -> PastChang
         (
             [past("drain", "app2")],
             replace(draining(), holds=(HOLD,)),
-            "app2 stays drained since 02:18, until 04:00 UTC",
+            "app2 stays drained since 02:18 UTC, until 04:00 UTC",
         ),
         (
             [past("stop", "db2", 24 * 60)],
@@ -43,7 +43,7 @@ def past(does: str, target: str, minutes: int = 42, **changes: Any) -> PastChang
         (
             [past("freeze", "db3")],
             replace(calm(), bars=(Bar(address="10.0.2.13:27017", until=AT + timedelta(minutes=5)),)),
-            "db3 stays frozen since 02:18, until 03:05 UTC",
+            "db3 stays frozen since 02:18 UTC, until 03:05 UTC",
         ),
         (
             [past("resize", "db3", outcome="interrupted")],

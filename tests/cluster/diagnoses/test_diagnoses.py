@@ -460,8 +460,8 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
             "hold-not-kept",
             "warning",
             "app2",
-            "app2 is ready in app on lb2 and web on lb2, but ann@bastion1 put it into drain at "
-            "2026-11-23 02:00 UTC (kernel). Run `drain app2` to take it out of service again, or `ready "
+            "app2 is ready in app on lb2 and web on lb2, despite its hold (drain set by ann@bastion1 at "
+            "02:00 UTC, no end time: kernel). Run `drain app2` to take it out of service again, or `ready "
             "app2` to end the hold.",
         ),
     ),
@@ -472,8 +472,8 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
             "warning",
             "app2",
             (
-                "app2 should have been ready since 2026-11-23 02:59 UTC: ann@bastion1 put it into drain "
-                "(kernel). Run `ready app2`, or extend it: `drain app2 --until 2h`."
+                "app2 should be ready by now (drain set by ann@bastion1 at 02:00 UTC, until 02:59 UTC: "
+                "kernel). Run `ready app2`, or extend it: `drain app2 --until 2h`."
             ),
         ),
     ),

@@ -21,7 +21,7 @@ def test_a_hold_that_a_balancer_does_not_follow_is_reported() -> None:
     half = with_pools(kept, "app2", balancer="lb2", admin=Admin.READY)
     [finding] = not_kept(half)
     assert (finding.severity, finding.subject, finding.mend) == ("warning", "app2", "drain app2")
-    assert "on lb2, but ann@bastion1 put it into drain at 2026-11-23 02:00 UTC (kernel)" in finding.says
+    assert "on lb2, despite its hold (drain set by ann@bastion1 at 02:00 UTC, no end time: kernel)" in finding.says
     assert "lb1" not in finding.says
     assert not_kept(replace(half, lease=LEASE)) == [], "a change is under way"
 

@@ -38,7 +38,9 @@ def test_a_drain_is_one_event_although_load_balancers_are_read_one_after_the_oth
 
 def test_a_hold_tells_who_drained_a_server_and_why() -> None:
     held = judged(replace(draining(), holds=(HOLD,)))
-    assert events((1, draining()), (300, held)) == [(1, "ann@bastion1 put app2 into drain: kernel")]
+    assert events((1, draining()), (300, held)) == [
+        (1, "app2: drain set by ann@bastion1 at 02:00 UTC, no end time: kernel")
+    ]
 
 
 def test_a_lost_primary_and_its_member_are_an_event_each() -> None:

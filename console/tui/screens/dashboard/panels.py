@@ -10,6 +10,7 @@ from textual.content import Content
 from console.cluster.analysis.serving import alike
 from console.cluster.assessment.topology import domains, in_domains
 from console.cluster.assessment.verdict import Condition
+from console.cluster.base.times import format_clock
 from console.cluster.history.samples import EVERY_S, KEPT_S
 from console.cluster.history.series import Series, cluster_series
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
@@ -94,7 +95,7 @@ def trends(feed: Feed, width: int, height: int, dots: bool) -> Part:
     changed = [(at, change) for at, change in feed.events if change.kind in MARKED]
     marks = [samples[-1].at_s - (feed.newest_at - at).total_seconds() for at, _ in changed]
     if changed and height > GRAPHS:
-        title += f"   {MARK} {changed[0][0]:%H:%M} {changed[0][1].says}"
+        title += f"   {MARK} {format_clock(changed[0][0], 'minutes', zone=False)} {changed[0][1].says}"
     columns = [trend(one, now_s, own, height - 2, dots, marks) for one in curves]
     gap = Cell(" " * APART)
     return title if height != GRAPHS else "", [
@@ -179,8 +180,8 @@ def now_and_next(feed: Feed, guide: RunbookDriver, width: int) -> Part:
         admins = sorted({str(pool.admin) for pool in server.pools if pool.admin is not Admin.READY})
         says = f"in {' and '.join(admins)}"
         if hold := holds.get(server.name):
-            until = f" until {hold.until:%H:%M} UTC" if hold.until else ""
-            says += f"{until}, by {hold.owner}: {hold.reason}"
+            held = hold.describe(feed.newest_at)
+            says = held if admins == [hold.admin] else f"{says}; {held}"
         lines.append(paragraph((Cell(f" {server.name}  ", STRONG),), says, width))
     if snapshot and any(not pool.known for group in alike(snapshot.app_servers) for pool in group[0].pools):
         lines.append(line(Cell(" ? ", UNKNOWN), "some load balancers do not answer: what is in service is unknown"))

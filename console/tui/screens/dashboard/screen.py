@@ -6,7 +6,6 @@ The first frame appears before the first snapshot, so widgets and modules for a 
 from contextlib import suppress
 from typing import TYPE_CHECKING, ClassVar
 
-from textual._time import get_time
 from textual.app import ComposeResult
 from textual.containers import Container
 from textual.content import Content
@@ -19,6 +18,7 @@ from console.tui.last_state import LastState, lines
 from console.tui.nodes_view import NodesView
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.dashboard.layout import SteadyHeights
+from console.tui.terminal.internals import get_time
 from console.tui.widgets.panel import Panel
 from console.tui.widgets.parts import KeyBar, Prompt, TextBlock
 from console.tui.widgets.table import Table

@@ -7,6 +7,7 @@ from functools import lru_cache
 from textual.content import Content
 
 from console.cluster.assessment.next_step import next_step
+from console.cluster.base.times import format_clock, format_time
 from console.cluster.events.changes import Change
 from console.cluster.snapshot import Finding, Health, Snapshot
 from console.tui.feed import Feed
@@ -46,7 +47,7 @@ def header(feed: Feed, width: int, why_read_only: str, guide: RunbookDriver) -> 
         if width >= 100:
             cells.append(Cell(f": {why_read_only}", WARN))
     cells += _running(feed, guide)
-    when = f"{snapshot.at:%Y-%m-%d %H:%M:%S} UTC " if width >= WIDE else f"{snapshot.at:%H:%M:%S} UTC "
+    when = f"{format_time(snapshot.at)} " if width >= WIDE else f"{format_clock(snapshot.at)} "
     used = sum(len(cell.text) for cell in cells)
     if used + len(PRODUCT.text) + len(when) + 2 <= width:
         cells, used = [PRODUCT, *cells], used + len(PRODUCT.text)
@@ -177,7 +178,7 @@ def events_part(
     for at, change in events:
         if height is not None and len(lines) >= height:
             return title, lines
-        lead = Cell(f"  {at:%H:%M:%S} UTC  ", QUIET)
+        lead = Cell(f"  {format_clock(at)}  ", QUIET)
         if height is None:
             lines.append(wrapped((lead, Cell(f"{change.kind:<9} ", STRONG)), change.says, width))
             continue

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping
 
 from textual.content import Content
 
+from console.cluster.base.times import format_clock, format_date
 from console.cluster.text import clean
 from console.ports.inspection.logs import LINES_LIMIT, Log, described
 from console.ports.protocols import Level, LogRecord
@@ -30,7 +31,7 @@ def log_lines(log: Log, *, faults: bool = False) -> Iterator[tuple[int, Line]]:
         line = _record_line(record) if record else logged(text)
         if faults and line.word not in ("fatal", "error", "warn"):
             continue
-        if record and (day := f"{record.at:%Y-%m-%d} UTC") != date:
+        if record and (day := f"{format_date(record.at)} UTC") != date:
             date = day
             yield -1, Line(f"── {day}", QUIET)
         yield number, line
@@ -51,7 +52,7 @@ def record_page(text: str) -> Draw:
 
 def _record_line(record: LogRecord) -> Line:
     word, style = LEVELS[record.level]
-    return Line(clean(f"{record.at:%H:%M:%S} {described(record)}", LINE), style, word, cut=True)
+    return Line(clean(f"{format_clock(record.at, zone=False)} {described(record)}", LINE), style, word, cut=True)
 
 
 def _formatted(text: str) -> str:

@@ -9,7 +9,7 @@ from textual.content import Content
 from textual.timer import Timer
 from textual.widgets import Input
 
-from console.cluster.base import duration
+from console.cluster.base.times import format_with_age
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean, count
 from console.ports.inspection import logs, raw
@@ -127,22 +127,17 @@ class NodeOutputScreen(View[None]):
 
     def _standing(self, width: int) -> list[Content]:
         if self._at is None:
-            asked = f" requested {self._asked:%H:%M:%S} UTC, {self._ago(self._asked)} ago, "
+            asked = f" requested {format_with_age(self._asked, self._now)}, "
             return [line(Cell(asked, CHANGING), Cell(f"timeout {self.patience_s:g} s", QUIET))]
-        ago = self._ago(self._at)
         more = self._more()
         if self._says:
             found = Cell(f"   {clean(self._says)}", "$warning bold")
             more = [found, *more] if width >= 80 else [found]
-        return [line(Cell(f" read {self._at:%H:%M:%S} UTC, {ago} ago", QUIET), *more)]
+        return [line(Cell(f" read {format_with_age(self._at, self._now)}", QUIET), *more)]
 
     @property
     def _now(self) -> datetime:
         return self._feed.snapshot.at if self._feed.snapshot else datetime.now(UTC)
-
-    def _ago(self, at: datetime) -> str:
-        """The age of a time, at least 0 s: the last snapshot may be older than the read."""
-        return duration.span(max(0.0, (self._now - at).total_seconds()))
 
     def _more(self) -> list[Cell]:
         return []

@@ -11,7 +11,7 @@ from textual.content import Content
 
 from console.change.journal import JournalError, PastChange, recent
 from console.cluster.assessment.next_step import findings_about
-from console.cluster.base import duration
+from console.cluster.base.times import format_with_age
 from console.cluster.history.samples import EVERY_S, KEPT_S
 from console.cluster.history.series import KINDS, MEASURES, series
 from console.cluster.snapshot import Snapshot
@@ -167,8 +167,7 @@ class DetailScreen(View[None]):
 
     def _change(self, one: PastChange, width: int) -> list[Content]:
         now = self._feed.snapshot.at if self._feed.snapshot else one.at
-        ago = duration.span(max(0.0, (now - one.at).total_seconds()))
-        when = f"  {one.at:%m-%d %H:%M} UTC, {ago} ago  "
+        when = f"  {format_with_age(one.at, now)}  "
         head = line(Cell(when, QUIET), outcome_cell(one.outcome), Cell(f"  {one.does} by {one.who}"))
         return [head, paragraph((Cell("    "),), one.reason, width, QUIET)] if one.reason else [head]
 
@@ -179,7 +178,7 @@ def _axis(snapshot: Snapshot, over_s: float, chart_width: int, width: int) -> li
     if over_s >= 0.95 * KEPT_S:
         return [axis]
     since = snapshot.at - timedelta(seconds=over_s)
-    says = f"data since {since:%H:%M:%S} UTC, {duration.span(over_s)} ago, when this console was started"
+    says = f"data since {format_with_age(since, snapshot.at)}, when this console was started"
     return [axis, paragraph((Cell("  "),), says, width, QUIET)]
 
 

@@ -6,6 +6,7 @@ from typing import TypeVar
 from textual.content import Content
 
 from console.cluster.analysis.oplog import reach_s
+from console.cluster.base.times import format_date, format_time
 from console.cluster.snapshot import (
     AppServer,
     Balancer,
@@ -62,7 +63,7 @@ def _server(server: AppServer, hold: Hold | None, width: int) -> list[Content]:
         _fact("failure domain", server.domain or "not declared"),
         _fact("latency", latency),
         _fact("last seen", _seen(server.age_s)),
-        *([_long(f"in {hold.admin}", _why(hold), width)] if hold else []),
+        *([_long("hold", hold.describe(), width)] if hold else []),
         Content(""),
         heading("BACKENDS", width),
     ]
@@ -97,11 +98,6 @@ def _describe_frontend(route: Route) -> str:
     return f"{route.name}: {', '.join(('closed' if route.closed else 'open', *used, *_describe_traffic(route)))}"
 
 
-def _why(hold: Hold) -> str:
-    until = f"until {hold.until:%Y-%m-%d %H:%M} UTC" if hold.until else "no end time"
-    return f"by {hold.owner} since {hold.since:%Y-%m-%d %H:%M} UTC, {until}: {hold.reason or 'no reason given'}"
-
-
 def _balancer(balancer: Balancer, snapshot: Snapshot, width: int) -> list[Content]:
     why = balancer.writable_reason or "the connection is read-only"
     writable = {True: "yes", False: f"no: {why}", None: "unknown"}[balancer.writable]
@@ -125,7 +121,7 @@ def _balancer(balancer: Balancer, snapshot: Snapshot, width: int) -> list[Conten
 
 def _member(member: Member, width: int) -> list[Content]:
     lag = "unknown" if member.lag_s is None else f"{member.lag_s:.0f} s behind the Primary"
-    began = "" if member.election_at is None else f"{member.election_at:%Y-%m-%d %H:%M:%S} UTC"
+    began = "" if member.election_at is None else format_time(member.election_at)
     lines = [
         _fact("state", member_state(member)),
         _fact("connection", HEALTH[member.health]),
@@ -141,7 +137,7 @@ def _member(member: Member, width: int) -> list[Content]:
             "accepts writes", "no: locked for a backup" if member.backup_lock else "yes" if member.writable else "no"
         ),
         *([_fact("connections", f"{used.used} of {used.limit}")] if (used := member.connections) else []),
-        *([_fact("certificate", f"until {end:%Y-%m-%d}")] if (end := member.certificate_expires_at) else []),
+        *([_fact("certificate", f"until {format_date(end)}")] if (end := member.certificate_expires_at) else []),
         *([_fact("elected", began)] if began else []),
         _fact("term", _known(member.term)),
         _fact("config version", _known(member.config_version)),

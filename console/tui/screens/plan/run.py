@@ -11,6 +11,7 @@ from textual.screen import Screen
 from console.change.engine.run import Run
 from console.change.model.events import Event, Outcome
 from console.change.model.plan import Plan
+from console.cluster.base.times import format_clock
 from console.tui.commands import Command, bindings
 from console.tui.feed import Feed
 from console.tui.keymap import keymap_of
@@ -148,5 +149,5 @@ def event_line(event: Event, width: int) -> Content:
     """One event with its time and step."""
     word = EVENT[event.kind]
     step = f"step {event.step}  " if event.step else ""
-    lead = (Cell(f"  {event.at:%H:%M:%S} UTC  ", QUIET), Cell(f"{word.text:<10} ", word.style), Cell(step, QUIET))
+    lead = (Cell(f"  {format_clock(event.at)}  ", QUIET), Cell(f"{word.text:<10} ", word.style), Cell(step, QUIET))
     return paragraph(lead, event.says, width)

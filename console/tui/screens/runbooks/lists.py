@@ -6,6 +6,7 @@ from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.estimate import Estimate
 from console.change.runbook.progress import Progress
 from console.cluster.base.immutable import Immutable
+from console.cluster.base.times import format_time
 from console.cluster.snapshot import Approval
 from console.tui.widgets.sheet import Column
 from console.tui.widgets.words import DOWN, QUIET, WARN, Cell, span
@@ -63,7 +64,7 @@ def runbook_cells(name: str, one: Runbook | Unusable, takes: str) -> tuple[Cell,
 
 def approval_cells(one: Approval) -> tuple[Cell, ...]:
     """The row of a request for approval."""
-    return Cell(one.run), Cell(one.owner, "bold"), Cell(f"{one.since:%Y-%m-%d %H:%M}"), Cell(one.says)
+    return Cell(one.run), Cell(one.owner, "bold"), Cell(format_time(one.since, "minutes", zone=False)), Cell(one.says)
 
 
 def run_cells(one: Progress) -> tuple[Cell, ...]:
@@ -75,6 +76,6 @@ def run_cells(one: Progress) -> tuple[Cell, ...]:
         Cell(one.id),
         Cell(one.runbook.name, "bold"),
         Cell(one.who),
-        Cell(f"{one.began:%Y-%m-%d %H:%M}"),
+        Cell(format_time(one.began, "minutes", zone=False)),
         Cell(state, WARN),
     )

@@ -11,6 +11,7 @@ from textual.screen import Screen
 from console.change.model.events import EventKind
 from console.change.runbook.operator import Asks, Moment
 from console.change.runbook.target import check, facts
+from console.cluster.base.times import format_clock
 from console.cluster.snapshot import Snapshot
 from console.tui import shell_command as equivalent
 from console.tui.keymap import keymap_of
@@ -101,7 +102,7 @@ def event_lines(guide: RunbookDriver, width: int) -> list[Content]:
     """The events of the run, newest first."""
     lines = [heading("EVENTS, NEWEST FIRST", width)]
     for at, moment in islice(_current(guide.moments), EVENTS_MOST):
-        lead = Cell(f"  {at:%H:%M:%S} UTC  ", QUIET)
+        lead = Cell(f"  {format_clock(at)}  ", QUIET)
         if drawn := _event(moment, guide, lead, width):
             lines.append(drawn)
     return lines
