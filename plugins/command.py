@@ -7,20 +7,16 @@ from collections.abc import Mapping
 
 import msgspec
 
-from console.cluster.snapshot import ServiceState, Size
-from console.cluster.text import clean
-from console.cluster.views import ServiceView, SizeView
-from console.ports.plugins import Context
-from console.ports.protocols import Permission, Refused, ShellError, Use, Verb
+from console import api
 from plugins._shared.host.node_commands import Commands, Unread
 from plugins._shared.host.output import SHOWN_CHARACTERS, first_line
 from plugins._shared.host.sudo import Needed, literal
 
 FIELD = re.compile(r"{([a-z_]*)}")
-FIELDS = Size.__struct_fields__
+FIELDS = api.Size.__struct_fields__
 STATES = {
-    **dict.fromkeys(("running", "active"), ServiceState.RUNNING),
-    **dict.fromkeys(("stopped", "inactive", "failed", "dead"), ServiceState.STOPPED),
+    **dict.fromkeys(("running", "active"), api.ServiceState.RUNNING),
+    **dict.fromkeys(("stopped", "inactive", "failed", "dead"), api.ServiceState.STOPPED),
 }
 """The states for the first word of the output; any other word, such as `deactivating`, means unknown."""
 
@@ -41,28 +37,28 @@ class CommandService:
         """Run commands that change something with `sudo -n`."""
         deadline_s: float = 60.0
 
-    def __init__(self, settings: Settings, context: Context) -> None:
+    def __init__(self, settings: Settings, context: api.Context) -> None:
         self._commands = Commands(context, settings.deadline_s, sudo=settings.sudo)
         self._node = context.name
         self._settings = settings
 
-    async def look(self) -> ServiceView:
+    async def look(self) -> api.ServiceView:
         """The state, from the first word that the command prints."""
         try:
             word = (await _printed(self._commands, self._settings.state)).split()[0].lower()
             declared = [argv for argv in (self._settings.stop, self._settings.start) if argv]
             forbidden = await self._commands.forbidden(declared)
         except Unread as problem:
-            return ServiceView(node=self._node, state=ServiceState.UNKNOWN, reason=str(problem))
-        state = STATES.get(word, ServiceState.UNKNOWN)
-        reason = "" if state is ServiceState.RUNNING else clean(word, SHOWN_CHARACTERS)
-        return ServiceView(node=self._node, state=state, reason=reason, forbidden=forbidden)
+            return api.ServiceView(node=self._node, state=api.ServiceState.UNKNOWN, reason=str(problem))
+        state = STATES.get(word, api.ServiceState.UNKNOWN)
+        reason = "" if state is api.ServiceState.RUNNING else api.clean(word, SHOWN_CHARACTERS)
+        return api.ServiceView(node=self._node, state=state, reason=reason, forbidden=forbidden)
 
-    async def turn(self, verb: Verb) -> None:
+    async def turn(self, verb: api.Verb) -> None:
         """Run the command. Raises Refused with its error, or Unclear."""
         await self._commands.change(self._declared(verb))
 
-    def command(self, verb: Verb) -> str:
+    def command(self, verb: api.Verb) -> str:
         """The command as typed on the node. Raises Refused if it is not configured."""
         return self._commands.line(self._declared(verb))
 
@@ -70,25 +66,25 @@ class CommandService:
         """The output of the `logs` command. Raises ShellError with the fix."""
         if not self._settings.logs:
             mend = 'add `logs = ["tail", "-n", "{lines}", "/path/of/its.log"]`'
-            raise ShellError(f"the service table of {self._node} has no `logs`: {mend}")
+            raise api.ShellError(f"the service table of {self._node} has no `logs`: {mend}")
         return (await self._commands.log(self._log_words(lines))).stdout
 
     def log_command(self, lines: int) -> str:
         """The command as typed on the node; empty if it is not configured."""
         return shlex.join(self._log_words(lines))
 
-    async def permissions(self, use: Use) -> tuple[Permission, ...]:
+    async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         """To run the commands for start and stop with sudo."""
-        declared = [] if use is Use.READ_ONLY else [self._settings.stop, self._settings.start]
+        declared = [] if use is api.Use.READ_ONLY else [self._settings.stop, self._settings.start]
         return await self._commands.permissions([Needed(argv) for argv in declared if argv])
 
     def _log_words(self, lines: int) -> list[str]:
         return [word.replace("{lines}", str(lines)) for word in self._settings.logs]
 
-    def _declared(self, verb: Verb) -> list[str]:
+    def _declared(self, verb: api.Verb) -> list[str]:
         argv = self._settings.start if verb == "start" else self._settings.stop
         if not argv:
-            raise Refused(f"the service table of {self._node} has no `{verb}`")
+            raise api.Refused(f"the service table of {self._node} has no `{verb}`")
         return argv
 
 
@@ -117,20 +113,20 @@ class CommandSize:
                 if name not in FIELDS:
                     raise ValueError(f"set: unknown field {{{name}}}; expected one of {', '.join(FIELDS)}")
 
-    def __init__(self, settings: Settings, context: Context) -> None:
+    def __init__(self, settings: Settings, context: api.Context) -> None:
         self._commands = Commands(context, settings.deadline_s, sudo=settings.sudo)
         self._node = context.name
         self._settings = settings
 
-    async def look(self) -> SizeView:
+    async def look(self) -> api.SizeView:
         """The size, from the output of the command."""
         try:
             values = _parsed(await _printed(self._commands, self._settings.read))
             sized = _size(values)
             forbidden = await self._commands.forbidden([self._filled(sized)] if self._settings.set else [])
         except (Unread, ValueError) as problem:
-            return SizeView(node=self._node, size=None, reason=str(problem), live=self._settings.live)
-        return SizeView(
+            return api.SizeView(node=self._node, size=None, reason=str(problem), live=self._settings.live)
+        return api.SizeView(
             node=self._node,
             size=sized,
             most=_size(values, "most_", "max_"),
@@ -139,25 +135,25 @@ class CommandSize:
             forbidden=forbidden,
         )
 
-    async def resize(self, size: Size) -> None:
+    async def resize(self, size: api.Size) -> None:
         """Run the command. Raises Refused with its error, or Unclear."""
         await self._commands.change(self._filled(size))
 
-    def resize_command(self, size: Size) -> str:
+    def resize_command(self, size: api.Size) -> str:
         """The command as typed on the node. Raises Refused if it is not configured."""
         return self._commands.line(self._filled(size))
 
-    async def permissions(self, use: Use) -> tuple[Permission, ...]:
+    async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         """To run the command for any size with sudo."""
-        if use is not Use.ADMINISTRATOR or not self._settings.set:
+        if use is not api.Use.ADMINISTRATOR or not self._settings.set:
             return ()
         words = ("[0-9.]*".join(map(literal, re.split(r"{[a-z_]*}", word))) for word in self._settings.set[1:])
-        size = (await self.look()).size or Size()
+        size = (await self.look()).size or api.Size()
         return await self._commands.permissions([Needed(self._filled(size), " ".join(words))])
 
-    def _filled(self, size: Size) -> list[str]:
+    def _filled(self, size: api.Size) -> list[str]:
         if not self._settings.set:
-            raise Refused(f"the size table of {self._node} has no `set`")
+            raise api.Refused(f"the size table of {self._node} has no `set`")
 
         def number(name: str) -> str:
             value = getattr(size, name)
@@ -182,17 +178,17 @@ def _parsed(text: str) -> dict[str, float]:
         if equals and value:
             found[name.strip()] = _number(value, line)
     if not found:
-        raise ValueError(f"not `key=value` lines: {clean(text, SHOWN_CHARACTERS)!r}")
+        raise ValueError(f"not `key=value` lines: {api.clean(text, SHOWN_CHARACTERS)!r}")
     return found
 
 
-def _size(values: Mapping[str, float], *prefixes: str) -> Size:
+def _size(values: Mapping[str, float], *prefixes: str) -> api.Size:
     """The size in the keys with the first of these prefixes that is present; by default, without a prefix."""
 
     def find(name: str) -> float | None:
         return next((values[prefix + name] for prefix in prefixes or ("",) if prefix + name in values), None)
 
-    return Size(
+    return api.Size(
         cpus=find("cpus"),
         memory_bytes=_whole(find("memory_bytes")),
         cache_bytes=_whole(find("cache_bytes")),
@@ -206,7 +202,7 @@ def _number(value: str, line: str) -> float:
     except ValueError:
         number = math.nan
     if not math.isfinite(number):
-        raise ValueError(f"{clean(line, SHOWN_CHARACTERS)!r} is not a number")
+        raise ValueError(f"{api.clean(line, SHOWN_CHARACTERS)!r} is not a number")
     return number
 
 

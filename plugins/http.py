@@ -8,14 +8,7 @@ from urllib.parse import quote
 
 import msgspec
 
-from console.cluster.layout import NodeLine
-from console.cluster.snapshot import Health
-from console.cluster.text import clean, whole
-from console.cluster.views import HealthView
-from console.ports.plugins import Context
-from console.ports.protocols import RawDocument
-from console.ports.secrets import Secret
-from console.ports.system.query_secrets import find_query_secrets, mask_query
+from console import api
 from plugins._shared.http.settings import BODY_LIMIT_BYTES, Answer, Connection, Unfit, transport_problem, trust
 from plugins._shared.http.stream import Request, answer_to
 from plugins._shared.text import asked, http_text
@@ -45,7 +38,7 @@ class Where(Connection, kw_only=True, forbid_unknown_fields=True):
         if self.port and not 0 < self.port < 65536:
             raise ValueError("port: expected a number from 1 to 65535")
         if not self.path.startswith("/"):
-            raise ValueError(f"path {mask_query(self.path)!r} must begin with '/'")
+            raise ValueError(f"path {api.mask_query(self.path)!r} must begin with '/'")
 
 
 class Requests:
@@ -95,11 +88,11 @@ class Requests:
                     limit_bytes=BODY_LIMIT_BYTES,
                 )
         except TimeoutError:
-            raise Unfit(f"no answer within {where.deadline_s:g} s", Health.UNKNOWN) from None
+            raise Unfit(f"no answer within {where.deadline_s:g} s", api.Health.UNKNOWN) from None
         except OSError as error:
             raise transport_problem(error, address) from None
         except ValueError:  # of the resolver, for an address that is no host name
-            raise Unfit(f"invalid address {clean(address)}", Health.UNKNOWN, sent=False) from None
+            raise Unfit(f"invalid address {api.clean(address)}", api.Health.UNKNOWN, sent=False) from None
 
     async def close(self) -> None:
         """Nothing to close: every check has its own connection."""
@@ -115,7 +108,7 @@ class HTTP:
         """Status codes, and ranges such as `200-399`."""
         expect: str = ""
         """A text that the body must contain; empty: the body is not read."""
-        secret_query: dict[str, Secret] = msgspec.field(default_factory=dict)
+        secret_query: dict[str, api.Secret] = msgspec.field(default_factory=dict)
         """Parameters that are added to the query of `path`, with their values as they are written in a URL."""
 
         def __post_init__(self) -> None:
@@ -123,16 +116,16 @@ class HTTP:
             super().__post_init__()
             accepted(self.expect_status)
 
-    def __init__(self, settings: Settings, context: Context) -> None:
+    def __init__(self, settings: Settings, context: api.Context) -> None:
         self._settings = settings
         self._accepted = accepted(settings.expect_status)
         self._lines = context.lines
         self._requests = Requests(settings)
         secrets = {name: secret.reveal() for name, secret in settings.secret_query.items()}
         self._query = "&".join(f"{name}={value}" for name, value in secrets.items())
-        self._hidden = (*find_query_secrets(f"{settings.path}&{self._query}", SHORTEST_TOKEN), *secrets.values())
+        self._hidden = (*api.find_query_secrets(f"{settings.path}&{self._query}", SHORTEST_TOKEN), *secrets.values())
 
-    async def raw(self, node: str) -> tuple[RawDocument, ...]:
+    async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
         """The raw answer."""
 
         async def ask(address: str, port: int | None) -> Answer:
@@ -140,7 +133,7 @@ class HTTP:
 
         return (await raw_answer(self._lines, node, f"GET {self._settings.path}", ask, self._hidden),)
 
-    async def look(self, server: str, address: str, port: int | None) -> HealthView:
+    async def look(self, server: str, address: str, port: int | None) -> api.HealthView:
         """The health from one answer within the deadline."""
         wanted = self._settings.expect
         began_s = time.monotonic()
@@ -154,7 +147,7 @@ class HTTP:
                 raise Unfit(f"the answer does not contain '{wanted}'" if body else "empty answer")
         except Unfit as problem:
             return unfit_view(server, problem, hide=self._hidden)
-        return HealthView(server=server, health=Health.UP, latency_ms=(time.monotonic() - began_s) * 1000)
+        return api.HealthView(server=server, health=api.Health.UP, latency_ms=(time.monotonic() - began_s) * 1000)
 
     async def close(self) -> None:
         """Close the connections."""
@@ -166,7 +159,7 @@ def accepted(statuses: Iterable[int | str]) -> frozenset[int]:
     found: set[int] = set()
     for status in statuses:
         first, _, last = str(status).partition("-")
-        begin, end = whole(first.strip()), whole((last or first).strip())
+        begin, end = api.parse_digits(first.strip()), api.parse_digits((last or first).strip())
         if begin is None or end is None or not begin <= end < STATUS_END:
             raise ValueError(
                 f"expect_status {status!r}: expected a status code such as 200, or a range such as '200-399'"
@@ -176,17 +169,17 @@ def accepted(statuses: Iterable[int | str]) -> frozenset[int]:
 
 
 async def raw_answer(
-    lines: Sequence[NodeLine],
+    lines: Sequence[api.NodeLine],
     node: str,
     request: str,
     ask: Callable[[str, int | None], Awaitable[Answer]],
     hide: Collection[str] = (),
-) -> RawDocument:
+) -> api.RawDocument:
     """The raw answer of a node; `request` is the method and path, whose query is not shown."""
     request = request.partition("?")[0]
     line = next((line for line in lines if line.name == node), None)
     if line is None:
-        return RawDocument(title=f"{request} on {node}", problem="not a node of the cluster file")
+        return api.RawDocument(title=f"{request} on {node}", problem="not a node of the cluster file")
 
     async def answered() -> str:
         answer = await ask(line.address, line.check_port)
@@ -198,12 +191,12 @@ async def raw_answer(
     return await asked(f"{request} on {node} ({line.address})", answered, (Unfit,))
 
 
-def unfit_view(server: str, problem: Unfit, *, hide: Collection[str] = ()) -> HealthView:
+def unfit_view(server: str, problem: Unfit, *, hide: Collection[str] = ()) -> api.HealthView:
     """The observation for a problem, with a short, printable message and without an echoed secret."""
     reason = str(problem)
     for secret in hide:
         reason = reason.replace(secret, "***")
-    return HealthView(server=server, health=problem.health, reason=clean(reason))
+    return api.HealthView(server=server, health=problem.health, reason=api.clean(reason))
 
 
 PROVIDES = {"health": HTTP}

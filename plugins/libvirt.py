@@ -6,21 +6,18 @@ import time
 
 import msgspec
 
-from console.cluster.snapshot import ServiceState, Size
-from console.cluster.views import ServiceView, SizeView
-from console.ports.plugins import Context
-from console.ports.protocols import MALFORMED, Permission, Refused, Unclear, Use, Verb
+from console import api
 from plugins._shared.host.cgroups import CpuUse
 from plugins._shared.host.node_commands import Commands, Unread
 from plugins._shared.host.sizes import example, require_from_outside
 from plugins._shared.host.sudo import Needed
 
 STATES = {
-    "running": ServiceState.RUNNING,
-    "idle": ServiceState.RUNNING,
-    "paused": ServiceState.RUNNING,
-    "shut off": ServiceState.STOPPED,
-    "crashed": ServiceState.STOPPED,
+    "running": api.ServiceState.RUNNING,
+    "idle": api.ServiceState.RUNNING,
+    "paused": api.ServiceState.RUNNING,
+    "shut off": api.ServiceState.STOPPED,
+    "crashed": api.ServiceState.STOPPED,
 }
 """The states for the output of domstate; `in shutdown` and `pmsuspended` mean unknown."""
 KIB = 1024
@@ -48,7 +45,7 @@ class _Domain(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 class _Virsh:
     """Runs virsh commands for one domain."""
 
-    def __init__(self, settings: _Domain, context: Context) -> None:
+    def __init__(self, settings: _Domain, context: api.Context) -> None:
         self.name = settings.domain
         self.deadline_s = settings.deadline_s
         self.commands = Commands(context, settings.deadline_s, host=settings.host, sudo=settings.sudo)
@@ -73,25 +70,27 @@ class LibvirtService:
     class Settings(_Domain, kw_only=True, forbid_unknown_fields=True):
         """The `service` table of a node."""
 
-    def __init__(self, settings: Settings, context: Context) -> None:
+    def __init__(self, settings: Settings, context: api.Context) -> None:
         self._virsh = _Virsh(settings, context)
         self._node = context.name
 
-    async def look(self) -> ServiceView:
+    async def look(self) -> api.ServiceView:
         """The state, with the reason from libvirt."""
         try:
             said = await self._virsh.ask("domstate", "--reason")
             forbidden = await self._virsh.commands.forbidden([self._words("stop"), self._words("start")])
         except Unread as problem:
-            return ServiceView(node=self._node, state=ServiceState.UNKNOWN, reason=str(problem))
+            return api.ServiceView(node=self._node, state=api.ServiceState.UNKNOWN, reason=str(problem))
         word = re.sub(r" \(.*\)$", "", said)
-        state = STATES.get(word, ServiceState.UNKNOWN)
-        return ServiceView(node=self._node, state=state, reason="" if word == "running" else said, forbidden=forbidden)
+        state = STATES.get(word, api.ServiceState.UNKNOWN)
+        return api.ServiceView(
+            node=self._node, state=state, reason="" if word == "running" else said, forbidden=forbidden
+        )
 
-    async def turn(self, verb: Verb) -> None:
+    async def turn(self, verb: api.Verb) -> None:
         """Start or shut down, and return when it is finished. Raises Refused with the error of libvirt, or Unclear."""
         until_s = time.monotonic() + self._virsh.deadline_s
-        wanted = ServiceState.RUNNING if verb == "start" else ServiceState.STOPPED
+        wanted = api.ServiceState.RUNNING if verb == "start" else api.ServiceState.STOPPED
         try:
             if STATES.get(await self._virsh.state()) is wanted:
                 return
@@ -99,22 +98,22 @@ class LibvirtService:
             # `shutdown` only sends a request to the guest.
             while STATES.get(said := await self._virsh.state()) is not wanted:
                 if time.monotonic() > until_s:
-                    raise Unclear(f"{self._virsh.name}: still {said} {self._virsh.deadline_s:g} s after `{verb}`")
+                    raise api.Unclear(f"{self._virsh.name}: still {said} {self._virsh.deadline_s:g} s after `{verb}`")
                 await asyncio.sleep(LOOK_EVERY_S)
         except Unread as problem:
-            raise Unclear(f"{self._virsh.name}: {problem}") from None
+            raise api.Unclear(f"{self._virsh.name}: {problem}") from None
 
-    def command(self, verb: Verb) -> str:
+    def command(self, verb: api.Verb) -> str:
         """The command as typed on the hypervisor."""
         return self._virsh.commands.line(self._words(verb))
 
-    async def permissions(self, use: Use) -> tuple[Permission, ...]:
+    async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         """To read, start and shut down the machine with sudo."""
         reads = [self._virsh.words("domstate", "--reason"), self._virsh.words("domstate")]
-        changes = [] if use is Use.READ_ONLY else [self._words("stop"), self._words("start")]
+        changes = [] if use is api.Use.READ_ONLY else [self._words("stop"), self._words("start")]
         return await self._virsh.commands.permissions([Needed(argv) for argv in (*reads, *changes)])
 
-    def _words(self, verb: Verb) -> list[str]:
+    def _words(self, verb: api.Verb) -> list[str]:
         return self._virsh.words("start" if verb == "start" else "shutdown")
 
 
@@ -127,61 +126,61 @@ class LibvirtSize:
         live: bool = True
         """Change the size while it runs; false: shut it down first, which allows sizes above its current maximum."""
 
-    def __init__(self, settings: Settings, context: Context) -> None:
+    def __init__(self, settings: Settings, context: api.Context) -> None:
         self._live = settings.live
         self._cpu = CpuUse()
         self._virsh = _Virsh(settings, context)
         self._node = context.name
 
-    async def look(self) -> SizeView:
+    async def look(self) -> api.SizeView:
         """The size of a running machine, or the configured size of one that is off."""
         try:
             info = dict(_pairs(await self._virsh.ask("dominfo")))
-            on = STATES.get(info.get("State", "")) is ServiceState.RUNNING
+            on = STATES.get(info.get("State", "")) is api.ServiceState.RUNNING
             counts = {(a, b): int(c) for a, b, c in COUNTS.findall(await self._virsh.ask("vcpucount"))}
             which = "live" if on else "config"
-            size = Size(cpus=float(counts["current", which]), memory_bytes=_kib(info["Used memory"]))
-            most = Size(cpus=float(counts["maximum", which]), memory_bytes=_kib(info["Max memory"]))
+            size = api.Size(cpus=float(counts["current", which]), memory_bytes=_kib(info["Used memory"]))
+            most = api.Size(cpus=float(counts["maximum", which]), memory_bytes=_kib(info["Max memory"]))
             in_use_bytes = await self._in_use_bytes() if on else 0
             used_s = info.get("CPU time", "").removesuffix("s")
             cpus_used = self._cpu.at(info["Id"], time.monotonic(), float(used_s) if on and used_s else None)
             forbidden = await self._virsh.commands.forbidden(self._words(size))
-        except MALFORMED as problem:
+        except api.MALFORMED as problem:
             reason = f"unexpected output of virsh: {problem}"
-            return SizeView(node=self._node, size=None, reason=reason, live=self._live)
+            return api.SizeView(node=self._node, size=None, reason=reason, live=self._live)
         except Unread as problem:
-            return SizeView(node=self._node, size=None, reason=str(problem), live=self._live)
-        return SizeView(
+            return api.SizeView(node=self._node, size=None, reason=str(problem), live=self._live)
+        return api.SizeView(
             node=self._node,
             size=size,
             in_use_bytes=in_use_bytes,
             cpus_used=cpus_used,
-            most=most if self._live else Size(),
+            most=most if self._live else api.Size(),
             live=self._live,
             forbidden=forbidden,
         )
 
-    async def resize(self, size: Size) -> None:
+    async def resize(self, size: api.Size) -> None:
         """Run the commands in order until one fails. Raises Refused with the error of libvirt, or Unclear."""
         for words in self._words(size):
             await self._virsh.commands.change(words)
 
-    def resize_command(self, size: Size) -> str:
+    def resize_command(self, size: api.Size) -> str:
         """The commands as typed on the hypervisor. Raises Refused for values that a machine does not have."""
         return "\n".join(self._virsh.commands.line(words) for words in self._words(size))
 
-    async def permissions(self, use: Use) -> tuple[Permission, ...]:
+    async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         """To read the machine, and to set any size, with sudo."""
         needed = [Needed(self._virsh.words(verb)) for verb in ("dominfo", "vcpucount", "dommemstat")]
-        if use is Use.ADMINISTRATOR:
+        if use is api.Use.ADMINISTRATOR:
             size = example((await self.look()).size)
             needed += [Needed.with_numbers(argv) for argv in self._words(size)]
         return await self._virsh.commands.permissions(needed)
 
-    def _words(self, size: Size) -> list[list[str]]:
+    def _words(self, size: api.Size) -> list[list[str]]:
         require_from_outside(size, self._node, "a virtual machine")
         if size.cpus is not None and size.cpus != int(size.cpus):
-            raise Refused(f"{self._node}: a virtual machine needs a whole number of CPUs, not {size.cpus:g}")
+            raise api.Refused(f"{self._node}: a virtual machine needs a whole number of CPUs, not {size.cpus:g}")
         commands = []
         if size.memory_bytes is not None:
             kib = str(size.memory_bytes // KIB)

@@ -6,12 +6,7 @@ import shlex
 import msgspec
 from msgspec.structs import replace
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import Health
-from console.cluster.text import whole
-from console.cluster.views import HostView
-from console.ports.plugins import Context
-from console.ports.protocols import MALFORMED, RawDocument, Shell, ShellError
+from console.api import MALFORMED, Context, Health, HostView, Immutable, RawDocument, Shell, ShellError, parse_digits
 from plugins._shared.text import asked
 
 BOOT_ID = "/proc/sys/kernel/random/boot_id"
@@ -165,7 +160,7 @@ def cpu_time(text: str) -> CpuTime | None:
 
 def _whole(text: str) -> int:
     """Raises ValueError."""
-    if (found := whole(text)) is None:
+    if (found := parse_digits(text)) is None:
         raise ValueError(f"{text[:SHOWN_CHARACTERS]!r} is not a number")
     return found
 

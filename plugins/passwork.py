@@ -9,12 +9,7 @@ from urllib.parse import quote
 
 from msgspec.structs import replace
 
-from console.cluster.sizing import GB, Need, Sizing, SizingRow
-from console.cluster.snapshot import Health
-from console.cluster.views import HealthView
-from console.ports.plugins import Context
-from console.ports.protocols import RawDocument
-from console.ports.secrets import Secret
+from console.api import GB, Context, Health, HealthView, Need, RawDocument, Secret, Sizing, SizingRow
 from plugins.http import Answer, Requests, Unfit, Where, raw_answer, unfit_view
 
 JSON_TYPE = "application/json"

@@ -2,7 +2,7 @@
 
 import re
 
-from console.cluster.snapshot import Size
+from console.api import Size
 from plugins._shared.containers.service import ContainerService
 from plugins._shared.containers.sizes import ContainerSize, period_us
 from plugins._shared.host.node_commands import Unread

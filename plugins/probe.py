@@ -4,9 +4,7 @@ import ssl
 import time
 from urllib.parse import urlsplit
 
-from console.cluster.snapshot import ProbeFailure
-from console.ports.plugins import Context
-from console.ports.protocols import ProbeReply
+from console.api import Context, ProbeFailure, ProbeReply
 from plugins._shared.http.settings import Endpoint, Unfit
 from plugins.http import Requests, Where
 

@@ -12,8 +12,7 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from console.ports.plugins import Context
-from console.ports.protocols import CopiedRecord, NotKept
+from console.api import Context, CopiedRecord, NotKept
 from plugins._shared.text import rfc3339
 
 PORT = 514

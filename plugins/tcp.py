@@ -6,10 +6,7 @@ from contextlib import suppress
 
 import msgspec
 
-from console.cluster.snapshot import Health
-from console.cluster.views import HealthView
-from console.ports.plugins import Context
-from console.ports.system.resolver import connect
+from console.api import Context, Health, HealthView, open_connection
 from plugins.http import Unfit, transport_problem, unfit_view
 
 
@@ -37,7 +34,7 @@ class TCP:
         began_s = time.monotonic()
         try:
             async with asyncio.timeout(self._settings.deadline_s):
-                _, writer = await connect(address, port or self._settings.port)
+                _, writer = await open_connection(address, port or self._settings.port)
         except TimeoutError:
             return unfit_view(server, Unfit(f"no answer within {self._settings.deadline_s:g} s", Health.UNKNOWN))
         except OSError as error:

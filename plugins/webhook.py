@@ -6,10 +6,7 @@ from urllib.parse import quote, urlsplit
 
 import msgspec
 
-from console.cluster.text import clean
-from console.ports.plugins import Context
-from console.ports.protocols import CopiedRecord, Forked, NotKept
-from console.ports.secrets import Secret
+from console.api import Context, CopiedRecord, Forked, NotKept, Secret, clean
 from plugins._shared.http.client import Client
 from plugins._shared.http.settings import Endpoint, Unfit
 from plugins._shared.text import rfc3339

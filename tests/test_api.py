@@ -12,6 +12,7 @@ from console import api
 from console.ports import protocols
 
 RELEASED = Path(__file__).parent / "compat/released/d64401a/interface.json"
+NAMES = [name for name in vars(api) if not name.startswith("_")]
 
 
 def find_classes(hint: Any) -> Iterator[type]:
@@ -33,15 +34,15 @@ def find_used_classes(kind: type) -> set[type]:
 
 
 def test_every_protocol_and_released_name_is_exported() -> None:
-    assert set(protocols.__all__) <= set(api.__all__)
+    assert set(protocols.__all__) <= set(NAMES)
     for entry in json.loads(RELEASED.read_text())["plugin API"]:
         module, name = entry.split(":")
-        assert name in api.__all__
+        assert name in NAMES
         assert getattr(api, name) is getattr(importlib.import_module(module), name)
 
 
 def test_the_types_of_all_fields_and_protocols_are_exported() -> None:
-    classes = {value for name in api.__all__ if inspect.isclass(value := getattr(api, name))}
+    classes = {value for name in NAMES if inspect.isclass(value := getattr(api, name))}
     assert {used for kind in classes for used in find_used_classes(kind)} <= classes
 
 

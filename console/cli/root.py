@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 import click
 
 import console
+from console.cli.command_list import VERBS
 from console.cli.common.settings import Mistake, Settings, drawable, settings, shared
-from console.cli.verbs import VERBS
 from console.cluster.text import meant
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 

@@ -43,7 +43,7 @@ def printable(text: str) -> str:
     return text if plain else "".join(c if c == "\n" else _spelt(c) for c in text)
 
 
-def whole(text: str) -> int | None:
+def parse_digits(text: str) -> int | None:
     """The number in a text of digits 0 to 9; None for any other text, and if it has more than DIGITS_LIMIT digits."""
     return int(text) if len(text) <= DIGITS_LIMIT and text.isascii() and text.isdecimal() else None
 
@@ -69,7 +69,7 @@ def form(number: int, one: str, many: str) -> str:
     return one if number == 1 else many
 
 
-def listed(names: Iterable[str]) -> str:
+def join_names(names: Iterable[str]) -> str:
     """Sorted names without duplicates: `db1, db2 and db3`."""
     *first, last = sorted(set(names)) or ["none"]
     return f"{', '.join(first)} and {last}" if first else last
@@ -80,7 +80,7 @@ def grouped(values: Mapping[str, object]) -> str:
     groups: dict[str, list[str]] = {}
     for name, value in values.items():
         groups.setdefault(str(value), []).append(name)
-    return ", ".join(f"{listed(names)} {value}" for value, names in sorted(groups.items()))
+    return ", ".join(f"{join_names(names)} {value}" for value, names in sorted(groups.items()))
 
 
 def cleaned(value: T) -> T:

@@ -4,8 +4,7 @@ from collections.abc import Awaitable, Callable, Mapping
 
 from console.cluster.snapshot import Admin, Health, PoolMember
 from console.contract.balancer_subject import BalancerSubject, Place
-from console.contract.behaviour import Inconclusive, Suite, expect, refused, within
-from console.contract.telling import raw_documents
+from console.contract.behaviour import Inconclusive, Suite, expect, raw_documents, refused, within
 from console.ports.protocols import (
     AddsServers,
     EndsSessions,

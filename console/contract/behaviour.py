@@ -10,7 +10,7 @@ from msgspec import field
 
 from console.cluster.base.immutable import Immutable
 from console.ports.interface import WrongResult
-from console.ports.protocols import Refused
+from console.ports.protocols import RawDocument, Refused, TellsRaw
 
 LOOK_EVERY_S = 0.05
 PATIENCE_S = 20.0
@@ -18,6 +18,8 @@ PATIENCE_S = 20.0
 
 Subject = TypeVar("Subject", bound="Restores")
 Value = TypeVar("Value")
+BOUND = 16 * 1024 * 1024
+"""The maximum length of one document in characters."""
 
 
 class Broken(Exception):
@@ -158,3 +160,16 @@ async def outcomes(suite: Suite[Subject], subject: Subject, *, change: bool) -> 
     """Test all behaviours in order."""
     for behaviour in suite.behaviours:
         yield await run(behaviour, subject, change=change)
+
+
+async def raw_documents(port: object, node: str) -> tuple[RawDocument, ...]:
+    """The raw documents. Raises Broken if one has no title, or neither text nor a reason for its absence."""
+    expect(isinstance(port, TellsRaw), "expected a plugin with raw output")
+    assert isinstance(port, TellsRaw)
+    documents = await port.raw(node)
+    expect(documents, "expected at least one document")
+    for one in documents:
+        expect(one.title.strip(), "expected a title")
+        expect(one.text or one.problem, f"{one.title}: expected output, or the reason why it is missing")
+        expect(len(one.text) <= BOUND, f"{one.title}: expected a truncated text, got {len(one.text)} characters")
+    return documents

@@ -5,8 +5,7 @@ from collections.abc import Sequence
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health
-from console.contract.behaviour import Suite, expect
-from console.contract.telling import raw_documents
+from console.contract.behaviour import Suite, expect, raw_documents
 from console.ports.protocols import Completed, HostFacts, Shell, ShellError, Shells, TellsRaw
 
 

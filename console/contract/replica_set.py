@@ -10,8 +10,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import difference
 from console.cluster.snapshot import Health, MemberState
 from console.cluster.views import MemberConfig, MemberView
-from console.contract.behaviour import Suite, expect, refused, within
-from console.contract.telling import raw_documents
+from console.contract.behaviour import Suite, expect, raw_documents, refused, within
 from console.ports.protocols import ExplainsLog, Freezes, Reconfigures, ReplicaSetPort, StepsDown, TellsRaw
 
 FOLLOWED_WITHIN_S = 10.0

@@ -7,9 +7,9 @@ from contextlib import suppress
 
 from console.lab.layout import NODES, Layout, Node
 from console.lab.record import write_private
-from console.ports.system.imports import without_compiler, without_dsa_warnings
+from console.ports.system.imports import import_quietly
 
-with without_dsa_warnings(), without_compiler():
+with import_quietly():
     import asyncssh
 
 USER = "operator"

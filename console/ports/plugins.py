@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any
 from console.cluster.base.immutable import Immutable
 from console.cluster.layout import NodeLine
 from console.cluster.text import form, meant
-from console.ports.system.permissions import changeable_by_anyone
+from console.ports.system.files import changeable_by_anyone
 
 if TYPE_CHECKING:  # not imported before the first frame, to start faster
     from importlib.metadata import EntryPoint, EntryPoints

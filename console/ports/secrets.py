@@ -3,8 +3,8 @@
 import os
 from pathlib import Path
 
-from console.ports.system.bounded import head
-from console.ports.toml.textfile import decoded
+from console.ports.system.files import read_limited
+from console.ports.toml.textfile import decode_text
 
 LIMIT_BYTES = 64 * 1024
 KINDS = ("env", "file", "keyring")
@@ -49,7 +49,7 @@ def resolve(reference: object) -> Secret:
     raise ValueError(f"unknown kind of secret '{kind}'; there are: {', '.join(KINDS)}")
 
 
-def environment() -> dict[str, str]:
+def copy_safe_environment() -> dict[str, str]:
     """The environment for other programs: without the secrets of the cluster file."""
     return {name: value for name, value in os.environ.items() if name not in _VARIABLES}
 
@@ -63,7 +63,7 @@ def _from_environment(name: str) -> Secret:
 
 def _from_file(path: Path) -> Secret:
     try:
-        value = decoded(head(path, LIMIT_BYTES), comments="").strip()
+        value = decode_text(read_limited(path, LIMIT_BYTES), comments="").strip()
         exposed = path.stat().st_mode & 0o077
     except OSError as error:
         raise ValueError(f"secret file {path} cannot be read: {error.strerror}") from None

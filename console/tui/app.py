@@ -28,7 +28,7 @@ from console.tui.screens.text import Question, TooSmall, fits
 from console.tui.shutdown import ShutdownHandler, end_run
 from console.tui.themes import DEFAULT, ThemeLibrary, own_variables
 from console.tui.view import View
-from console.tui.widgets.parts import TextBlock
+from console.tui.widgets.common import TextBlock
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run

@@ -101,7 +101,7 @@ class Feed:
         """Record the changes in a new snapshot, and publish it to the screens."""
         from console.cluster.assessment.verdict import Condition, verdict
         from console.cluster.events.changes import changes
-        from console.cluster.service.sight import bridge_gap
+        from console.cluster.service.visibility import bridge_gap
 
         before, self._observed = self._observed, bridge_gap(self._observed, snapshot)
         if self.noting:

@@ -13,8 +13,8 @@ from textual.widget import Widget
 from textual.widgets import Button, Input
 
 from console.tui import shell_command as equivalent
-from console.tui.widgets.parts import TextBlock
-from console.tui.widgets.words import QUIET, WARN, Cell, line
+from console.tui.widgets.common import TextBlock
+from console.tui.widgets.styled_text import QUIET, WARN, Cell, line
 
 CONFIRM = "confirm"
 """The name of the field for the confirmation text: Enter in it starts the action."""

@@ -12,9 +12,8 @@ from pathlib import Path
 from textual.keys import Keys, key_to_character
 
 from console.cluster.text import meant
-from console.ports.system.bounded import head
-from console.ports.system.permissions import changeable_by_anyone
-from console.ports.toml.textfile import SIZE_LIMIT_BYTES, decoded, parsed
+from console.ports.system.files import changeable_by_anyone, read_limited
+from console.ports.toml.textfile import SIZE_LIMIT_BYTES, decode_text, parsed
 from console.tui.commands import COMMANDS, Command, commands, key_names
 from console.tui.terminal.internals import character_to_key
 
@@ -51,7 +50,7 @@ class Keymap:
         try:
             if insecure := changeable_by_anyone(path):
                 return cls({}, (f"{path}: the default keys are used, because {insecure}",))
-            table = parsed(decoded(head(path, SIZE_LIMIT_BYTES)))
+            table = parsed(decode_text(read_limited(path, SIZE_LIMIT_BYTES)))
         except FileNotFoundError:
             return cls({})
         except (OSError, ValueError) as error:

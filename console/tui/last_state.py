@@ -14,8 +14,8 @@ import msgspec
 from textual.content import Content
 
 from console.cluster.text import clean
-from console.ports.system.bounded import head
-from console.tui.widgets.words import QUIET, Cell, paragraph, span
+from console.ports.system.files import read_limited
+from console.tui.widgets.styled_text import QUIET, Cell, paragraph, span
 
 if TYPE_CHECKING:
     from console.cluster.snapshot import Snapshot
@@ -56,7 +56,7 @@ class LastState(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 def read(state_dir: Path, cluster: str) -> LastState | None:
     """The last known state of this cluster, if there is a valid file."""
     try:
-        found = msgspec.json.decode(head(_path(state_dir, cluster), SIZE_LIMIT_BYTES), type=LastState)
+        found = msgspec.json.decode(read_limited(_path(state_dir, cluster), SIZE_LIMIT_BYTES), type=LastState)
     except (OSError, ValueError, RecursionError):
         return None
     return found if found.cluster == cluster and 0 <= found.age_s <= AGE_LIMIT_S else None

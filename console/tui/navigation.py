@@ -17,7 +17,7 @@ from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.text import Help
 from console.tui.themes import ThemeLibrary, remember
 from console.tui.view_factory import create_view
-from console.tui.widgets.parts import KeyBar, RowActionRequested
+from console.tui.widgets.common import KeyBar, RowActionRequested
 from console.tui.widgets.table import Table
 
 if TYPE_CHECKING:

@@ -3,7 +3,7 @@
 from textual.message import Message
 
 from console.tui.view import View
-from console.tui.widgets.parts import RowActionRequested
+from console.tui.widgets.common import RowActionRequested
 
 
 class NodesView(View[None]):

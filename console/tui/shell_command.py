@@ -12,7 +12,7 @@ from console.change.planning.registry import action_named
 from console.change.runbook import Runbook
 from console.cluster.text import clean
 from console.tui.selected import OPTIONS
-from console.tui.widgets.words import QUIET, Cell, line, paragraph
+from console.tui.widgets.styled_text import QUIET, Cell, line, paragraph
 
 TEXT = "TEXT"
 """Placeholder for a reason that has not been typed yet."""

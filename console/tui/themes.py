@@ -10,8 +10,8 @@ from textual.theme import Theme
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import meant
-from console.ports.system.bounded import head
-from console.ports.toml.textfile import SIZE_LIMIT_BYTES, decoded, parsed
+from console.ports.system.files import read_limited
+from console.ports.toml.textfile import SIZE_LIMIT_BYTES, decode_text, parsed
 
 DEFAULT = "watchkeeper-dark"
 SIXTEEN = "terminal"
@@ -73,7 +73,7 @@ class ThemeLibrary(Immutable):
 
 def read_theme(path: Path) -> Theme:
     """Read one theme file. Raises ValueError with the invalid field."""
-    table = parsed(decoded(head(path, SIZE_LIMIT_BYTES)))
+    table = parsed(decode_text(read_limited(path, SIZE_LIMIT_BYTES)))
     known = [field.name for field in fields(Theme)]
     for key in table:
         if key not in known:
@@ -90,7 +90,7 @@ def read_theme(path: Path) -> Theme:
 def remembered(config_dir: Path, cluster: str) -> str:
     """The saved theme of a cluster; empty if there is none or the file cannot be read."""
     try:
-        kept = parsed(decoded(head(config_dir / FILE, SIZE_LIMIT_BYTES)))
+        kept = parsed(decode_text(read_limited(config_dir / FILE, SIZE_LIMIT_BYTES)))
     except (OSError, ValueError):
         return ""
     return str(kept.get(cluster, ""))
@@ -100,7 +100,7 @@ def remember(config_dir: Path, cluster: str, name: str) -> Path:
     """Save a theme for a cluster; `theme` in the cluster file has precedence. Raises OSError."""
     path = config_dir / FILE
     try:
-        kept = parsed(decoded(head(path, SIZE_LIMIT_BYTES)))
+        kept = parsed(decode_text(read_limited(path, SIZE_LIMIT_BYTES)))
     except (FileNotFoundError, ValueError):
         kept = {}
     kept[cluster] = name

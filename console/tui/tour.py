@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 from textual.content import Content
 
 from console.cluster.base.immutable import Immutable
-from console.tui.widgets.words import KEY, Cell, line
+from console.tui.widgets.styled_text import KEY, Cell, line
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run

@@ -8,7 +8,7 @@ from textual.message import Message
 from textual.screen import Screen, ScreenResultType
 from textual.widgets import Input
 
-from console.tui.widgets.parts import KeyBar, Prompt
+from console.tui.widgets.common import KeyBar, Prompt
 from console.tui.widgets.table import Table
 
 

@@ -8,9 +8,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
-from console.cluster.layout import Layout, NodeLine
-from console.cluster.observed import node_at
-from console.ports.protocols import RawDocument
+from console.api import Layout, NodeLine, RawDocument, node_at
 
 
 def json_text(value: Any) -> str:

@@ -5,12 +5,8 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from console.cluster.snapshot import Health
-from console.cluster.views import BalancerView
-from console.ports.plugins import Context
-from console.ports.protocols import LineChange, OldWorkers, Permission, RawDocument, Use
+from console.api import BalancerView, Context, Health, LineChange, OldWorkers, Permission, RawDocument, Use
 from plugins._shared.host.local import LocalShell
-from plugins.haproxy.written import WrittenConfig
 
 from .answers import (
     ParseError,
@@ -25,6 +21,7 @@ from .answers import (
 )
 from .commands import ServerCommands
 from .config import read_config
+from .discovery import WrittenConfig
 from .facts import BackendFacts
 from .joining import joined
 from .permissions import socket_permission

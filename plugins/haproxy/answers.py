@@ -4,8 +4,7 @@ import csv
 import io
 from collections.abc import Mapping
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.text import whole
+from console.api import Immutable, parse_digits
 
 Row = Mapping[str, str]
 """One line of `show stat`, by column."""
@@ -68,7 +67,7 @@ def number(row: Row, column: str) -> int | None:
     text = row.get(column, "")
     if not text:
         return None
-    found = whole(text.removeprefix("-"))
+    found = parse_digits(text.removeprefix("-"))
     if found is None:
         raise ParseError(f"{column} is {_shortened(text)!r}, not a number")
     return -found if text.startswith("-") else found

@@ -8,11 +8,11 @@ from itertools import pairwise
 import msgspec
 from msgspec.structs import replace
 
-from console.cluster.text import whole
-from console.ports.protocols.written import WrittenCheck
-from plugins.haproxy.facts import BackendFacts, Rule
-from plugins.haproxy.options import values_of
-from plugins.haproxy.proxies import match_of
+from console.api import WrittenCheck, parse_digits
+
+from .facts import BackendFacts, Rule
+from .options import values_of
+from .proxies import match_of
 
 STATUSES = range(100, 600)
 ACCEPTED = range(200, 400)
@@ -49,7 +49,7 @@ def check_of(config: Mapping[str, BackendFacts], backend: str, server: str) -> C
         if host == tracked_host and port != tracked_port:
             check.found = replace(check.found, port=check.found.port or tracked_port)
         return check
-    check = Check(WrittenCheck(port=whole(given.get("port", ""))), used="check" in given)
+    check = Check(WrittenCheck(port=parse_digits(given.get("port", ""))), used="check" in given)
     if address := given.get("addr"):
         check.more.append(f"connects to {address}")
     _connects(check, given)
@@ -107,7 +107,7 @@ def _connected(check: Check, words: Sequence[str]) -> None:
         check.found = replace(check.found, tls="ssl" in words)
         check.more = [phrase for phrase in check.more if "PROXY" not in phrase]
     check.name = own.get("sni", check.name)
-    check.found = replace(check.found, port=whole(own.get("port", "")) or check.found.port)
+    check.found = replace(check.found, port=parse_digits(own.get("port", "")) or check.found.port)
     if address := own.get("addr"):
         check.more.append(f"connects to {address}")
     if "send-proxy" in words:
@@ -178,7 +178,7 @@ def _statuses(kind: str, values: str) -> set[int] | None:
     found: set[int] = set()
     for part in values.split(","):
         first, _, last = part.partition("-")
-        begin, end = whole(first), whole(last or first)
+        begin, end = parse_digits(first), parse_digits(last or first)
         if begin is None or end is None:
             return None
         found.update(code for code in STATUSES if begin <= code <= end)
@@ -200,4 +200,4 @@ def split(where: str) -> tuple[str, int | None]:
     host, colon, port = address.rpartition(":")
     if not colon or address.endswith("]"):
         return address.strip("[]"), None
-    return host.strip("[]"), whole(port) or None
+    return host.strip("[]"), parse_digits(port) or None

@@ -4,8 +4,7 @@ import asyncio
 import time
 from collections.abc import Mapping
 
-from console.cluster.snapshot import Admin, Backend, PoolMember
-from console.ports.protocols import Refused, Unclear
+from console.api import Admin, Backend, PoolMember, Refused, Unclear
 
 from .joining import experimental
 from .runtime import NotAnswered, NotReached, Runtime, safe_address, safe_name, safe_words

@@ -4,9 +4,7 @@ import asyncio
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from console.ports.protocols import ShellError
-from console.ports.system.bounded import head
-from console.ports.toml.textfile import decoded
+from console.api import ShellError, decode_text, read_limited
 from plugins._shared.host.output import TRUNCATED, allow_output
 
 from .facts import BackendFacts
@@ -68,4 +66,4 @@ def backends_of(lines: Iterable[Line]) -> dict[str, BackendFacts]:
 
 
 def _read(path: Path) -> str:
-    return decoded(head(path, FILE_LIMIT_BYTES))
+    return decode_text(read_limited(path, FILE_LIMIT_BYTES))

@@ -4,8 +4,7 @@ from collections.abc import Mapping
 
 from msgspec import field
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.text import whole
+from console.api import Immutable, parse_digits
 
 from .options import values_of
 
@@ -53,4 +52,4 @@ class BackendFacts(Immutable):
         """The weight of a server after a start; None if it has no line in the section."""
         if server not in self.servers:
             return None
-        return whole(values_of(self.parameters(server)).get("weight", "1"))
+        return parse_digits(values_of(self.parameters(server)).get("weight", "1"))

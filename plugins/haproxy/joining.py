@@ -8,8 +8,7 @@ from itertools import pairwise
 
 from msgspec.structs import replace
 
-from console.cluster.snapshot import Backend
-from console.cluster.text import listed
+from console.api import Backend, join_names
 
 from .answers import SERVER, Row
 from .facts import BackendFacts
@@ -113,7 +112,7 @@ def _notes(
     elif "check" not in at_run_time((*facts.default_server, *like)).words:
         yield f"the servers have no health check; this one gets {check}."
     if given.left_out:
-        left_out = listed(f"`{parameter}`" for parameter in given.left_out)
+        left_out = join_names(f"`{parameter}`" for parameter in given.left_out)
         yield f"the next reload adds {left_out}, which HAProxy accepts in haproxy.cfg only."
     if cookie and not takes_cookie(version):
         yield (

@@ -9,10 +9,7 @@ from itertools import pairwise
 
 import msgspec
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import WrittenLine
-from console.cluster.text import clean
-from console.ports.protocols import LineChange, Refused
+from console.api import Immutable, LineChange, Refused, WrittenLine, clean
 
 from .sections import CONDITIONS, SECTIONS
 

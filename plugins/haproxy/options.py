@@ -6,7 +6,7 @@ This list is the same for HAProxy 2.5 to 3.4, except `cookie`. `default-server` 
 import re
 from collections.abc import Iterable, Mapping, Sequence
 
-from console.cluster.base.immutable import Immutable
+from console.api import Immutable
 
 OWN = {"id": 1, "guid": 1, "weight": 1, "backup": 0, "disabled": 0, "enabled": 0, "cookie": 1, "redir": 1}
 """Parameters that are not copied to another server, with the number of their values."""

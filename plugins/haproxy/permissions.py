@@ -1,6 +1,6 @@
 """The level of the stats socket that each use needs, as a line for haproxy.cfg."""
 
-from console.ports.protocols import Permission, Use
+from console.api import Permission, Use
 
 from .runtime import Runtime
 

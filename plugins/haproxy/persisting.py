@@ -9,10 +9,7 @@ from typing import Protocol
 
 from msgspec.structs import replace
 
-from console.cluster.snapshot import Backend
-from console.cluster.text import clean
-from console.ports.plugins import Context
-from console.ports.protocols import Completed, LineChange, Permission, Refused, Shell, ShellError
+from console.api import Backend, Completed, Context, LineChange, Permission, Refused, Shell, ShellError, clean
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.output import message_of
 from plugins._shared.host.sudo import Needed, as_run, permissions

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from console.cluster.text import whole
+from console.api import parse_digits
 
 from .facts import BackendFacts, Rule
 
@@ -146,7 +146,7 @@ def match_of(words: Sequence[str]) -> tuple[bool, str, tuple[str, ...]]:
 def _template(prefix: str, numbers: str) -> list[str]:
     """The server names that a `server-template` creates from `3` or `1-3`."""
     before, _, after = numbers.rpartition("-")
-    first, last = whole(before or "1"), whole(after)
+    first, last = parse_digits(before or "1"), parse_digits(after)
     if first is None or last is None:
         return []
     return [f"{prefix}{number}" for number in range(first, min(last, TEMPLATE_LIMIT) + 1)]

@@ -1,6 +1,6 @@
 """The raw answers of HAProxy's Runtime API, formatted for reading."""
 
-from console.ports.protocols import RawDocument
+from console.api import RawDocument
 from plugins._shared.text import asked, rows_text
 
 from .answers import ParseError, complete, parse_stat

@@ -7,10 +7,7 @@ from asyncio import StreamReader, StreamWriter
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
-from console.cluster.snapshot import Health
-from console.cluster.text import whole
-from console.ports.protocols import Refused, Shell, ShellError, Shells
-from console.ports.system.resolver import connect
+from console.api import Health, Refused, Shell, ShellError, Shells, open_connection, parse_digits
 
 ANSWER_LIMIT_BYTES = 8 * 1024 * 1024
 CHUNK_BYTES = 65536
@@ -63,7 +60,7 @@ def safe_address(address: str) -> str:
             f"'{address}' is not an IP address with a port: HAProxy does not resolve host names of servers added at "
             "run time; set `address` in the cluster file to the IP address"
         ) from None
-    if not 0 < (whole(port) or 0) < 65536:
+    if not 0 < (parse_digits(port) or 0) < 65536:
         raise Refused(f"'{address}': expected a port from 1 to 65535")
     return address
 
@@ -131,7 +128,7 @@ class Runtime:
             return await self.shell.open_unix(self.where)
         if self.local:
             return await asyncio.open_unix_connection(self.where)
-        return await connect(self._host, self._port)
+        return await open_connection(self._host, self._port)
 
     def _not_reached(self, error: Exception) -> NotReached:
         match error:

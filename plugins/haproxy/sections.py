@@ -5,9 +5,9 @@ from collections.abc import Iterator
 
 import msgspec
 
-from console.cluster.base.immutable import Immutable
+from console.api import Immutable
 
-from .words import Variables, split
+from .tokenizer import Variables, split
 
 SECTIONS = frozenset(
     {"global", "defaults", "frontend", "backend", "listen", "resolvers", "peers", "userlist", "cache", "program"}

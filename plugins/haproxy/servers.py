@@ -2,9 +2,8 @@
 
 from collections.abc import Mapping
 
-from console.cluster.snapshot import Admin, Health, PoolMember
+from console.api import Admin, Health, PoolMember
 
-from .addresses import address_of
 from .answers import SERVER, Row, ServerState, States, number
 from .facts import BackendFacts
 from .joining import model, options_of
@@ -14,6 +13,7 @@ from .traffic import read_counters
 # in the configuration: it remains set after the server is made ready.
 MAINT_BITS = 0x01 | 0x02 | 0x20
 DRAIN_BITS = 0x08 | 0x10
+MAX_PORT = 65535
 
 
 def pool_members(
@@ -134,3 +134,18 @@ def _check_says(row: Row) -> str:
         found = f"as {row['tracked']}"
     status = row["status"] if " " in row["status"] and row["status"].lower() != "no check" else ""
     return ", ".join(filter(None, (found, status)))
+
+
+def address_of(row: Row, state: ServerState | None, written: str) -> str:
+    """`host:port`, IPv6 in brackets, as HAProxy uses it now; `written` is the address in haproxy.cfg, if known.
+
+    There is no port if HAProxy uses the client's destination port, or one relative to it (`:+10`). An unresolved host
+    name is returned as it is. A Unix socket is returned as written, `unix@/path` or `abns@name`, or empty if unknown.
+    """
+    host = (state.address or state.name) if state else ""
+    if not host:
+        found = row.get("addr", "")
+        return written if found in ("", "unix") else found.removesuffix(":0")
+    port = 0 if written.rpartition(":")[2][:1] in ("+", "-") else state.port if state else 0
+    host = f"[{host}]" if ":" in host else host
+    return f"{host}:{port}" if 0 < port <= MAX_PORT else host

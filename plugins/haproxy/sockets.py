@@ -5,9 +5,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.text import listed
-from console.ports.protocols.written import Files
+from console.api import Files, Immutable, join_names
 
 SOCKET = "/run/haproxy/admin.sock"
 """The path in Debian's package."""
@@ -66,7 +64,7 @@ def _notes(socket: Socket | None, files: Files) -> Iterator[str]:
     if files.host and socket.local:
         yield f"{socket.address} is reachable only on {files.host}: add a unix socket, which is reached through SSH"
     if variables := VARIABLE.findall(socket.written):
-        yield f"the stats socket {socket.written} depends on {listed(variables)}: set `socket` to its real address"
+        yield f"the stats socket {socket.written} depends on {join_names(variables)}: set `socket` to its real address"
 
 
 def _address(where: str, files: Files) -> str:

@@ -9,8 +9,7 @@ import time
 from collections.abc import Mapping
 from pathlib import PurePosixPath
 
-from console.cluster.snapshot import Health
-from console.ports.protocols import Shell, ShellError
+from console.api import Health, Shell, ShellError
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.processes import HostProcess, ProcessesUnknown, find_values, list_processes, resolve_paths
 

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 from typing import TypedDict
 
-from console.cluster.snapshot import BalancerFacts, Route
+from console.api import BalancerFacts, BalancerRoute
 
 from .answers import BACKEND, FRONTEND, SERVER, Row, number
 from .facts import BackendFacts
@@ -64,13 +64,13 @@ def read_facts(
     )
 
 
-def _read_frontend(row: Row, free_connections: int | None, *, shared: bool) -> Route:
+def _read_frontend(row: Row, free_connections: int | None, *, shared: bool) -> BalancerRoute:
     """The errors of a shared frontend may be those of another application, so they are not counted."""
     sessions, limit = number(row, "scur") or 0, number(row, "slim") or None
     if limit and free_connections is not None:
         limit = min(limit, sessions + free_connections)
     counters: Counters = {} if shared else read_counters(row)
-    return Route(
+    return BalancerRoute(
         name=row["pxname"],
         closed=row["status"] in CLOSED,
         counts_answers=_counts_answers(row),
@@ -80,8 +80,8 @@ def _read_frontend(row: Row, free_connections: int | None, *, shared: bool) -> R
     )
 
 
-def _read_backend(row: Row) -> Route:
-    return Route(
+def _read_backend(row: Row) -> BalancerRoute:
+    return BalancerRoute(
         name=row["pxname"],
         counts_answers=_counts_answers(row),
         sessions=number(row, "scur"),
@@ -94,5 +94,5 @@ def _counts_answers(row: Row) -> bool:
     return bool(row.get("hrsp_5xx"))
 
 
-def _is_blocked(frontend: Route) -> bool:
+def _is_blocked(frontend: BalancerRoute) -> bool:
     return frontend.closed or frontend.sessions == frontend.limit

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from console.ports.protocols import OldWorkers, Shell, ShellError
+from console.api import OldWorkers, Shell, ShellError
 from plugins._shared.host.processes import HostProcess, ProcessesUnknown, count_connections, find_values, list_processes
 
 from .answers import Process

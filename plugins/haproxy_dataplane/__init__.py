@@ -6,10 +6,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from console.cluster.snapshot import Admin, Health
-from console.cluster.views import BalancerView
-from console.ports.plugins import Context
-from console.ports.protocols import MALFORMED, OldWorkers, Permission, Refused, Unclear, Use
+from console.api import MALFORMED, Admin, BalancerView, Context, Health, OldWorkers, Permission, Refused, Unclear, Use
 from plugins._shared.http.api import Api, Where, said
 from plugins._shared.http.settings import Unfit
 from plugins.haproxy.runtime import safe_address, safe_name

@@ -3,9 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import Admin, Backend, BalancerFacts, Health, PoolMember
-from console.cluster.text import whole
+from console.api import Admin, Backend, BalancerFacts, Health, Immutable, PoolMember, parse_digits
 from plugins.haproxy.answers import BACKEND, FRONTEND, SERVER, Row
 from plugins.haproxy.joining import DYNAMIC, HASHED
 from plugins.haproxy.runtime import safe_words
@@ -146,7 +144,7 @@ def server_of(name: str, address: str, weight: int, options: str) -> dict[str, o
     host, _, port = address.rpartition(":")
     values: dict[str, object] = {}
     for key, _, value in (word.partition("=") for word in safe_words(options)):
-        values[key] = value if (number := whole(value)) is None else number
+        values[key] = value if (number := parse_digits(value)) is None else number
     values.pop("check", None)
     own: dict[str, object] = {"name": name, "address": host.strip("[]"), "port": int(port), "weight": weight}
     return {**own, **values, "maintenance": "enabled"}

@@ -1,9 +1,8 @@
 """A cluster in memory for tests; the contract tests check that it behaves like a real one."""
 
 from .balancer import MemoryBalancer, MemoryHealth
-from .hosts import MemoryFacts, MemoryShells
 from .members import MEMBERS, SPARES
-from .nodes import MemoryService, MemorySize
+from .nodes import MemoryFacts, MemoryService, MemoryShells, MemorySize
 from .replica_set import MemoryReplicaSet
 from .world import BALANCERS, SERVERS, SPARE_SERVERS, WORLDS, World, world
 

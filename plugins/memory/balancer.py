@@ -3,13 +3,10 @@
 import re
 from collections.abc import Callable, Sequence
 
-from console.cluster.snapshot import Admin
-from console.cluster.views import BalancerView, HealthView
-from console.ports.protocols import LineChange, RawDocument, Refused, Unclear
+from console.api import Admin, BalancerView, HealthView, LineChange, RawDocument, Refused, Unclear
 
-from .port import Port
 from .views import NO_DRAIN, balancer_view, health_view
-from .world import BACKENDS, Balancer
+from .world import BACKENDS, Balancer, Port
 
 NAME = re.compile(r"[A-Za-z0-9_.:-]+")
 

@@ -6,20 +6,18 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.cluster.snapshot import Approval, Bar, Health, Hold, Lease, SetChange
-from console.cluster.views import LeaseView
-from console.ports.protocols import Claim, Holder, LeaseState, Refused, Unclear
+from console import api
 
 
 @dataclass(slots=True)
 class Kept:
     """The stored lease, holds, freezes and approvals, shared by all consoles."""
 
-    state: LeaseState = field(default_factory=lambda: LeaseState(fence=0, rid="", holder=None, left_s=0.0))
+    state: api.LeaseState = field(default_factory=lambda: api.LeaseState(fence=0, rid="", holder=None, left_s=0.0))
     expires: datetime = field(default_factory=lambda: datetime.now(UTC))
-    holds: dict[str, Hold] = field(default_factory=dict)
+    holds: dict[str, api.Hold] = field(default_factory=dict)
     bars: dict[str, datetime] = field(default_factory=dict)
-    approvals: dict[str, Approval] = field(default_factory=dict)
+    approvals: dict[str, api.Approval] = field(default_factory=dict)
     refuses: str = ""
     """The error for all requests, although there is a Primary; empty: none."""
     loses_answers: bool = False
@@ -32,7 +30,7 @@ class Kept:
 
     def take_away(self, owner: str) -> None:
         """Grant the lease to another operator."""
-        holder = Holder(owner=owner, run="ffff0000", says="Drain app1", reason="kernel", since=datetime.now(UTC))
+        holder = api.Holder(owner=owner, run="ffff0000", says="Drain app1", reason="kernel", since=datetime.now(UTC))
         self.state = replace(self.state, fence=self.state.fence + 1, rid="another", holder=holder)
         self.expires = datetime.now(UTC) + timedelta(seconds=60)
 
@@ -45,20 +43,20 @@ class MemoryLease:
         self._leads = leads
         self._own_rid = ""
 
-    async def look(self) -> LeaseView:
+    async def look(self) -> api.LeaseView:
         """Read it immediately."""
         try:
             state = self._now()
-        except Refused as problem:
-            return LeaseView(health=Health.UNKNOWN, reason=str(problem))
+        except api.Refused as problem:
+            return api.LeaseView(health=api.Health.UNKNOWN, reason=str(problem))
         lease, holds = None, tuple(self._kept.holds[name] for name in sorted(self._kept.holds))
         if holder := state.holder:
             about = {"owner": holder.owner, "run": holder.run, "says": holder.says, "reason": holder.reason}
             ours = state.rid == self._own_rid
-            lease = Lease(**about, fence=state.fence, ours=ours, left_s=state.left_s)
-        bars = tuple(Bar(address=address, until=until) for address, until in sorted(self._kept.bars.items()))
-        return LeaseView(
-            health=Health.UP,
+            lease = api.Lease(**about, fence=state.fence, ours=ours, left_s=state.left_s)
+        bars = tuple(api.Bar(address=address, until=until) for address, until in sorted(self._kept.bars.items()))
+        return api.LeaseView(
+            health=api.Health.UP,
             lease=lease,
             holds=holds,
             bars=bars,
@@ -66,25 +64,27 @@ class MemoryLease:
             set_change=state.set_change,
         )
 
-    async def acquire(self, claim: Claim) -> LeaseState:
+    async def acquire(self, claim: api.Claim) -> api.LeaseState:
         """Take the lease if it is free or expired, or if its run is known to be dead."""
         state, stood = self._now(), self._kept.state.holder
         if state.holder is None or state.holder.run in claim.takes_over:
             now = datetime.now(UTC)
-            holder = Holder(owner=claim.owner, run=claim.run, says=claim.says, reason=claim.reason, since=now)
+            holder = api.Holder(owner=claim.owner, run=claim.run, says=claim.says, reason=claim.reason, since=now)
             granted = replace(state, fence=state.fence + 1, rid=claim.rid, holder=holder, before=stood)
             self._write(granted, claim.ttl_s)
             self._own_rid = claim.rid
         return self._now()
 
-    async def renew(self, rid: str, *, ttl_s: float, says: str, changes_set: str = "") -> LeaseState:
+    async def renew(self, rid: str, *, ttl_s: float, says: str, changes_set: str = "") -> api.LeaseState:
         """Extend the lease if its request ID is unchanged."""
         state, stood = self._now(), self._kept.state.holder
         if state.rid == rid and stood:
             renewed = replace(state, holder=replace(stood, says=says))
             if changes_set:
                 now = datetime.now(UTC)
-                change = SetChange(what=changes_set, by=stood.owner, run=stood.run, at=now, finished=False, ago_s=0.0)
+                change = api.SetChange(
+                    what=changes_set, by=stood.owner, run=stood.run, at=now, finished=False, ago_s=0.0
+                )
                 renewed = replace(renewed, set_change=change)
             self._write(renewed, ttl_s)
         return self._now()
@@ -99,7 +99,7 @@ class MemoryLease:
             change = replace(change, finished=True, at=datetime.now(UTC))
         self._write(replace(state, rid="", holder=None, last=stood, set_change=change), 0.0)
 
-    async def hold(self, hold: Hold) -> None:
+    async def hold(self, hold: api.Hold) -> None:
         """Store it, replacing an older one."""
         self._now()
         self._kept.holds[hold.target] = hold
@@ -111,7 +111,7 @@ class MemoryLease:
         if until is not None:
             self._kept.bars[address] = until
 
-    async def ask(self, approval: Approval) -> None:
+    async def ask(self, approval: api.Approval) -> None:
         """Store it, replacing an older one."""
         self._now()
         self._kept.approvals[approval.id] = approval
@@ -132,21 +132,21 @@ class MemoryLease:
         self._now()
         self._kept.holds.pop(target, None)
 
-    def _now(self) -> LeaseState:
+    def _now(self) -> api.LeaseState:
         """The current state. Raises Refused without a Primary."""
         if not self._leads():
-            raise Refused("the replica set has no Primary")
+            raise api.Refused("the replica set has no Primary")
         if self._kept.refuses:
-            raise Refused(self._kept.refuses)
+            raise api.Refused(self._kept.refuses)
         now, state = datetime.now(UTC), self._kept.state
         left_s = (self._kept.expires - now).total_seconds()
         if change := state.set_change:
             change = replace(change, ago_s=(now - change.at).total_seconds())
         return replace(state, left_s=left_s, holder=state.holder if left_s > 0 else None, set_change=change)
 
-    def _write(self, state: LeaseState, ttl_s: float) -> None:
+    def _write(self, state: api.LeaseState, ttl_s: float) -> None:
         if self._kept.applies:
             self._kept.state = state
             self._kept.expires = datetime.now(UTC) + timedelta(seconds=ttl_s)
         if self._kept.loses_answers:
-            raise Unclear("the Primary did not acknowledge the write: timed out")
+            raise api.Unclear("the Primary did not acknowledge the write: timed out")

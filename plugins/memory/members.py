@@ -7,8 +7,7 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from console.cluster.snapshot import Health, SpareMember
-from console.cluster.views import MemberConfig
+from console.api import Health, MemberConfig, SpareMember
 
 MEMBERS = ("db1", "db2", "db3")
 SPARES = ("db4",)

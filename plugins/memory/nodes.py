@@ -1,14 +1,15 @@
-"""The services and sizes of the world's nodes."""
+"""The hosts, services and sizes of the world's nodes."""
 
 import asyncio
+from asyncio import StreamReader, StreamWriter
+from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from console.cluster.snapshot import ServiceState, Size
-from console.cluster.views import ServiceView, SizeView
-from console.ports.protocols import Refused, Verb
+from console import api
 
-from .port import Port
+from .views import host_view
+from .world import Port
 
 GIB = 2**30
 
@@ -16,17 +17,17 @@ GIB = 2**30
 class MemoryService(Port):
     """The service of one node; a stopped node refuses connections."""
 
-    async def look(self) -> ServiceView:
+    async def look(self) -> api.ServiceView:
         """Read it immediately."""
         stopped = self.name in self.world.stopped
-        return ServiceView(node=self.name, state=ServiceState.STOPPED if stopped else ServiceState.RUNNING)
+        return api.ServiceView(node=self.name, state=api.ServiceState.STOPPED if stopped else api.ServiceState.RUNNING)
 
-    async def turn(self, verb: Verb) -> None:
+    async def turn(self, verb: api.Verb) -> None:
         """Start or stop it. Raises Refused if the world is set to fail."""
         self.world.commands.append(f"{self.name}: {self.command(verb)}")
         await asyncio.sleep(self.world.turns_in_s)
         if verb == "start" and self.name in self.world.will_not_start:
-            raise Refused(f"{self.name}: job failed, see its log")
+            raise api.Refused(f"{self.name}: job failed, see its log")
         if verb == "stop" and self.name not in self.world.stopped:
             self.world.stopped.add(self.name)
             self.world.kill(self.name)
@@ -42,7 +43,7 @@ class MemoryService(Port):
         """The command."""
         return f"log {lines} {self.name}"
 
-    def command(self, verb: Verb) -> str:
+    def command(self, verb: api.Verb) -> str:
         """The command of systemd."""
         return f"systemctl {verb} {self.name}"
 
@@ -50,22 +51,54 @@ class MemoryService(Port):
 class MemorySize(Port):
     """The size of one node."""
 
-    async def look(self) -> SizeView:
+    async def look(self) -> api.SizeView:
         """Read it immediately."""
-        return SizeView(node=self.name, size=self._size, in_use_bytes=self.world.in_use_bytes)
+        return api.SizeView(node=self.name, size=self._size, in_use_bytes=self.world.in_use_bytes)
 
-    async def resize(self, size: Size) -> None:
+    async def resize(self, size: api.Size) -> None:
         """Change the size. Raises Refused if the world is set to fail; ignored sizes are still reported as success."""
         self.world.commands.append(f"{self.name}: {self.resize_command(size)}")
         if self.name in self.world.ignores_sizes:
             return
         self.world.sizes[self.name] = replace(self._size, **size.known)
 
-    def resize_command(self, size: Size) -> str:
+    def resize_command(self, size: api.Size) -> str:
         """The command."""
         return "resize " + " ".join(f"{name}={value}" for name, value in size.known.items())
 
     @property
-    def _size(self) -> Size:
-        more = Size(cache_bytes=GIB) if self.name.startswith("db") else Size(workers=8)
+    def _size(self) -> api.Size:
+        more = api.Size(cache_bytes=GIB) if self.name.startswith("db") else api.Size(workers=8)
         return self.world.sizes.get(self.name, replace(more, cpus=2.0, memory_bytes=4 * GIB))
+
+
+class MemoryShell:
+    """A host on which every command succeeds without effect."""
+
+    async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> api.Completed:
+        """Run nothing, and report success."""
+        return api.Completed(status=0, stdout="", stderr="")
+
+    async def open_unix(self, path: str) -> tuple[StreamReader, StreamWriter]:
+        """Raises ShellError: there are no sockets."""
+        raise api.ShellError(f"there is no socket {path} in memory")
+
+
+class MemoryShells(Port):
+    """The world's hosts."""
+
+    def on(self, host: str) -> api.Shell:
+        """The shell of any host."""
+        return MemoryShell()
+
+
+class MemoryFacts(Port):
+    """Reads CPUs, memory and load of the world's hosts."""
+
+    async def look(self, node: str, shell: api.Shell) -> api.HostView:
+        """Read it immediately."""
+        return host_view(node, self.world.boot_ids.get(node, "first"))
+
+    async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
+        """The observation."""
+        return self.document(await self.look(node, MemoryShell()))

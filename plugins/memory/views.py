@@ -2,52 +2,39 @@
 
 from msgspec.structs import replace
 
-from console.cluster.snapshot import (
-    Admin,
-    Backend,
-    Health,
-    Member,
-    MemberState,
-    PeerView,
-    PoolMember,
-    SetFacts,
-    SyncProgress,
-    WriteConcern,
-    WrittenLine,
-)
-from console.cluster.views import BalancerView, HealthView, HostView, MemberView, SpareView
+from console import api
 
 from .members import address_of
 from .world import BACKENDS, OPTIONS, Balancer, Place, World, weight_in
 
 GIB = 2**30
 NO_DRAIN = "drain is not supported"
-REASONS = {Health.UP: "", Health.DOWN: "connection refused", Health.UNKNOWN: "no answer within 2 s"}
-CHECKS = {Health.UP: "L7OK/200 in 3 ms", Health.DOWN: "L4CON in 0 ms", Health.UNKNOWN: "L4TOUT in 2001 ms"}
+REASONS = {api.Health.UP: "", api.Health.DOWN: "connection refused", api.Health.UNKNOWN: "no answer within 2 s"}
+CHECKS = {api.Health.UP: "L7OK/200 in 3 ms", api.Health.DOWN: "L4CON in 0 ms", api.Health.UNKNOWN: "L4TOUT in 2001 ms"}
 
 
-def health_view(world: World, server: str) -> HealthView:
+def health_view(world: World, server: str) -> api.HealthView:
     """The health answer of an application server."""
     health, reason = _seen(world, server)
     latency_ms = world.latency_ms.get(server, 3.0)
-    return HealthView(
+    return api.HealthView(
         server=server,
         health=health,
         reason=reason,
-        latency_ms=latency_ms if health is Health.UP else None,
-        database=Health.UP if health is Health.UP else None,
+        latency_ms=latency_ms if health is api.Health.UP else None,
+        database=api.Health.UP if health is api.Health.UP else None,
     )
 
 
-def balancer_view(world: World, name: str) -> BalancerView:
+def balancer_view(world: World, name: str) -> api.BalancerView:
     """The observation of one load balancer."""
     health, reason = _seen(world, name)
-    if health is not Health.UP:
-        return BalancerView(balancer=name, health=health, reason=reason)
+    if health is not api.Health.UP:
+        return api.BalancerView(balancer=name, health=health, reason=reason)
     balancer = world.balancers[name]
-    return BalancerView(
+    return api.BalancerView(
         balancer=name,
-        health=Health.UP,
+        health=api.Health.UP,
         version="memory",
         process_id=balancer.process_id,
         writable=True,
@@ -57,30 +44,32 @@ def balancer_view(world: World, name: str) -> BalancerView:
     )
 
 
-def member_view(world: World, name: str) -> MemberView:
+def member_view(world: World, name: str) -> api.MemberView:
     """How one member sees itself and the others."""
     address = address_of(name)
     health, reason = _seen(world, name)
-    if health is not Health.UP:
-        return MemberView(address=address, itself=Member(name="", address=address, health=health, reason=reason))
+    if health is not api.Health.UP:
+        return api.MemberView(
+            address=address, itself=api.Member(name="", address=address, health=health, reason=reason)
+        )
     if name not in world.members:
-        outside = Member(name="", address=address, health=health, state=MemberState.REMOVED, process_id=name)
-        return MemberView(address=address, itself=outside)
+        outside = api.Member(name="", address=address, health=health, state=api.MemberState.REMOVED, process_id=name)
+        return api.MemberView(address=address, itself=outside)
     leads, primary = name == world.primary, address_of(world.primary) if world.primary else None
-    return MemberView(
+    return api.MemberView(
         address=address,
-        itself=Member(
+        itself=api.Member(
             name="",
             address=address,
             state=_state(world, name),
-            health=Health.UP,
+            health=api.Health.UP,
             writable=leads,
             believes_primary=primary,
             term=world.term,
             version="memory",
             compatibility="memory",
             config_version=world.config_version,
-            progress=SyncProgress(copied_bytes=GIB, total_bytes=2 * GIB) if name in world.syncing else None,
+            progress=api.SyncProgress(copied_bytes=GIB, total_bytes=2 * GIB) if name in world.syncing else None,
             oplog_window_s=86_400.0,
             oplog_full_s=86_400.0,
             data_bytes=2 * GIB,
@@ -98,16 +87,16 @@ def member_view(world: World, name: str) -> MemberView:
         config_version=world.config_version,
         operable=True,
         access_control=True,
-        facts=SetFacts(commit_wait_s=world.commit_wait_s if leads else None),
-        write_concern=WriteConcern(w=world.write_concern or "majority", explicit=bool(world.write_concern)),
+        facts=api.SetFacts(commit_wait_s=world.commit_wait_s if leads else None),
+        write_concern=api.WriteConcern(w=world.write_concern or "majority", explicit=bool(world.write_concern)),
     )
 
 
-def host_view(node: str, boot_id: str) -> HostView:
+def host_view(node: str, boot_id: str) -> api.HostView:
     """CPUs, memory and load of a host."""
-    return HostView(
+    return api.HostView(
         node=node,
-        health=Health.UP,
+        health=api.Health.UP,
         cpus=4,
         memory_bytes=8 * GIB,
         memory_used_bytes=2 * GIB,
@@ -118,22 +107,24 @@ def host_view(node: str, boot_id: str) -> HostView:
     )
 
 
-def spare_view(world: World, name: str) -> SpareView:
+def spare_view(world: World, name: str) -> api.SpareView:
     """The observation of a spare member; a removed member is a former one."""
     health, reason = _seen(world, name)
     spare = world.spares[name]
     if name in world.members:
-        return SpareView(itself=replace(spare, health=Health.UNKNOWN, reason="already a member of the replica set"))
-    return SpareView(itself=replace(spare, health=health, reason=reason))
+        return api.SpareView(
+            itself=replace(spare, health=api.Health.UNKNOWN, reason="already a member of the replica set")
+        )
+    return api.SpareView(itself=replace(spare, health=health, reason=reason))
 
 
-def _seen(world: World, name: str) -> tuple[Health, str]:
-    health = world.health.get(name, Health.UP)
+def _seen(world: World, name: str) -> tuple[api.Health, str]:
+    health = world.health.get(name, api.Health.UP)
     return health, REASONS[health]
 
 
-def _pool(balancer: Balancer, backend: str) -> Backend:
-    return Backend(
+def _pool(balancer: Balancer, backend: str) -> api.Backend:
+    return api.Backend(
         name=backend,
         refuses_servers=balancer.refuses_in.get(backend, ""),
         refuses_weights=balancer.refuses_in.get(backend, ""),
@@ -150,26 +141,26 @@ def _pool(balancer: Balancer, backend: str) -> Backend:
     )
 
 
-def _written(server: str, line: str) -> WrittenLine:
+def _written(server: str, line: str) -> api.WrittenLine:
     ready = line.removesuffix(" disabled")
     weighed = line.replace(f" weight {weight_in(line)}", " weight {weight}")
-    return WrittenLine(server=server, line=line, ready=ready, maint=f"{ready} disabled", weighed=weighed)
+    return api.WrittenLine(server=server, line=line, ready=ready, maint=f"{ready} disabled", weighed=weighed)
 
 
-def _pool_member(world: World, name: str, balancer: Balancer, place: Place) -> PoolMember:
+def _pool_member(world: World, name: str, balancer: Balancer, place: Place) -> api.PoolMember:
     backend, server = place
-    health, admin = world.health.get(server, Health.UP), balancer.admins[place]
+    health, admin = world.health.get(server, api.Health.UP), balancer.admins[place]
     # A server in maintenance is not checked, and a check has no third result.
     line = balancer.lines.get(place)
     bare, checked = balancer.bare, place in balancer.checking and not balancer.bare
-    check = Health.UP if health is Health.UP else Health.DOWN
-    failed = 7 if server in balancer.failing and admin is Admin.READY else 0
-    return PoolMember(
+    check = api.Health.UP if health is api.Health.UP else api.Health.DOWN
+    failed = 7 if server in balancer.failing and admin is api.Admin.READY else 0
+    return api.PoolMember(
         balancer=name,
         backend=backend,
         server=server,
         admin=admin,
-        check=Health.UNKNOWN if admin is Admin.MAINT or not checked else check,
+        check=api.Health.UNKNOWN if admin is api.Admin.MAINT or not checked else check,
         check_says=CHECKS[health],
         weight=balancer.weights[place],
         sessions=None if bare else balancer.sessions[place],
@@ -186,28 +177,28 @@ def _pool_member(world: World, name: str, balancer: Balancer, place: Place) -> P
     )
 
 
-def _peer(world: World, name: str) -> PeerView:
+def _peer(world: World, name: str) -> api.PeerView:
     up = world.up(name)
-    return PeerView(
+    return api.PeerView(
         address=address_of(name),
         state=_state(world, name),
-        health=Health.UP if up else Health.DOWN,
+        health=api.Health.UP if up else api.Health.DOWN,
         heartbeat_age_s=0.5,
         lag_s=_lag_s(world, name) if up else None,
     )
 
 
-def _state(world: World, name: str) -> MemberState:
+def _state(world: World, name: str) -> api.MemberState:
     if not world.up(name):
-        return MemberState.DOWN
+        return api.MemberState.DOWN
     if name in world.syncing:
-        return MemberState.STARTUP2
+        return api.MemberState.STARTUP2
     if name in world.stale:
-        return MemberState.RECOVERING
+        return api.MemberState.RECOVERING
     line = world.line(name)
     if line and line.arbiter:
-        return MemberState.ARBITER
-    return MemberState.PRIMARY if name == world.primary else MemberState.SECONDARY
+        return api.MemberState.ARBITER
+    return api.MemberState.PRIMARY if name == world.primary else api.MemberState.SECONDARY
 
 
 def _lag_s(world: World, name: str) -> float:

@@ -3,7 +3,10 @@
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from console.cluster.snapshot import Admin, Size
+import msgspec
+
+from console.api import Admin, Context, RawDocument, Size
+from plugins._shared.text import json_text
 
 from .lease import Kept
 from .members import Members
@@ -168,3 +171,23 @@ WORLDS: dict[str, World] = {}
 def world(name: str) -> World:
     """The world of that name, created on first use."""
     return WORLDS.setdefault(name, World())
+
+
+class Port:
+    """One port of one world."""
+
+    class Settings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+        """The settings of any table for this plugin."""
+
+        world: str = "default"
+
+    def __init__(self, settings: Settings, context: Context) -> None:
+        self.world = world(settings.world)
+        self.name = context.name
+
+    def document(self, view: object) -> tuple[RawDocument, ...]:
+        """The observation as a raw document, because a world in memory has no raw answers."""
+        return (RawDocument(title=f"{type(view).__name__} of {self.name}", text=json_text(msgspec.to_builtins(view))),)
+
+    async def close(self) -> None:
+        """Nothing to close."""

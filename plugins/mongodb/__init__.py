@@ -3,18 +3,15 @@
 import asyncio
 from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
-from functools import partial
+from functools import lru_cache, partial
 
-from console.cluster.identity import Nodes, split
-from console.cluster.layout import Layout, NodeLine
-from console.cluster.views import MemberView, SpareView
-from console.ports.plugins import Context
-from console.ports.protocols import LogRecord, Permission, RawDocument, Right, Use
+from console import api
 
 from . import driver  # noqa: F401 - before pymongo
 from . import uri as uris
 from .client import Client, Login
 from .copy import MongoCopy
+from .discovery import WrittenAddress
 from .errors import UNRESOLVED
 from .handover import Follower, commands, line_up, require_primary, step_down
 from .lease import DEADLINE_S as LEASE_DEADLINE_S
@@ -30,7 +27,6 @@ from .spare import Spares, address_of
 from .uri import SetUri
 from .users import Users
 from .write_probe import SOCKET_TIMEOUT_S, WriteProber
-from .written import WrittenAddress
 
 OPERABLE_EVERY_S = 30.0
 
@@ -40,15 +36,16 @@ class MongoDB(Reconfiguring):
 
     Settings = SetSettings
 
-    def __init__(self, settings: SetSettings, context: Context) -> None:
+    def __init__(self, settings: SetSettings, context: api.Context) -> None:
         self._settings = settings
-        self._nodes = Nodes(Layout(cluster="", nodes=context.lines).role("member"))
-        nodes = [node for node in self._nodes if not node.spare]
+        layout = api.Layout(cluster="", nodes=context.lines)
+        self._find_node = lru_cache(partial(api.node_at, layout, role="member"))
+        nodes = [node for node in layout.role("member") if not node.spare]
         self._uri = _resolved(settings.uri, required=not nodes)
         self._addresses = list(dict.fromkeys([*self._uri.addresses, *self._unnamed(nodes)]))
         self._known_hosts = set(context.nodes.values())
         self._watches: dict[str, MemberWatch] = {}
-        self._queues: set[asyncio.Queue[MemberView]] = set()
+        self._queues: set[asyncio.Queue[api.MemberView]] = set()
         self._tasks: list[asyncio.Task[None]] = []
         self._closing = asyncio.Event()
         self._probed = asyncio.Event()
@@ -65,9 +62,9 @@ class MongoDB(Reconfiguring):
             operator.database(self._uri.options),
         )
 
-    async def follow(self) -> AsyncIterator[MemberView]:
+    async def follow(self) -> AsyncIterator[api.MemberView]:
         """Yield the view of a member whenever it changes."""
-        queue: asyncio.Queue[MemberView] = asyncio.Queue()
+        queue: asyncio.Queue[api.MemberView] = asyncio.Queue()
         self._queues.add(queue)
         self._begin()
         try:
@@ -76,13 +73,13 @@ class MongoDB(Reconfiguring):
         finally:
             self._queues.discard(queue)
 
-    async def look(self) -> tuple[MemberView, ...]:
+    async def look(self) -> tuple[api.MemberView, ...]:
         """Read every member once, each within its own deadline, and the rights of the operator's user."""
         self._begin()
         with suppress(TimeoutError):
             async with asyncio.timeout(2 * self._settings.deadline_s):
                 await self._probed.wait()
-        views: dict[str, MemberView] = {}
+        views: dict[str, api.MemberView] = {}
         while found := [watch for address, watch in self._watches.items() if address not in views]:
             # The configuration that these members return may contain spare members that have joined.
             views |= {view.address: view for view in await asyncio.gather(*(watch.look() for watch in found))}
@@ -110,18 +107,18 @@ class MongoDB(Reconfiguring):
         """The spare members in the cluster file."""
         return self._spares.names
 
-    async def look_at_spare(self, name: str) -> SpareView:
+    async def look_at_spare(self, name: str) -> api.SpareView:
         """Read a spare member; this needs the configuration of the replica set, which is read first."""
         if not any(watch.view.config for watch in self._watches.values()):
             await self.look()
         return await self._spares.look(name)
 
-    async def raw(self, node: str) -> tuple[RawDocument, ...]:
+    async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
         """The raw answers of a member or spare member, by node name or address, with the monitoring user's rights."""
         address = self._address_of(node)
         if address is None:
             known = ", ".join(self._watches or self._addresses)
-            return (RawDocument(title=node, problem=f"not a known member; known members: {known}"),)
+            return (api.RawDocument(title=node, problem=f"not a known member; known members: {known}"),)
         deadline_s = self._settings.deadline_s
         return await documents(
             address,
@@ -130,7 +127,7 @@ class MongoDB(Reconfiguring):
             deadline_s,
         )
 
-    def explained(self, line: str) -> LogRecord | None:
+    def explained(self, line: str) -> api.LogRecord | None:
         """The record in a line of mongod's log."""
         return log_record(line)
 
@@ -179,9 +176,9 @@ class MongoDB(Reconfiguring):
             for address in self._addresses:
                 self._watch(address)
 
-    def _unnamed(self, nodes: Sequence[NodeLine]) -> Iterator[str]:
+    def _unnamed(self, nodes: Sequence[api.NodeLine]) -> Iterator[str]:
         """The addresses of members in the cluster file that are missing in the URI."""
-        named = [self._nodes.at(address) for address in self._uri.addresses]
+        named = [self._find_node(address) for address in self._uri.addresses]
         return (address_of(node, self._uri.port) for node in nodes if node not in named)
 
     def _watch(self, address: str) -> None:
@@ -205,11 +202,11 @@ class MongoDB(Reconfiguring):
     def _any_answered(self) -> bool:
         return any(watch.has_answered for watch in self._watches.values())
 
-    def _publish(self, view: MemberView) -> None:
+    def _publish(self, view: api.MemberView) -> None:
         for line in view.config:
             if address := self._configured(line.address):
                 self._watch(address)
-        if view.itself.reason == UNRESOLVED and (node := self._nodes.at(view.address)):
+        if view.itself.reason == UNRESOLVED and (node := self._find_node(view.address)):
             self._watch(address_of(node, self._uri.port))
         for queue in self._queues:
             queue.put_nowait(view)
@@ -219,11 +216,11 @@ class MongoDB(Reconfiguring):
 
         A compromised member must not redirect the console to any other address.
         """
-        host, port = split(address)
+        host, port = api.split(address)
         if host in self._known_hosts:
             return address
-        node = self._nodes.at(address)
-        if node is None or any(self._nodes.at(known) == node for known in self._watches):
+        node = self._find_node(address)
+        if node is None or any(self._find_node(known) == node for known in self._watches):
             return None
         return address_of(node, port or self._uri.port)
 
@@ -240,12 +237,12 @@ class MongoDB(Reconfiguring):
                 async with asyncio.timeout(OPERABLE_EVERY_S if allowed is not None else 1.0):
                     await self._closing.wait()
 
-    async def rights(self) -> tuple[Right, ...]:
+    async def rights(self) -> tuple[api.Right, ...]:
         """The rights of the monitoring user and the operator's user, read from any member that answers."""
         self._begin()
         return await self._users.rights()
 
-    async def permissions(self, use: Use) -> tuple[Permission, ...]:
+    async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         """The roles and users for this use; none are needed without access control."""
         self._begin()
         return (permissions(use, self._settings, self._uri.options, await self._users.access_control()),)
@@ -261,7 +258,7 @@ class MongoDB(Reconfiguring):
 
     def _address_of(self, node: str) -> str | None:
         for address in {**dict.fromkeys(self._addresses), **self._watches}:
-            found = self._nodes.at(address)
+            found = self._find_node(address)
             if node == address or (found is not None and found.name == node):
                 return address
         return self._spares.address(node)

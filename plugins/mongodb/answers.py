@@ -7,11 +7,10 @@ from datetime import UTC, datetime, timedelta
 from pymongo.errors import OperationFailure
 from pymongo.monitoring import ServerHeartbeatListener
 
-from .access import access_control
 from .client import WATCHED, Client, Login, Options, direct_client
 from .configuration import Document
 from .documents import clock_ahead_s, config_held, process_id
-from .errors import AUTHENTICATION_FAILED, INVALID_CONFIG, NOT_YET_INITIALIZED
+from .errors import AUTHENTICATION_FAILED, INVALID_CONFIG, NOT_YET_INITIALIZED, UNAUTHORIZED
 
 
 class MemberAnswers:
@@ -161,3 +160,15 @@ class MemberAnswers:
     def _connected(self, login: Login | None, **more: object) -> Client:
         timeout_ms = int(self._deadline_s * 1000)
         return direct_client(self.address, self._options, login, self._deadline_s, timeoutMS=timeout_ms, **more)
+
+
+async def access_control(client: Client) -> bool | None:
+    """Test it with a harmless command without a login; None if the answer is inconclusive. Raises PyMongoError.
+
+    The localhost exception does not allow getLog, so a replica set without users is not reported as open.
+    """
+    try:
+        await client.admin.command("getLog", "*")
+    except OperationFailure as error:
+        return True if error.code == UNAUTHORIZED else None
+    return False

@@ -3,16 +3,15 @@
 import asyncio
 import logging
 import ssl
-from collections.abc import Mapping
+from collections.abc import Coroutine, Mapping
 from contextlib import suppress
-from typing import Any
+from typing import Any, TypeVar
 
 from msgspec.structs import replace
 from pymongo import AsyncMongoClient, MongoClient
 from pymongo.errors import PyMongoError
 
-from console.cluster.base.immutable import Immutable
-from console.ports.secrets import Secret
+from console.api import Immutable, Secret
 
 from .errors import AUTHENTICATION_FAILED, CALL_ERRORS, error_code
 from .uri import FILES
@@ -27,6 +26,34 @@ After a refused login, PyMongo sends no command before the next answer, so the i
 """
 UNWATCHED = {"heartbeatFrequencyMS": 60_000, "serverMonitoringMode": "poll"}
 """For all other clients: they notice a change with their next command."""
+T = TypeVar("T")
+
+
+class Calls:
+    """The calls to one member. Each has its own deadline; if the caller is cancelled, its call still ends by itself."""
+
+    def __init__(self) -> None:
+        self._running: set[asyncio.Task[Any]] = set()
+
+    async def result(self, call: Coroutine[Any, Any, T], within_s: float | None = None) -> T:
+        """The result of a call. Raises its error, or TimeoutError if it takes longer."""
+        task = asyncio.get_running_loop().create_task(call)
+        self._running.add(task)
+        task.add_done_callback(self._ended)
+        await asyncio.wait({task}, timeout=within_s)
+        if not task.done():
+            raise TimeoutError
+        return task.result()
+
+    async def close(self) -> None:
+        """Wait until every call has ended."""
+        if self._running:
+            await asyncio.wait(self._running)
+
+    def _ended(self, task: asyncio.Task[Any]) -> None:
+        self._running.discard(task)
+        if not task.cancelled():
+            task.exception()  # asyncio logs an error that nobody has read
 
 
 class Client(AsyncMongoClient[dict[str, Any]]):

@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from console.cluster.views import MemberConfig
+from console.api import MemberConfig
 
 Document = Mapping[str, Any]
 

@@ -8,9 +8,7 @@ from pymongo import WriteConcern
 from pymongo.asynchronous.collection import AsyncCollection
 from pymongo.errors import DuplicateKeyError
 
-from console.ports.plugins import Context
-from console.ports.protocols import CopiedRecord, Forked, NotKept, Permission, Use
-from console.ports.secrets import Secret
+from console.api import Context, CopiedRecord, Forked, NotKept, Permission, Secret, Use
 
 from . import uri as uris
 from .client import Client, Login

@@ -6,23 +6,21 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import Health, Member, MemberState, PeerView, SetFacts, SyncProgress, WriteConcern
-from console.cluster.views import MemberView
+from console import api
 
 from .configuration import Document, lines
-from .lifecycle import end_of_life
 from .peers import peers, state_named
+from .release import end_of_life
 
 OUTSIDE = {
-    MemberState.REMOVED: "REMOVED: not in the replica set configuration",
-    MemberState.STARTUP: "STARTUP: no replica set configuration received yet",
+    api.MemberState.REMOVED: "REMOVED: not in the replica set configuration",
+    api.MemberState.STARTUP: "STARTUP: no replica set configuration received yet",
 }
 """Why a member that answers is not part of a replica set."""
 SMALLEST_ENTRY_BYTES = 100
 
 
-class Facts(Immutable, kw_only=True):
+class Facts(api.Immutable, kw_only=True):
     """The newest answer of each kind from one member."""
 
     address: str
@@ -31,10 +29,10 @@ class Facts(Immutable, kw_only=True):
     config: Document | None = None
     ping_ms: float | None = None
     version: str = ""
-    measured: Member = Member(name="", address="")
+    measured: api.Member = api.Member(name="", address="")
     """The member with only the values from `measurements`."""
-    replica_set: SetFacts = SetFacts()
-    write_concern: WriteConcern | None = None
+    replica_set: api.SetFacts = api.SetFacts()
+    write_concern: api.WriteConcern | None = None
     operable: bool | None = None
     """Whether the operator's user may change the replica set."""
     configurable: bool = True
@@ -44,12 +42,12 @@ class Facts(Immutable, kw_only=True):
     """It has never had a configuration, as its error to replSetGetStatus shows."""
 
 
-def member_view(facts: Facts) -> MemberView:
+def member_view(facts: Facts) -> api.MemberView:
     """The observation of a member that answers."""
     status, config = facts.status or {}, facts.config or {}
     settings = config.get("settings", {})
     members = peers(status)
-    return MemberView(
+    return api.MemberView(
         address=facts.address,
         itself=_itself(facts, status, members),
         set_name=str(facts.hello.get("setName", "")),
@@ -67,20 +65,20 @@ def member_view(facts: Facts) -> MemberView:
     )
 
 
-def unseen(address: str, health: Health, reason: str, before: Facts | None = None) -> MemberView:
+def unseen(address: str, health: api.Health, reason: str, before: Facts | None = None) -> api.MemberView:
     """The observation of a member that does not answer, with the reason and the names that it reported before."""
     status, config = (before.status or {}, before.config or {}) if before else ({}, {})
     own = _own_address(before, status) if before else address
-    return MemberView(
+    return api.MemberView(
         address=address,
-        itself=Member(name="", address=own, health=health, reason=reason),
+        itself=api.Member(name="", address=own, health=health, reason=reason),
         names=_names(before, status, config) if before else (),
     )
 
 
-def with_problem(view: MemberView, reason: str) -> MemberView:
+def with_problem(view: api.MemberView, reason: str) -> api.MemberView:
     """The observation of a member that answers only hello: its state is known, its health is not."""
-    return replace(view, itself=replace(view.itself, health=Health.UNKNOWN, reason=reason))
+    return replace(view, itself=replace(view.itself, health=api.Health.UNKNOWN, reason=reason))
 
 
 def writable(hello: Document) -> bool:
@@ -99,15 +97,15 @@ def config_held(status: Document) -> tuple[int, int] | None:
     return (own["configVersion"], own["configTerm"]) if "configVersion" in own and "configTerm" in own else None
 
 
-def write_concern(answer: Document) -> WriteConcern:
+def write_concern(answer: Document) -> api.WriteConcern:
     """The default write concern from its section of serverStatus; `w: 1` if none is set."""
     found = answer.get("defaultWriteConcern") or {}
     # 4.4 reports no source, and only values set by an administrator.
     source = answer.get("defaultWriteConcernSource", "global" if found else "implicit")
     w, explicit = found.get("w", 1), source == "global"
     if isinstance(w, dict):  # the tags of a mode, without a name
-        return WriteConcern(w=json.dumps(w), explicit=explicit, mode=_mode(w))
-    return WriteConcern(w=w if isinstance(w, str) else int(w), explicit=explicit)
+        return api.WriteConcern(w=json.dumps(w), explicit=explicit, mode=_mode(w))
+    return api.WriteConcern(w=w if isinstance(w, str) else int(w), explicit=explicit)
 
 
 def _mode(tags: Document) -> tuple[tuple[str, int], ...]:
@@ -143,7 +141,7 @@ def clock_ahead_s(hello: Document, at: datetime) -> float | None:
     return (server_at - at).total_seconds() if server_at else None
 
 
-def _with_mode(default: WriteConcern | None, settings: Document) -> WriteConcern | None:
+def _with_mode(default: api.WriteConcern | None, settings: Document) -> api.WriteConcern | None:
     """The write concern with the definition of its custom mode, if it has one."""
     if default is None or not (mode := settings.get("getLastErrorModes", {}).get(default.w)):
         return default
@@ -157,7 +155,7 @@ def _operable(facts: Facts) -> bool | None:
     return None if facts.access_control is None and not facts.operable else facts.operable
 
 
-def _itself(facts: Facts, status: Document, members: tuple[PeerView, ...]) -> Member:
+def _itself(facts: Facts, status: Document, members: tuple[api.PeerView, ...]) -> api.Member:
     hello, own = facts.hello, _own(status)
     terms = [known for known in (_whole(status.get("term")), term(hello)) if known is not None]
     state = _state(hello, own, facts.awaits_config)
@@ -165,7 +163,7 @@ def _itself(facts: Facts, status: Document, members: tuple[PeerView, ...]) -> Me
         facts.measured,
         address=_own_address(facts, status),
         state=state,
-        health=Health.UP,
+        health=api.Health.UP,
         reason="" if hello.get("setName") else OUTSIDE.get(state, ""),
         writable=writable(hello),
         believes_primary=hello.get("primary"),
@@ -206,27 +204,27 @@ def _names(facts: Facts, status: Document, config: Document) -> tuple[tuple[str,
     return tuple(sorted({(host, name) for host, name in found if host != name}))
 
 
-def _state(hello: Document, own: Document, awaits_config: bool) -> MemberState:
+def _state(hello: Document, own: Document, awaits_config: bool) -> api.MemberState:
     """The state from hello, which is newer; from replSetGetStatus where hello is ambiguous."""
     if writable(hello):
-        return MemberState.PRIMARY
+        return api.MemberState.PRIMARY
     if hello.get("secondary"):
-        return MemberState.SECONDARY
+        return api.MemberState.SECONDARY
     if hello.get("arbiterOnly"):
-        return MemberState.ARBITER
+        return api.MemberState.ARBITER
     state = state_named(own.get("stateStr"))
-    if state not in (MemberState.UNKNOWN, MemberState.PRIMARY, MemberState.SECONDARY):
+    if state not in (api.MemberState.UNKNOWN, api.MemberState.PRIMARY, api.MemberState.SECONDARY):
         return state
     if hello.get("setName"):
-        return MemberState.UNKNOWN
-    return MemberState.STARTUP if awaits_config else MemberState.REMOVED
+        return api.MemberState.UNKNOWN
+    return api.MemberState.STARTUP if awaits_config else api.MemberState.REMOVED
 
 
-def _progress(sync: Document | None) -> SyncProgress | None:
+def _progress(sync: Document | None) -> api.SyncProgress | None:
     if not sync:
         return None
     remaining = sync.get("remainingInitialSyncEstimatedMillis")
-    return SyncProgress(
+    return api.SyncProgress(
         copied_bytes=int(sync.get("approxTotalBytesCopied", 0)),
         total_bytes=int(sync.get("approxTotalDataSize", 0)),
         failed_attempts=int(sync.get("failedInitialSyncAttempts", 0)),

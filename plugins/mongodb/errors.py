@@ -13,8 +13,7 @@ from pymongo.errors import (
     PyMongoError,
 )
 
-from console.cluster.snapshot import Health
-from console.ports.protocols import Refused, Unclear
+from console.api import Health, Refused, Unclear
 
 AUTHENTICATION_FAILED = 18
 UNAUTHORIZED = 13

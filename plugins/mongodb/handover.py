@@ -17,7 +17,7 @@ import msgspec
 from bson import Timestamp
 from pymongo.errors import PyMongoError
 
-from console.ports.protocols import Refused
+from console.api import Refused
 
 from .client import Client
 from .configuration import Document

@@ -15,9 +15,7 @@ from pymongo.errors import PyMongoError, ServerSelectionTimeoutError
 from pymongo.read_concern import ReadConcern
 from pymongo.write_concern import WriteConcern
 
-from console.cluster.snapshot import Approval, Health, Hold
-from console.cluster.views import LeaseView
-from console.ports.protocols import MALFORMED, Claim, LeaseState, Refused, Unclear
+from console.api import MALFORMED, Approval, Claim, Health, Hold, LeaseState, LeaseView, Refused, Unclear
 
 from .client import Client
 from .errors import (

@@ -4,8 +4,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
-from console.cluster.snapshot import Admin, Approval, Bar, Hold, Lease, SetChange
-from console.ports.protocols import Holder, LeaseState
+from console.api import Admin, Approval, Bar, Hold, Holder, Lease, LeaseState, SetChange
 
 APPROVAL_FIELDS = ("owner", "says", "reason", "since", "by", "agreed")
 HOLDER_FIELDS = ("owner", "run", "says", "reason", "since")

@@ -6,7 +6,7 @@ from typing import Any
 
 import msgspec
 
-from console.ports.protocols import Level, LogRecord
+from console.api import Level, LogRecord
 
 LEVELS: Mapping[str, Level] = {"F": "fatal", "E": "error", "W": "warning", "I": "info"}
 """By MongoDB's severity; all others, D and D1 to D5, are for debugging."""

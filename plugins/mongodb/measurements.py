@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from bson import Timestamp
 from msgspec.structs import replace
 
-from console.cluster.snapshot import Connections, MemberState, Rollback
+from console.api import Connections, MemberState, Rollback
 
 from .client import Client
 from .configuration import Document

@@ -8,9 +8,7 @@ from typing import Any
 from bson.errors import BSONError
 from msgspec.structs import replace
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import Member, MissingPrivilege, SetFacts, WriteConcern
-from console.ports.protocols import MALFORMED
+from console.api import MALFORMED, Immutable, Member, MissingPrivilege, SetFacts, WriteConcern
 
 from .client import Client
 from .configuration import Document

@@ -15,14 +15,10 @@ from pymongo.monitoring import (
     ServerHeartbeatSucceededEvent,
 )
 
-from console.cluster.snapshot import Health, WriteProbe
-from console.cluster.views import MemberView
-from console.ports.protocols import MALFORMED
-from console.ports.watch.pace import Pace, state_of
+from console.api import MALFORMED, Health, MemberView, Pace, WriteProbe, strip_measurements
 
 from .answers import MemberAnswers
-from .calls import Calls
-from .client import Login, Options, measured_ping_ms
+from .client import Calls, Login, Options, measured_ping_ms
 from .configuration import Document
 from .documents import Facts, member_view, process_id, term, unseen, with_problem, writable
 from .errors import (
@@ -168,11 +164,11 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
     async def poll(self) -> None:
         """Read the status at an interval, and after each pushed change, until `stop`."""
         self._first = asyncio.create_task(self._calls.result(self._looked()))
-        before = state_of(await self._first)
+        before = strip_measurements(await self._first)
         if not self._closing:
             self._news.clear()  # the first heartbeat told nothing that this read did not
         while await self._is_due():
-            now = state_of(await self._calls.result(self._looked(self._current_hello)))
+            now = strip_measurements(await self._calls.result(self._looked(self._current_hello)))
             if now != before:
                 before = now
                 self._pace.hasten()

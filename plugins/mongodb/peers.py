@@ -3,7 +3,7 @@
 from datetime import datetime
 from typing import Any
 
-from console.cluster.snapshot import Health, MemberState, PeerView
+from console.api import Health, MemberState, PeerView
 
 from .configuration import Document
 

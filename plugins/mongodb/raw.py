@@ -7,7 +7,7 @@ from typing import Any
 from bson.json_util import RELAXED_JSON_OPTIONS, dumps
 from pymongo.errors import PyMongoError
 
-from console.ports.protocols import RawDocument
+from console.api import RawDocument
 
 from .client import Client
 from .errors import CALL_ERRORS, command_problem, connection_problem, is_connection_problem

@@ -7,9 +7,7 @@ from typing import Any
 
 from pymongo.errors import PyMongoError
 
-from console.cluster.views import MemberConfig
-from console.ports.compare import to_do
-from console.ports.protocols import Refused
+from console.api import MemberConfig, Refused, to_do
 
 from .client import Client
 from .configuration import RECONFIGURE_MS, changed, edits, lines

@@ -1,4 +1,6 @@
-"""The release of a server that does not report its version without a login."""
+"""The release of a server, and when it gets its last fixes (https://endoflife.date/mongodb)."""
+
+from datetime import date
 
 from pymongo.common import MIN_SUPPORTED_SERVER_VERSION, MIN_SUPPORTED_WIRE_VERSION
 
@@ -8,6 +10,16 @@ LONG_TERM = {"4.4": 9, "5.0": 13, "6.0": 17, "7.0": 21, "8.0": 25, "9.0": 29}
 """`maxWireVersion` of the first release in each series; it increases by one with each release."""
 OLD_RELEASES = {6: "3.6", 7: "4.0", 8: "4.2"}
 """By `maxWireVersion`."""
+END_OF_LIFE = {
+    "4.2": date(2023, 4, 30),
+    "4.4": date(2024, 2, 29),
+    "5.0": date(2024, 10, 31),
+    "6.0": date(2025, 7, 31),
+    "7.0": date(2027, 8, 31),
+    "8.0": date(2029, 10, 31),
+    "8.1": date(2025, 9, 30),
+    "8.2": date(2026, 7, 31),
+}
 
 
 def release(hello: Document) -> str:
@@ -25,3 +37,8 @@ def describe_unsupported(wire_version: int | None) -> str:
         return ""
     version = OLD_RELEASES.get(wire_version, f"before {MIN_SUPPORTED_SERVER_VERSION}")
     return f"MongoDB {version} is not supported: upgrade it to {MIN_SUPPORTED_SERVER_VERSION} or newer"
+
+
+def end_of_life(version: str) -> date | None:
+    """The date for a version such as `8.0.23`; None for a series that is not listed."""
+    return END_OF_LIFE.get(".".join(version.split(".")[:2]))

@@ -5,8 +5,7 @@ from typing import Any
 
 from pymongo.errors import PyMongoError
 
-from console.cluster.base.immutable import Immutable
-from console.ports.protocols import MALFORMED, Right
+from console.api import MALFORMED, Immutable, Right
 
 from .client import Client
 from .errors import CALL_ERRORS, error_message, grant_command

@@ -4,8 +4,7 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
-from console.cluster.base.immutable import Immutable
-from console.ports.protocols import Permission, Use
+from console.api import Immutable, Permission, Use
 
 from .client import EXTERNAL, Login, Options
 from .errors import grant_command

@@ -5,8 +5,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 
-from console.cluster.snapshot import Rollback
-from console.ports.protocols import MALFORMED
+from console.api import MALFORMED, Rollback
 
 SUMMARY = '"id":21612,'
 

@@ -2,7 +2,7 @@
 
 import msgspec
 
-from console.ports.secrets import Secret
+from console.api import Secret
 
 from . import uri as uris
 from .client import Login, Options

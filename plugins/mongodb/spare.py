@@ -9,15 +9,9 @@ from datetime import UTC, datetime, timedelta
 from msgspec.structs import replace
 from pymongo.errors import OperationFailure, PyMongoError
 
-from console.cluster.layout import Layout, NodeLine
-from console.cluster.observed import node_at, split
-from console.cluster.snapshot import Health, SpareMember
-from console.cluster.views import SpareView
-from console.ports.plugins import Context
-from console.ports.protocols import Shell, ShellError
+from console.api import Context, Health, Layout, NodeLine, Shell, ShellError, SpareMember, SpareView, node_at, split
 
-from .calls import Calls
-from .client import Client
+from .client import Calls, Client
 from .configuration import Document
 from .documents import clock_ahead_s, process_id
 from .errors import CALL_ERRORS, command_problem, connection_problem, is_connection_problem

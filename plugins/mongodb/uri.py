@@ -9,7 +9,7 @@ from warnings import catch_warnings, simplefilter
 from pymongo.errors import PyMongoError
 from pymongo.uri_parser import parse_uri, split_options, validate_options
 
-from console.cluster.base.immutable import Immutable
+from console.api import Immutable
 
 DEFAULT_PORT = 27017
 SRV = "mongodb+srv://"

@@ -7,8 +7,7 @@ from functools import partial
 
 from pymongo.errors import PyMongoError
 
-from console.cluster.snapshot import Health
-from console.ports.protocols import Refused, Right
+from console.api import Health, Refused, Right
 
 from .client import Client, Login, direct_client
 from .member import MemberWatch

@@ -9,8 +9,7 @@ from bson.errors import BSONError
 from msgspec.structs import replace
 from pymongo.errors import NotPrimaryError, OperationFailure
 
-from console.cluster.snapshot import WriteProbe
-from console.ports.protocols import MALFORMED, Refused
+from console.api import MALFORMED, Refused, WriteProbe
 
 from .client import Client
 from .errors import AUTHENTICATION_FAILED, CALL_ERRORS, UNAUTHORIZED, error_code, error_message

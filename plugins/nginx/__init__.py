@@ -9,22 +9,18 @@ from collections.abc import Callable, Sequence
 
 import msgspec
 
-from console.cluster.snapshot import Admin, Health
-from console.cluster.views import BalancerView
-from console.ports.plugins import Context
-from console.ports.protocols import OldWorkers, Permission, Refused, Shell, ShellError, Use
+from console.api import Admin, BalancerView, Context, Health, OldWorkers, Permission, Refused, Shell, ShellError, Use
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.processes import ProcessesUnknown
 from plugins._shared.text import named
-from plugins.nginx.written import WrittenConfig
 
 from .configuration import Configuration, Written, said_not_loaded
+from .discovery import WrittenConfig
 from .edits import PARAMETERS, safe_name, safe_weight, statement, with_added, with_admin, with_weight, without
 from .pools import NO_DRAIN, backend_of, drains, pool_member, refuses_drain
-from .process import NotRunning, NotSeen, Running
+from .process import NotRunning, NotSeen, Running, read_old_workers
 from .stopped import explain_missing_master
 from .upstreams import ServerLine, Upstream
-from .workers import read_old_workers
 
 LOCAL = "local"
 TRIED_EVERY_S = 30.0

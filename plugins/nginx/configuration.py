@@ -8,10 +8,7 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.text import clean
-from console.ports.config.files import LIMIT_BYTES
-from console.ports.protocols import Completed, Permission, Refused, Shell, ShellError, Unclear, Use
+from console import api
 from plugins._shared.host.output import TRUNCATED, allow_output, message_of
 from plugins._shared.host.sudo import Needed, as_run, literal, permissions
 from plugins._shared.host.textfile import TextFile
@@ -42,7 +39,7 @@ Edit = Callable[[str, ServerLine], str]
 """Returns the new text of the file with that line."""
 
 
-class Written(Immutable):
+class Written(api.Immutable):
     """The configuration on disk."""
 
     files: dict[str, str]
@@ -59,7 +56,7 @@ class Configuration:
     """The files of one nginx, and whether its workers have loaded them."""
 
     def __init__(
-        self, host: str, shell: Shell, program: Sequence[str], pid_file: str, *, sudo: bool, deadline_s: float
+        self, host: str, shell: api.Shell, program: Sequence[str], pid_file: str, *, sudo: bool, deadline_s: float
     ) -> None:
         self._host = host
         self._shell = shell
@@ -94,12 +91,14 @@ class Configuration:
             changed_s = await self._changed_s(known.files)
             if changed_s == known.changed_s:
                 return known
-        with allow_output(LIMIT_BYTES):
+        with allow_output(api.CONFIG_LIMIT_BYTES):
             dump = await self._nginx("-T")
         if dump.status:
             raise NotSeen(f"`nginx -T` failed: {message_of(dump)}")
         if TRUNCATED in dump.stdout:
-            raise NotSeen(f"the configuration is larger than {LIMIT_BYTES // 1024} KiB, as `nginx -T` prints it")
+            raise NotSeen(
+                f"the configuration is larger than {api.CONFIG_LIMIT_BYTES // 1024} KiB, as `nginx -T` prints it"
+            )
         try:
             files = files_of(dump.stdout)
             changed_s = await self._changed_s(files)
@@ -132,19 +131,23 @@ class Configuration:
             try:
                 if (await self._shell.run(asked, timeout_s=self._deadline_s)).status:
                     return f"sudo does not allow this user to run '{shlex.join(asked[3:])}' without a password"
-            except ShellError as problem:
+            except api.ShellError as problem:
                 return str(problem)
         return ""
 
-    async def permissions(self, use: Use, wanted: Sequence[str]) -> tuple[Permission, ...]:
+    async def permissions(self, use: api.Use, wanted: Sequence[str]) -> tuple[api.Permission, ...]:
         """The lines for sudoers to read the configuration, and to change the files with these upstreams."""
         if not self._sudo:
-            return (Permission(where=f"files of nginx on {self._host}", note=WITHOUT_SUDO[use is not Use.READ_ONLY]),)
-        with suppress(NotSeen, ShellError):
+            return (
+                api.Permission(
+                    where=f"files of nginx on {self._host}", note=WITHOUT_SUDO[use is not api.Use.READ_ONLY]
+                ),
+            )
+        with suppress(NotSeen, api.ShellError):
             await self.written()
         files = self._written.files if self._written else [MAIN]
         needed = [Needed((*self._program, "-T")), Needed((*DATED, *files), literal(" ".join(DATED[1:])) + ANY_FILES)]
-        if use is Use.READ_ONLY:
+        if use is api.Use.READ_ONLY:
             return await permissions(self._shell.run, self._host, needed)
         edited = self._edited(wanted)
         for file in edited:
@@ -165,10 +168,10 @@ class Configuration:
                 process = await self.processes()
                 self._written = None
                 written = await self.written()
-            except (NotSeen, NotRunning, ShellError) as problem:
-                raise Refused(f"{self._host}: {problem}; nothing was changed") from None
+            except (NotSeen, NotRunning, api.ShellError) as problem:
+                raise api.Refused(f"{self._host}: {problem}; nothing was changed") from None
             if late := self.not_loaded(process, written):
-                raise Refused(f"{self._host}: {said_not_loaded(late)}; nothing was changed")
+                raise api.Refused(f"{self._host}: {said_not_loaded(late)}; nothing was changed")
             file = self._file(pick(await self._upstream(written.files, name)).file)
             before = await file.read()
             after = change(before, pick(await self._upstream({**written.files, file.path: before}, name)))
@@ -182,9 +185,9 @@ class Configuration:
         try:
             upstream = (await asyncio.to_thread(upstreams_of, files)).get(name)
         except ParseError as problem:
-            raise Refused(f"{self._host}: {problem}; nothing was changed") from None
+            raise api.Refused(f"{self._host}: {problem}; nothing was changed") from None
         if upstream is None or not upstream.servers:
-            raise Refused(f"{self._host}: no upstream '{name}' with servers")
+            raise api.Refused(f"{self._host}: no upstream '{name}' with servers")
         return upstream
 
     async def _take(self, file: TextFile, within_s: float) -> None:
@@ -194,11 +197,11 @@ class Configuration:
             return
         try:
             await file.restore()
-        except (Refused, Unclear) as problem:
-            raise Unclear(f"{self._host}: {why}; {problem}") from None
+        except (api.Refused, api.Unclear) as problem:
+            raise api.Unclear(f"{self._host}: {why}; {problem}") from None
         if not_back := await self._load(within_s):
-            raise Unclear(f"{self._host}: {why}; {file.path} was restored, but not loaded: {not_back}")
-        raise Refused(f"{self._host}: {why}; {file.path} was restored")
+            raise api.Unclear(f"{self._host}: {why}; {file.path} was restored, but not loaded: {not_back}")
+        raise api.Refused(f"{self._host}: {why}; {file.path} was restored")
 
     async def _load(self, within_s: float) -> str:
         """Why no new workers started; empty: they did."""
@@ -210,7 +213,7 @@ class Configuration:
                     return f"`nginx {' '.join(words)}` failed: {message_of(done)}"
             if await replaced(self._shell, self._pid_file, workers, within_s, self._deadline_s):
                 return ""
-        except (NotSeen, NotRunning, ShellError) as problem:
+        except (NotSeen, NotRunning, api.ShellError) as problem:
             return str(problem)
         return f"no new worker processes started within {within_s:g} s of the reload"
 
@@ -226,9 +229,9 @@ class Configuration:
         try:
             return {name: float(changed) for changed, _, name in lines}
         except ValueError:
-            raise NotSeen(f"unexpected output of `stat`: {clean(done.stdout, SHOWN_CHARACTERS)!r}") from None
+            raise NotSeen(f"unexpected output of `stat`: {api.clean(done.stdout, SHOWN_CHARACTERS)!r}") from None
 
-    async def _nginx(self, *options: str) -> Completed:
+    async def _nginx(self, *options: str) -> api.Completed:
         argv = as_run((*self._program, *options), sudo=self._sudo)
         return await self._shell.run(argv, timeout_s=CHECK_S)
 

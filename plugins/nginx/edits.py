@@ -3,8 +3,7 @@
 import re
 from collections.abc import Mapping
 
-from console.cluster.snapshot import Admin
-from console.ports.protocols import Refused
+from console.api import Admin, Refused
 
 from .upstreams import STATES, ServerLine
 

@@ -2,7 +2,7 @@
 
 import re
 
-from console.cluster.snapshot import Admin, Backend, Health, PoolMember
+from console.api import Admin, Backend, Health, PoolMember
 
 from .upstreams import ServerLine, Upstream
 

@@ -1,12 +1,11 @@
-"""nginx's processes on a host: the master, and the workers that accept requests."""
+"""nginx's processes on a host: the master, its workers, and those from before a reload."""
 
 import asyncio
 import time
 from collections.abc import Sequence
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.text import whole
-from console.ports.protocols import MALFORMED, Completed, Shell
+from console.api import MALFORMED, Completed, Immutable, OldWorkers, Shell, parse_digits, split
+from plugins._shared.host.processes import ProcessesUnknown, count_connections, list_processes
 
 TICKS_S = 100
 """Clock ticks per second in /proc: the same on every Linux machine."""
@@ -14,6 +13,9 @@ WORKER = "nginx: worker process"
 """The title of a worker that accepts requests; later it is `worker process is shutting down`."""
 SLACK_S = 2.0
 """The boot time in /proc is in whole seconds: a file that was changed this soon after a start counts as loaded."""
+PROGRAM = "nginx|openresty|tengine"
+"""Matches the name of its processes."""
+DEFAULT_PORT = 80
 
 
 class NotSeen(Exception):
@@ -42,13 +44,13 @@ async def running(shell: Shell, pid_file: str, deadline_s: float) -> Running:
         return await shell.run(argv, timeout_s=deadline_s)
 
     printed = await run("cat", "--", pid_file)
-    master = whole(printed.stdout.strip())
+    master = parse_digits(printed.stdout.strip())
     if master is None:
         raise NotRunning(f"no process ID in {pid_file}")
     children = await run("cat", f"/proc/{master}/task/{master}/children")
     if children.status:
         raise NotRunning(f"{pid_file} names process {master}, which was not found")
-    pids = [pid for word in children.stdout.split() if (pid := whole(word)) is not None]
+    pids = [pid for word in children.stdout.split() if (pid := parse_digits(word)) is not None]
     about = [f"/proc/{pid}/{file}" for pid in (master, *pids) for file in ("stat", "cmdline")]
     seen = await run("grep", "-aH", "", "/proc/uptime", "/proc/stat", *about)
     lines: dict[str, list[str]] = {}
@@ -99,3 +101,24 @@ async def replaced(shell: Shell, pid_file: str, before: frozenset[int], within_s
             return True
         await asyncio.sleep(0.1)
     return False
+
+
+async def read_old_workers(shell: Shell, master_pid: int, addresses: Sequence[str], deadline_s: float) -> OldWorkers:
+    """The old workers, and their connections to these addresses. Raises ProcessesUnknown or ShellError."""
+    processes = {process.pid: process for process in await list_processes(shell, PROGRAM, deadline_s)}
+    if master_pid not in processes:
+        raise ProcessesUnknown(f"process {master_pid} of nginx cannot be identified on its host")
+    # After an upgrade of the executable, the old master is the parent of the new one.
+    old_masters = {processes[master_pid].parent} & processes.keys()
+    old = [
+        process
+        for process in processes.values()
+        if process.title.startswith(WORKER)
+        and (process.parent in old_masters or (process.parent == master_pid and process.title != WORKER))
+    ]
+    connections = await count_connections(shell, old, [_add_port(address) for address in addresses], deadline_s)
+    return OldWorkers(process_ids=tuple(sorted(process.pid for process in old)), connections=connections)
+
+
+def _add_port(address: str) -> str:
+    return address if address.startswith("unix:") or split(address)[1] else f"{address}:{DEFAULT_PORT}"

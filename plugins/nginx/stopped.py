@@ -4,12 +4,10 @@ import asyncio
 import re
 from collections.abc import Sequence
 
-from console.cluster.snapshot import Health
-from console.ports.protocols import Shell, ShellError
+from console.api import Health, Shell, ShellError
 from plugins._shared.host.processes import ProcessesUnknown, find_values, list_processes, resolve_paths
 
-from .process import WORKER
-from .workers import PROGRAM
+from .process import PROGRAM, WORKER
 
 MASTER = "nginx: master process"
 DEFAULT_CONFIG = re.compile(r"--conf-path=(\S+)")

@@ -6,8 +6,7 @@ from pathlib import PurePosixPath
 
 import msgspec
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.text import whole
+from console.api import Immutable, parse_digits
 
 MARK = "# configuration file "
 """Begins the line that `nginx -T` writes before each file."""
@@ -62,7 +61,7 @@ class ServerLine(Immutable):
     def address(self) -> str:
         """host:port; port 80 if none is written."""
         written = self.words[1][0]
-        if written.startswith("unix:") or whole(written.rpartition(":")[2]) is not None:
+        if written.startswith("unix:") or parse_digits(written.rpartition(":")[2]) is not None:
             return written
         return f"{written}:{DEFAULT_PORT}"
 
@@ -102,7 +101,7 @@ class ServerLine(Immutable):
 
     def _number(self, name: str) -> int | None:
         values = [word.partition("=")[2] for word in self._parameters if word.startswith(f"{name}=")]
-        return whole(values[-1]) if values else None
+        return parse_digits(values[-1]) if values else None
 
 
 class Upstream(msgspec.Struct):

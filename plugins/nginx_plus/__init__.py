@@ -7,11 +7,7 @@ from datetime import datetime
 from typing import Any
 from urllib.parse import urlsplit
 
-from console.cluster.snapshot import Admin, Backend, Health
-from console.cluster.text import whole
-from console.cluster.views import BalancerView
-from console.ports.plugins import Context
-from console.ports.protocols import MALFORMED, OldWorkers, Permission, Refused, Use
+from console import api
 from plugins._shared.http.api import Answer, Api, Where, said
 from plugins._shared.http.settings import Unfit
 from plugins._shared.text import named
@@ -27,10 +23,10 @@ NO_SUCH_ID = "4294967295"
 DELETE_PATIENCE_S = 20.0
 """Seconds to wait for the last connection of a server before deleting it."""
 DELETE_EVERY_S = 0.25
-STATES: Mapping[Admin, Mapping[str, bool]] = {
-    Admin.READY: {"down": False, "drain": False},
-    Admin.DRAIN: {"down": False, "drain": True},
-    Admin.MAINT: {"down": True, "drain": False},
+STATES: Mapping[api.Admin, Mapping[str, bool]] = {
+    api.Admin.READY: {"down": False, "drain": False},
+    api.Admin.DRAIN: {"down": False, "drain": True},
+    api.Admin.MAINT: {"down": True, "drain": False},
 }
 
 
@@ -45,7 +41,7 @@ class NginxPlus:
         state_file: bool = False
         """The upstreams have a `state` file, which keeps changes after a reload; the API does not report this."""
 
-    def __init__(self, settings: Settings, context: Context) -> None:
+    def __init__(self, settings: Settings, context: api.Context) -> None:
         self._settings = settings
         self._name = context.name
         self._lines = context.lines
@@ -53,7 +49,7 @@ class NginxPlus:
         self._refuses = ""
         self._tried_at_s = float("-inf")
 
-    async def look(self) -> BalancerView:
+    async def look(self) -> api.BalancerView:
         """All upstreams and their servers, or the reason why they cannot be read."""
         try:
             itself, seen = await self._api.get("nginx"), await self._api.get("http", "upstreams")
@@ -62,9 +58,9 @@ class NginxPlus:
             peers = {name: await self._peers(name, seen[name]) for name in there}
             missing = [name for name in wanted if name not in seen]
             refuses = await self._refusal(there)
-            return BalancerView(
+            return api.BalancerView(
                 balancer=self._name,
-                health=Health.UP,
+                health=api.Health.UP,
                 endpoint=self._settings.url,
                 reason=f"no upstream {', '.join(missing)} with a zone" if missing else "",
                 version=str(itself.get("version", "")),
@@ -80,26 +76,26 @@ class NginxPlus:
                 ),
             )
         except Unfit as problem:
-            return BalancerView(balancer=self._name, health=problem.health, reason=str(problem))
-        except MALFORMED as problem:
+            return api.BalancerView(balancer=self._name, health=problem.health, reason=str(problem))
+        except api.MALFORMED as problem:
             reason = f"unexpected answer from the API: {problem!r}"
-            return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
+            return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
 
-    async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
+    async def find_old_workers(self, addresses: Sequence[str]) -> api.OldWorkers:
         """The API reports only the time of the last reload."""
         try:
             status = await self._api.get("nginx")
             now, loaded = (datetime.fromisoformat(status[key]) for key in ("timestamp", "load_timestamp"))
             reloaded_s = (now - loaded).total_seconds()
-        except (Unfit, *MALFORMED):
+        except (Unfit, *api.MALFORMED):
             reloaded_s = 0.0
-        return OldWorkers(problem="the API does not report old workers", reloaded_s=reloaded_s)
+        return api.OldWorkers(problem="the API does not report old workers", reloaded_s=reloaded_s)
 
-    async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
+    async def set_admin(self, backend: str, server: str, admin: api.Admin) -> None:
         """Idempotent. Raises Refused or Unclear."""
         await self._patch(backend, server, STATES[admin])
 
-    def admin_command(self, backend: str, server: str, admin: Admin) -> str:
+    def admin_command(self, backend: str, server: str, admin: api.Admin) -> str:
         """The request; the server's id is looked up when it is sent."""
         return self._command("PATCH", backend, server, STATES[admin])
 
@@ -117,9 +113,9 @@ class NginxPlus:
         body = _body(address, weight, options)
         there = await self._find(backend)
         if server in there or address in {peer.address for peer in there.values()}:
-            raise Refused(f"{self._name}: {server} is already in upstream {backend}")
+            raise api.Refused(f"{self._name}: {server} is already in upstream {backend}")
         if server not in named(self._lines, [*(peer.address for peer in there.values()), address]):
-            raise Refused(f"{self._name}: the cluster file has another address for {server} than {address}")
+            raise api.Refused(f"{self._name}: the cluster file has another address for {server} than {address}")
         await self._change("POST", "http", "upstreams", backend, "servers", body=body)
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
@@ -131,7 +127,7 @@ class NginxPlus:
     async def enable_check(self, backend: str, server: str) -> None:
         """Nothing to do: nginx checks every server of an upstream with `health_check`. Raises Refused."""
         if server not in await self._find(backend):
-            raise Refused(f"{self._name}: no server {server} in upstream {backend}")
+            raise api.Refused(f"{self._name}: no server {server} in upstream {backend}")
 
     def enable_check_command(self, backend: str, server: str) -> str:
         """No request is sent."""
@@ -146,24 +142,26 @@ class NginxPlus:
         until_s = time.monotonic() + DELETE_PATIENCE_S
         while (peer := (await self._find(backend)).get(server)) and peer.seen.get("active"):
             if time.monotonic() >= until_s:
-                raise Refused(f"{self._name}: {server} still has {peer.seen['active']} connections")
+                raise api.Refused(f"{self._name}: {server} still has {peer.seen['active']} connections")
             await asyncio.sleep(DELETE_EVERY_S)
         if peer is None:
             return
-        if peer.admin is not Admin.MAINT:
-            raise Refused(f"{self._name}: {server} is not in maintenance: run `maint {server}` before it is deleted")
+        if peer.admin is not api.Admin.MAINT:
+            raise api.Refused(
+                f"{self._name}: {server} is not in maintenance: run `maint {server}` before it is deleted"
+            )
         await self._change("DELETE", "http", "upstreams", backend, "servers", str(peer.conf["id"]))
 
     def delete_server_command(self, backend: str, server: str) -> str:
         """The request; the server's id is looked up when it is sent."""
         return self._command("DELETE", backend, server, None)
 
-    async def permissions(self, use: Use) -> tuple[Permission, ...]:
+    async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         """The `api` directive: reading, or also changes."""
         place = urlsplit(self._settings.url).path.partition("/api")[0] + "/api"
-        write = "" if use is Use.READ_ONLY else " write=on"
+        write = "" if use is api.Use.READ_ONLY else " write=on"
         return (
-            Permission(
+            api.Permission(
                 where=f"nginx.conf of {self._name}, in its server block",
                 text=f"location {place} {{ api{write}; }}",
                 note="Allow only this machine and its user there, with `allow`, `deny` and `auth_basic`.",
@@ -186,19 +184,19 @@ class NginxPlus:
             seen = await self._api.get("http", "upstreams", safe_name(backend))
             return self._named(await self._peers(backend, seen))
         except Unfit as problem:
-            raise Refused(f"{self._name}: {problem}; nothing was changed") from None
+            raise api.Refused(f"{self._name}: {problem}; nothing was changed") from None
 
     async def _patch(self, backend: str, server: str, body: Mapping[str, object]) -> None:
         safe_name(server)
         peer = (await self._find(backend)).get(server)
         if peer is None:
-            raise Refused(f"{self._name}: no server {server} in upstream {backend}")
+            raise api.Refused(f"{self._name}: no server {server} in upstream {backend}")
         await self._change("PATCH", "http", "upstreams", backend, "servers", str(peer.conf["id"]), body=body)
 
     async def _change(self, method: str, *path: str, body: object = None) -> None:
         answer = await self._api.ask(method, *path, body=body)
         if not answer.ok:
-            raise Refused(f"{self._name}: {_mended(answer)}")
+            raise api.Refused(f"{self._name}: {_mended(answer)}")
 
     async def _refusal(self, upstreams: list[str]) -> str:
         """Why the API cannot write, checked with a server that does not exist."""
@@ -216,10 +214,10 @@ class NginxPlus:
         by_address = {peer.address: peer for peer in peers}
         return {name: by_address[address] for name, address in named(self._lines, by_address).items()}
 
-    def _backend(self, name: str, peers: list[Peer]) -> Backend:
+    def _backend(self, name: str, peers: list[Peer]) -> api.Backend:
         like = next((peer.options for peer in peers if not peer.conf.get("backup")), "")
         options = without_route(like)
-        return Backend(
+        return api.Backend(
             name=name,
             options=options,
             notes=() if options == like else (ROUTE_NOTE,),
@@ -238,7 +236,7 @@ def _body(address: str, weight: int, options: str) -> dict[str, object]:
     statement(address, weight, options)  # rejects values that could contain more than an address
     values: dict[str, object] = {}
     for key, _, value in (word.partition("=") for word in options.split()):
-        values[key] = value if (number := whole(value)) is None else number
+        values[key] = value if (number := api.parse_digits(value)) is None else number
     return {"server": address, "weight": weight, **values, "down": True}
 
 

@@ -3,8 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import Admin, Health, PoolMember
+from console.api import Admin, Health, Immutable, PoolMember
 
 OWN = frozenset({"id", "server", "weight", "down", "drain", "backup", "service", "parent", "host"})
 """Settings that belong to one server and are not copied to another."""

@@ -6,13 +6,11 @@ Memory and CPUs change at once if the machine has hotplug for both, otherwise wh
 from collections.abc import Mapping
 from typing import Any
 
-from console.cluster.snapshot import ServiceState, Size
-from console.cluster.views import ServiceView, SizeView
-from console.ports.plugins import Context
-from console.ports.protocols import MALFORMED, Permission, Refused, Use, Verb
+from console.api import MALFORMED, Context, Permission, Refused, ServiceState, ServiceView, Size, SizeView, Use, Verb
 from plugins._shared.host.sizes import require_from_outside
 from plugins._shared.http.settings import Unfit
-from plugins.proxmox.guest import Guest, Machine
+
+from .guest import Guest, Machine
 
 MIB = 2**20
 STATES = {"running": ServiceState.RUNNING, "paused": ServiceState.RUNNING, "stopped": ServiceState.STOPPED}

@@ -7,9 +7,7 @@ import time
 from collections.abc import Mapping
 from typing import Any
 
-from console.cluster.text import clean
-from console.ports.protocols import Permission, Refused, Unclear, Use
-from console.ports.secrets import Secret
+from console.api import Permission, Refused, Secret, Unclear, Use, clean
 from plugins._shared.http.api import Api, said
 from plugins._shared.http.settings import Endpoint, Unfit
 

@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from console.ports.plugins import Context
-from console.ports.protocols import Completed, HostKey, Route, Shell
+from console.api import Completed, Context, HostKey, Route, Shell
 
 if TYPE_CHECKING:
     from .hosts import Hosts

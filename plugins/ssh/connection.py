@@ -7,7 +7,7 @@ from asyncio import StreamReader, StreamWriter
 from collections.abc import Callable, Sequence
 from typing import cast
 
-from console.ports.protocols import Completed, ShellError
+from console.api import Completed, ShellError
 from plugins._shared.host.output import text_of
 
 from .client import Client

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 
-from console.ports.protocols import HostKey, Refused, Route, ShellError
+from console.api import HostKey, Refused, Route, ShellError
 
 from . import trust
 from .connection import HostConnection

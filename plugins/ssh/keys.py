@@ -7,9 +7,7 @@ from contextlib import asynccontextmanager, suppress
 from copy import copy
 from pathlib import Path
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.text import count
-from console.ports.system.bounded import head
+from console.api import Immutable, read_limited
 
 from .library import asyncssh
 
@@ -43,7 +41,7 @@ class Offer(Immutable, kw_only=True):
         return ", ".join(
             [
                 *(files or ["no key file"]),
-                f"{count(len(held), 'key')} from the SSH agent" if held else "no key in the SSH agent",
+                f"{len(held)} key{'s' * (len(held) > 1)} from the SSH agent" if held else "no key in the SSH agent",
             ]
         )
 
@@ -111,7 +109,7 @@ def _certificates(paths: Sequence[Path]) -> list[asyncssh.SSHCertificate]:
     found: list[asyncssh.SSHCertificate] = []
     for path in paths:
         with suppress(OSError, ValueError):
-            head(path, LIMIT_BYTES)
+            read_limited(path, LIMIT_BYTES)
             found += asyncssh.load_certificates(path)
     return found
 
@@ -124,7 +122,7 @@ def _file(path: Path, certificates: Sequence[asyncssh.SSHCertificate]) -> KeyFil
     shown = short(path)
     try:
         status = path.stat()
-        private = b"PRIVATE KEY" in head(path, LIMIT_BYTES)
+        private = b"PRIVATE KEY" in read_limited(path, LIMIT_BYTES)
     except PermissionError:
         return KeyFile(path=path, problem=f"this user cannot read {shown}")
     except OSError:

@@ -7,8 +7,7 @@ from base64 import b64decode
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from console.cluster.base.immutable import Immutable
-from console.ports.system.bounded import head
+from console.api import Immutable, read_limited
 
 from .library import asyncssh
 
@@ -70,7 +69,7 @@ def _entries(file: Path, wanted: tuple[str, ...]) -> Iterator[tuple[str, str, as
     if not file.is_file():
         return
     try:
-        lines = head(file, LIMIT_BYTES).decode("utf-8", "replace").split("\n")
+        lines = read_limited(file, LIMIT_BYTES).decode("utf-8", "replace").split("\n")
     except ValueError as problem:
         raise ValueError(f"{file}: {problem}") from None
     for number, line in enumerate(lines, 1):

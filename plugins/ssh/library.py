@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable
 
-from console.ports.system.imports import without_compiler, without_dsa_warnings
+from console.api import import_quietly
 
-with without_dsa_warnings(), without_compiler():
+with import_quietly():
     import asyncssh
     from asyncssh.encryption import get_encryption_algs
     from asyncssh.kex import get_kex_algs

@@ -7,7 +7,7 @@ from asyncio.subprocess import DEVNULL, PIPE
 from contextlib import suppress
 from pathlib import Path
 
-from console.ports.secrets import environment
+from console.api import copy_safe_environment
 
 from .configuration import Configuration, home
 
@@ -61,7 +61,7 @@ def _fix(complaints: list[str]) -> str:
 async def _run(argv: list[str]) -> tuple[int | None, str, str]:
     # A separate process group, because a command of `Match exec` may continue after ssh has ended.
     process = await asyncio.create_subprocess_exec(
-        *argv, stdin=DEVNULL, stdout=PIPE, stderr=PIPE, start_new_session=True, env=environment()
+        *argv, stdin=DEVNULL, stdout=PIPE, stderr=PIPE, start_new_session=True, env=copy_safe_environment()
     )
     try:
         async with asyncio.timeout(DEADLINE_S):

@@ -4,7 +4,7 @@ import os
 import socket
 from typing import Any
 
-from console.ports.secrets import environment
+from console.api import copy_safe_environment
 
 from .configuration import Configuration
 from .known_hosts import Known
@@ -56,7 +56,7 @@ def connection_options(
             options[option] = names
     if direct and (command := found.value("proxycommand")):
         shell = os.environ.get("SHELL") or "/bin/sh"
-        secrets = os.environ.keys() - environment().keys()
+        secrets = os.environ.keys() - copy_safe_environment().keys()
         without = [word for name in sorted(secrets) for word in ("-u", name)]
         options["proxy_command"] = ["env", *without, "/bin/sh", "-c", AS_SHELL, shell, found.expanded(command)]
     if found.enabled("compression"):

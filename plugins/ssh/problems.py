@@ -2,7 +2,7 @@
 
 import socket
 
-from console.ports.protocols import ShellError
+from console.api import ShellError
 
 from .client import Client
 from .keys import short

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import cast
 
-from console.ports.system.bounded import head
+from console.api import read_limited
 
 from .configuration import Configuration
 from .library import asyncssh
@@ -87,7 +87,7 @@ def _copy(path: Path, folder: Path, depth: int = 0) -> Path:
 
 def _text(path: Path) -> str:
     try:
-        return head(path, LIMIT_BYTES).decode("utf-8", "replace")
+        return read_limited(path, LIMIT_BYTES).decode("utf-8", "replace")
     except ValueError as problem:
         raise ValueError(f"{path}: {problem}") from None
 

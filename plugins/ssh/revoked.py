@@ -4,8 +4,7 @@ import subprocess
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from console.ports.secrets import environment
-from console.ports.system.bounded import head
+from console.api import copy_safe_environment, read_limited
 
 from .library import asyncssh
 
@@ -23,7 +22,7 @@ def revoked(lists: Iterable[Path], trusted: Sequence[asyncssh.SSHKey]) -> list[a
     found = list[asyncssh.SSHKey]()
     for path in lists:
         try:
-            content = head(path, LIMIT_BYTES)
+            content = read_limited(path, LIMIT_BYTES)
             if content.startswith(BINARY):
                 found += [key for key in trusted if _listed(path, key)]
             else:
@@ -37,7 +36,12 @@ def revoked(lists: Iterable[Path], trusted: Sequence[asyncssh.SSHKey]) -> list[a
 def _listed(path: Path, key: asyncssh.SSHKey) -> bool:
     argv = ["ssh-keygen", "-Q", "-f", str(path), "/dev/stdin"]
     done = subprocess.run(
-        argv, input=key.export_public_key(), capture_output=True, check=False, timeout=DEADLINE_S, env=environment()
+        argv,
+        input=key.export_public_key(),
+        capture_output=True,
+        check=False,
+        timeout=DEADLINE_S,
+        env=copy_safe_environment(),
     )
     if done.returncode not in (0, 1):
         raise ValueError(done.stderr.decode("utf-8", "replace").strip())

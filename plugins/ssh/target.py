@@ -8,9 +8,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.text import whole
-from console.ports.protocols import ShellError
+from console.api import Immutable, ShellError, parse_digits
 
 from . import known_hosts, openssh, reader
 from .configuration import NOT_A_HOST, NOT_A_USER, Configuration
@@ -54,7 +52,7 @@ class Hop(Immutable):
         bare_ipv6 = place.count(":") > 1 and not place.startswith("[")
         if not colon or bare_ipv6 or place.endswith("]"):
             return cls(place.strip("[]"), user)
-        number = whole(port)
+        number = parse_digits(port)
         if number is None:
             raise ShellError(f"jump host '{text}': expected [user@]host[:port]")
         return cls(host.strip("[]"), user, number)

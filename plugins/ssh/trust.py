@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from pathlib import Path
 
-from console.ports.protocols import HostKey, Refused, ShellError
+from console.api import HostKey, Refused, ShellError
 
 from .client import Client
 from .library import asyncssh

@@ -2,15 +2,13 @@
 
 import shlex
 
-from console.cluster.snapshot import ServiceState
-from console.cluster.views import ServiceView
-from console.ports.plugins import Context
-from console.ports.protocols import Permission, Refused, ShellError, Use, Verb
+from console.api import Context, Permission, Refused, ServiceState, ServiceView, ShellError, Use, Verb
 from plugins._shared.host.node_commands import Commands, Unread
 from plugins._shared.host.output import first_line
 from plugins._shared.host.sudo import Needed
-from plugins.systemd.sizes import SystemdSize
-from plugins.systemd.units import Unit, shown
+
+from .sizes import SystemdSize
+from .units import Unit, shown
 
 STATES = {
     "active": ServiceState.RUNNING,

@@ -4,16 +4,13 @@ import math
 
 from msgspec.structs import replace
 
-from console.cluster.snapshot import Size
-from console.cluster.text import whole
-from console.cluster.views import SizeView
-from console.ports.plugins import Context
-from console.ports.protocols import Permission, Refused, Unclear, Use
+from console.api import Context, Permission, Refused, Size, SizeView, Unclear, Use, parse_digits
 from plugins._shared.host.cgroups import Meter, Usage, filled, whole_host
 from plugins._shared.host.node_commands import Commands, Unread
 from plugins._shared.host.sizes import example, require_from_outside
 from plugins._shared.host.sudo import Needed, literal
-from plugins.systemd.units import Unit, shown
+
+from .units import Unit, shown
 
 LIMITS = ("LoadState", "ActiveState", "ControlGroup", "MainPID", "MemoryMax", "CPUQuotaPerSecUSec")
 UNLIMITED = "infinity"
@@ -120,7 +117,7 @@ class SystemdSize:
         """Usage of the main process and its children, if the kernel does not count it for the unit."""
         done = await self._commands.completed(["ps", "-o", "rss=", "--pid", main_pid, "--ppid", main_pid])
         words = done.stdout.split()
-        kib = [number for word in words if (number := whole(word)) is not None]
+        kib = [number for word in words if (number := parse_digits(word)) is not None]
         return sum(kib) * 1024 if kib and len(kib) == len(words) else None
 
     def _words(self, size: Size) -> list[str]:
@@ -154,7 +151,7 @@ def _configured(unit: dict[str, str]) -> Size:
     memory, quota = unit["MemoryMax"], unit["CPUQuotaPerSecUSec"]
     return Size(
         cpus=None if quota in (UNLIMITED, "") else _seconds(quota),
-        memory_bytes=whole(memory),
+        memory_bytes=parse_digits(memory),
     )
 
 

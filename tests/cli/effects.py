@@ -20,8 +20,8 @@ from console.ports.plugins import Plugins, bundled
 from console.session import Session
 from console.tui.app import Console
 from console.tui.themes import ThemeLibrary
+from console.tui.widgets.common import TextBlock
 from console.tui.widgets.pager import Pager
-from console.tui.widgets.parts import TextBlock
 from console.tui.widgets.table import Table
 from plugins.memory import cluster_file
 

@@ -29,7 +29,7 @@ def loaded(code: str) -> set[str]:
 EVERY_VERB = """
 import sys
 from console.cli.root import root
-from console.cli.verbs import VERBS
+from console.cli.command_list import VERBS
 assert all(root.get_command(None, verb).name == verb for verb in VERBS)
 """
 

@@ -56,7 +56,10 @@ ROWS = (
             "tests/change/engine/test_cluster_lock.py",
             "test_a_set_that_was_just_changed_is_left_alone_unless_that_is_acknowledged",
         ),
-        ("tests/change/members/test_bars.py", "test_a_member_that_has_stepped_down_is_no_candidate_in_any_console"),
+        (
+            "tests/change/members/test_election_blocks.py",
+            "test_a_member_that_has_stepped_down_is_no_candidate_in_any_console",
+        ),
     ),
     row(
         "D9",
@@ -216,7 +219,7 @@ ROWS = (
             "test_the_release_is_known_by_the_protocol_without_a_login",
         ),
         (
-            "tests/plugins/mongodb/test_reach.py",
+            "tests/plugins/mongodb/test_spare.py",
             "test_a_candidate_from_8_1_on_is_known_by_its_protocol_since_its_version_needs_a_login",
         ),
     ),

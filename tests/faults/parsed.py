@@ -29,12 +29,12 @@ from console.tui.themes import ThemeLibrary, remembered
 from plugins._shared.host.sudo import asks_password
 from plugins._shared.http.settings import Unfit
 from plugins.haproxy.answers import ParseError
-from plugins.haproxy.written import WrittenConfig as WrittenHAProxy
+from plugins.haproxy.discovery import WrittenConfig as WrittenHAProxy
 from plugins.mongodb import uri
 from plugins.mongodb.lease_documents import approval_of, bar_of, hold_of, lease_of, state_of
 from plugins.mongodb.log import log_record
+from plugins.nginx.discovery import WrittenConfig as WrittenNginx
 from plugins.nginx.upstreams import ParseError as NginxError
-from plugins.nginx.written import WrittenConfig as WrittenNginx
 from plugins.ssh import known_hosts, reader
 from plugins.ssh.revoked import revoked
 from tests.contract.replay.dataplane import DataPlane

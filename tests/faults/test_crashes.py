@@ -14,7 +14,7 @@ from console.change.runbook.progress import progress
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.identity.address import split
 from console.cluster.snapshot import Health, ServiceState
-from console.cluster.text import whole
+from console.cluster.text import parse_digits
 from console.ports.config.files import RemoteFiles
 from console.ports.protocols.written import Unread
 from console.tui.keymap import FILE as KEYS
@@ -32,7 +32,7 @@ LONG = "9" * 5000
 
 @pytest.mark.parametrize("text", ["²", "٣", LONG, "", "-1", "1_0"])
 def test_only_short_ascii_digits_are_a_number(text: str) -> None:
-    assert whole(text) is None
+    assert parse_digits(text) is None
     assert split(f"db1:{text}") == (f"db1:{text}", None)
 
 

@@ -12,7 +12,7 @@ from console.ports.inspection.logs import Log
 from console.ports.inspection.raw import Raw
 from console.ports.protocols import RawDocument
 from console.tui.app import Console
-from console.tui.widgets.parts import RowActionRequested
+from console.tui.widgets.common import RowActionRequested
 from plugins.mongodb.log import log_record
 from tests.cluster.pictures import AT, calm, draining, primary_lost, unknown
 from tests.screens.approved import Gallery

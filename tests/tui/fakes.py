@@ -29,7 +29,7 @@ from console.session import Session
 from console.tui.app import Console
 from console.tui.screens.node.actions import Menu
 from console.tui.themes import ThemeLibrary
-from console.tui.widgets.parts import TextBlock
+from console.tui.widgets.common import TextBlock
 from plugins.memory import cluster_file
 from tests.tui.records import FixedJournal
 

@@ -21,7 +21,7 @@ from console.tui.screens.node.actions import Menu
 from console.tui.screens.node.screen import DetailScreen
 from console.tui.screens.plan.screen import PlanScreen
 from console.tui.screens.text import TooSmall, help_lines
-from console.tui.widgets.parts import KeyBar, Prompt
+from console.tui.widgets.common import KeyBar, Prompt
 from console.tui.widgets.table import Table
 from tests.cluster.pictures import calm, draining, large, primary_lost, with_pools
 from tests.tui.fakes import StillSession, console_on, opened, shown

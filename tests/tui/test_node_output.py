@@ -10,8 +10,8 @@ from console.ports.inspection.logs import Log
 from console.ports.inspection.raw import Raw
 from console.ports.protocols import LogRecord, RawDocument
 from console.tui.screens.node.output import LogScreen, RawScreen
+from console.tui.widgets.common import RowActionRequested
 from console.tui.widgets.pager import Pager, folded, logged
-from console.tui.widgets.parts import RowActionRequested
 from tests.cluster.pictures import AT, calm
 from tests.tui.fakes import StillSession, opened, shown
 

@@ -6,7 +6,7 @@ from textual.pilot import Pilot
 from console.change.journal import Journal, JournalError, Record
 from console.tui.screens.node.actions import Menu
 from console.tui.screens.node.screen import DetailScreen
-from console.tui.widgets.parts import RowActionRequested
+from console.tui.widgets.common import RowActionRequested
 from tests.cluster.pictures import calm, draining, with_pools, with_spares
 from tests.tui.fakes import StillSession, opened, shown
 from tests.tui.records import FixedJournal, journal

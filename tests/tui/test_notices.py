@@ -4,7 +4,7 @@ import pytest
 from textual.widgets import Input
 
 from console.tui.app import Console
-from console.tui.widgets.parts import KeyBar
+from console.tui.widgets.common import KeyBar
 from console.tui.widgets.table import Table
 from tests.cluster.pictures import calm, primary_lost
 from tests.tui.changing import until

@@ -29,7 +29,7 @@ from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.screens.runbooks.run import RunbookRunScreen
 from console.tui.screens.text import Question
 from console.tui.themes import ThemeLibrary
-from console.tui.widgets.parts import TextBlock
+from console.tui.widgets.common import TextBlock
 from console.tui.widgets.table import Table
 from plugins.memory import World
 from tests.change.memory_session import memory_session

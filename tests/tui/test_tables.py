@@ -15,11 +15,10 @@ from console.cluster.base.matching import matches, problem
 from console.tui.screens.node.actions import Menu, refusal
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.terminal.app import clipboard
-from console.tui.widgets.ordering import Order, ordered
-from console.tui.widgets.parts import Prompt
-from console.tui.widgets.sheet import LazyRows, Row
+from console.tui.widgets.common import Prompt
+from console.tui.widgets.sheet import LazyRows, Order, Row, ordered
+from console.tui.widgets.styled_text import Cell
 from console.tui.widgets.table import HEAD, Table
-from console.tui.widgets.words import Cell
 from tests.cluster.pictures import calm, crowd, large, primary_lost
 from tests.tui.fakes import StillSession, checking, connected, console_on, opened, shown
 

@@ -5,10 +5,9 @@ is also in an anchor file and in syslog, if there is one, so that deleted newest
 """
 
 from console.change.journal.copies import Copier, CopyState
-from console.change.journal.export import export
 from console.change.journal.recent import PastChange, newest, past_changes, recent
 from console.change.journal.record import JournalError, Record, operator
-from console.change.journal.store import FILE, Journal
+from console.change.journal.store import FILE, Journal, export
 from console.change.journal.unfinished import Unfinished, completed_runs, confirmed_plan, run_named
 from console.change.journal.verification import Problem, VerificationResult, verify, verify_copies
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from console.change.journal.files import locked, replace_text
 from console.cluster.base.immutable import Immutable
-from console.ports.system.bounded import head
+from console.ports.system.files import read_limited
 
 FILE = "journal.anchor"
 LIMIT_BYTES = 4096
@@ -24,7 +24,7 @@ class Anchor(Immutable):
     def read(cls, folder: Path) -> "Anchor | None":
         """The anchor in a state directory; None if there is none or it cannot be read."""
         try:
-            journal_id, seq, digest = head(folder / FILE, LIMIT_BYTES).decode("ascii").split()
+            journal_id, seq, digest = read_limited(folder / FILE, LIMIT_BYTES).decode("ascii").split()
             return cls(journal_id, int(seq), digest)
         except (OSError, ValueError):
             return None

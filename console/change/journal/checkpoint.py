@@ -16,7 +16,7 @@ from console.change.journal.files import locked, replace_text
 from console.change.journal.open_runs import OpenRuns
 from console.change.journal.record import Record, decode
 from console.cluster.base.immutable import Immutable
-from console.ports.system.bounded import head
+from console.ports.system.files import read_limited
 
 FILE = "journal.checkpoint"
 VERSION = 1
@@ -58,7 +58,7 @@ def read_open_records(path: Path, *, save: bool) -> list[Record]:
 def read_checkpoint(path: Path) -> tuple[int, list[Record]]:
     """The position and the records of a journal's checkpoint; 0 and none if it is unusable. Raises sqlite3.Error."""
     try:
-        checkpoint = msgspec.json.decode(head(path.with_name(FILE), LIMIT_BYTES), type=Checkpoint)
+        checkpoint = msgspec.json.decode(read_limited(path.with_name(FILE), LIMIT_BYTES), type=Checkpoint)
         seqs = [*checkpoint.open_seqs, checkpoint.seq]
         records = [decode(*row) for row in read_rows(path, seqs)]
     except (OSError, ValueError, OverflowError, RecursionError, msgspec.DecodeError):

@@ -24,7 +24,7 @@ from console.change.journal.store import Journal
 from console.cluster.base.immutable import Immutable
 from console.cluster.diagnoses.own_state import journal_copy_behind, journal_forked
 from console.cluster.snapshot import Finding
-from console.cluster.text import whole
+from console.cluster.text import parse_digits
 from console.ports.protocols import CopiedRecord, Forked, JournalCopy, NotKept
 
 DEADLINE_S = 5.0
@@ -140,7 +140,7 @@ class Copier(msgspec.Struct):
     def _read(self, name: str, pointer: int) -> CopyState:
         """Read its position and count the newer records; a new journal starts at 0."""
         words = os.pread(pointer, 4096, 0).decode("ascii", "replace").split()
-        seq = (whole(words[1]) or 0) if len(words) == 3 and words[0] == self.journal.journal_id else 0
+        seq = (parse_digits(words[1]) or 0) if len(words) == 3 and words[0] == self.journal.journal_id else 0
         try:
             return CopyState(name=name, seq=seq, behind=count(self.journal.path, seq))
         except (sqlite3.Error, OSError) as error:

@@ -1,6 +1,7 @@
 """Appends records to the journal and reads them."""
 
 import asyncio
+import json
 import sqlite3
 import threading
 import time
@@ -278,3 +279,14 @@ def _clock_step(head: Mapping[str, Any], now: datetime) -> dict[str, Any] | None
     except (KeyError, TypeError, ValueError):
         return None
     return {"event.kind": "journal.clock_stepped", "detail": {"back_s": back_s}} if back_s > CLOCK_STEP_S else None
+
+
+def export(path: Path) -> Iterator[str]:
+    """Every record as one JSON line with its hash; `corrupt` gives the reason. Raises JournalError."""
+    try:
+        for row in rows(path):
+            record = decode(*row)
+            known = {**record.body, "seq": record.seq, "hash": row[3].hex()}
+            yield json.dumps({**known, "corrupt": record.corrupt} if record.corrupt else known, ensure_ascii=False)
+    except sqlite3.Error as error:
+        raise JournalError(f"Cannot export journal {path}: {error}. Run `watchkeeper journal verify`") from None

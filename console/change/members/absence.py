@@ -9,7 +9,7 @@ from console.cluster.analysis.redundancy import quorum
 from console.cluster.analysis.whatif import oplog_covers, oplog_lasts, standing, without_member
 from console.cluster.base.freshness import fresh, seen
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
-from console.cluster.text import count, listed
+from console.cluster.text import count, join_names
 
 
 def checks(snapshot: Snapshot, member: Member, absence_s: float) -> list[Check]:
@@ -74,7 +74,7 @@ def _check_index_builds(snapshot: Snapshot, member: Member) -> tuple[Check, ...]
     collections = [collection for builder in builders for collection in builder.index_builds or ()]
     if not collections:
         return ()
-    value = f"running on {listed(collections)}; a build may not finish until {member.name} is back"
+    value = f"running on {join_names(collections)}; a build may not finish until {member.name} is back"
     return (Check(says="index builds", ok=False, value=value, limit="none", warns=True),)
 
 

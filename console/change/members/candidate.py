@@ -9,7 +9,7 @@ from console.cluster.base.freshness import seen
 from console.cluster.diagnoses.progress import bytes_words
 from console.cluster.observed import split
 from console.cluster.snapshot import Health, Member, ReplicaSet, SpareMember
-from console.cluster.text import listed, whole
+from console.cluster.text import join_names, parse_digits
 
 COPY_BYTES_S = 20 * 2**20
 """Estimated speed of an initial sync, in bytes per second; a fast disk is many times faster."""
@@ -50,7 +50,7 @@ def _active_votes(members: list[Member]) -> Check:
     return Check(
         says="votes of the current members",
         ok=not joining,
-        value=f"not active yet: {listed(joining)}" if joining else "all active",
+        value=f"not active yet: {join_names(joining)}" if joining else "all active",
         limit="all active, as MongoDB adds one voting member at a time",
     )
 
@@ -98,7 +98,7 @@ def _identity(members: list[Member], spare: SpareMember) -> Check:
     elif not spare.process_id:
         found = f"unknown, {spare.name} does not report it"
     else:
-        found = f"unknown for {listed(blind)}" if blind else "not a member yet"
+        found = f"unknown for {join_names(blind)}" if blind else "not a member yet"
     return Check(
         says=f"identity of {spare.address}",
         ok=not same and not blind and bool(spare.process_id),
@@ -115,7 +115,7 @@ def _connections(members: list[Member], spare: SpareMember) -> Check:
     return Check(
         says=f"connections from the members' hosts to {spare.address}",
         ok=bool(found) and not wrong,
-        value="; ".join(wrong) or f"{listed(found)} can connect",
+        value="; ".join(wrong) or f"{join_names(found)} can connect",
         limit="all can connect, tested through their [shell]",
     )
 
@@ -192,7 +192,7 @@ def _series(version: str) -> str:
 
 
 def _numbers(version: str) -> tuple[int, ...]:
-    return tuple(number for part in version.split(".") if (number := whole(part)) is not None)
+    return tuple(number for part in version.split(".") if (number := parse_digits(part)) is not None)
 
 
 def _is_local(address: str) -> bool:

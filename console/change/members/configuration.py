@@ -17,7 +17,7 @@ from console.cluster.analysis.write_concern import LOWER_DEFAULT, SET_DEFAULT, c
 from console.cluster.base.freshness import FRESH_S, fresh, seen
 from console.cluster.configuration import Lines, configuration, moved
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
-from console.cluster.text import count, listed, meant
+from console.cluster.text import count, join_names, meant
 
 RECONFIGURED_S = 30.0
 """The time limit for all reachable members to get a new configuration; usually one or two heartbeats."""
@@ -83,7 +83,7 @@ def reconfigured(
         op=Reconfigure(before, after, term),
         proof=proof or ConfigurationIs(says, after),
         undo=Reconfigure(after, before, thorough=True),
-        undone=ConfigurationIs(f"previous configuration of {listed(touched)}", before, only=touched),
+        undone=ConfigurationIs(f"previous configuration of {join_names(touched)}", before, only=touched),
         patience_s=RECONFIGURED_S,
     )
 
@@ -241,7 +241,7 @@ def primary_check(replica_set: ReplicaSet, target: str = "") -> Check:
     elif primary is None:
         found = f"unknown, {why_unknown(replica_set)}"
     else:
-        found = f"{listed(writable)}, {seen(primary.age_s)}"
+        found = f"{join_names(writable)}, {seen(primary.age_s)}"
     right = primary is not None and target in ("", primary.name, primary.address)
     return Check(
         says="Primary",

@@ -5,9 +5,9 @@ from console.change.model.proof import ProofResult
 from console.cluster.analysis.candidates import LAG_LIMIT_S, electable_after_step_down, up_to_date
 from console.cluster.analysis.redundancy import quorum
 from console.cluster.base.immutable import Immutable
-from console.cluster.merging.handover import gap_words
+from console.cluster.merging.elections import gap_words
 from console.cluster.snapshot import MemberState, Snapshot
-from console.cluster.text import are, count, listed
+from console.cluster.text import are, count, join_names
 
 
 class CanHandOver(Immutable):
@@ -61,7 +61,7 @@ class NewPrimary(Immutable):
         members = [m for m in snapshot.replica_set.members if m.configured and not m.arbiter and seen_since(m, since_s)]
         writable = [m for m in members if m.writable]
         if len(writable) != 1:
-            found = f"{listed(m.name for m in writable)} accept writes" if writable else "no member accepts writes"
+            found = f"{join_names(m.name for m in writable)} accept writes" if writable else "no member accepts writes"
             return ProofResult(False, found, blind=not writable)
         primary = writable[0]
         if primary.name == self.old or (primary.term or 0) <= self.term:

@@ -15,7 +15,7 @@ from console.cluster.base.freshness import FRESH_S, fresh, seen
 from console.cluster.configuration import Lines
 from console.cluster.diagnoses.replica_set import seen_up_by
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 ELECTED_S = 60.0
 """The time limit for an election among the remaining members: an election timeout and a second attempt."""
@@ -32,7 +32,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
         action="force-reconfigure",
         target=target,
         parameters=parameters,
-        title=f"Force {snapshot.replica_set.name} to continue with only {listed(_kept(snapshot, gone))}",
+        title=f"Force {snapshot.replica_set.name} to continue with only {join_names(_kept(snapshot, gone))}",
         cluster=snapshot.cluster,
         checks=(
             _survivor_check(survivor),
@@ -55,7 +55,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
 
 
 def _step(survivor: Member, lost: list[Member], before: Lines, after: Lines) -> Step:
-    names = listed(member.name for member in lost)
+    names = join_names(member.name for member in lost)
     return Step(
         does=f"force a configuration without {names} on {survivor.name}",
         op=ForceReconfigure(survivor.address, before, after),
@@ -86,7 +86,7 @@ def _lost_checks(snapshot: Snapshot, lost: list[Member]) -> tuple[Check, ...]:
     writable = [m.name for m in replica_set.members if m.writable]
     # A member without recent data does not count as lost: it might answer.
     outdated = [m.name for m in lost if not fresh(m.age_s)]
-    elsewhere = {m.name: listed(peers) for m in lost if (peers := seen_up_by(snapshot, m))}
+    elsewhere = {m.name: join_names(peers) for m in lost if (peers := seen_up_by(snapshot, m))}
     return (
         Check(
             says="votes that answer",
@@ -94,7 +94,7 @@ def _lost_checks(snapshot: Snapshot, lost: list[Member]) -> tuple[Check, ...]:
             value=f"{votes} of {replica_set.votes}",
             limit=f"fewer than {replica_set.majority}; with a majority no force is needed",
         ),
-        Check(says="Primary", ok=not writable, value=listed(writable), limit="none"),
+        Check(says="Primary", ok=not writable, value=join_names(writable), limit="none"),
         Check(
             says="lost members",
             ok=not outdated,
@@ -110,7 +110,7 @@ def _lost_checks(snapshot: Snapshot, lost: list[Member]) -> tuple[Check, ...]:
         Check(
             says="lost members that may still be running",
             ok=all(m.health is Health.DOWN for m in lost),
-            value=listed(m.name for m in lost if m.health is not Health.DOWN),
+            value=join_names(m.name for m in lost if m.health is not Health.DOWN),
             limit="none; make sure on each host that mongod is stopped",
             warns=True,
         ),
@@ -122,20 +122,20 @@ def _able_check(after: Lines) -> Check:
     return Check(
         says="remaining members that can become Primary",
         ok=bool(able),
-        value=listed(able),
+        value=join_names(able),
         limit="at least 1, with a vote and a priority above 0",
     )
 
 
 def _impact(snapshot: Snapshot, then: Snapshot, lost: list[Member]) -> Impact:
     weighed = impact(snapshot, then, tier="replica_set")
-    names = listed(member.name for member in lost)
+    names = join_names(member.name for member in lost)
     says = f"writes that only {names} had are lost, including majority writes; {weighed.says}"
     return replace(weighed, grade=Grade.UNSAFE, says=says)
 
 
 def _notes(lost: list[Member]) -> tuple[str, ...]:
-    names = listed(member.name for member in lost)
+    names = join_names(member.name for member in lost)
     return (
         f"Writes that had reached only {names} are lost, even if they were acknowledged by a majority: they are "
         "rolled back, not merged.",

@@ -14,7 +14,7 @@ from console.cluster.analysis.redundancy import quorum
 from console.cluster.analysis.whatif import Candidate, electable_after_step_down, impact
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 PROOF_S = 30.0
 """The time limit for a new Primary: without a handover, an election starts after its timeout (default 10 s)."""
@@ -123,7 +123,7 @@ def _majority_check(replica_set: ReplicaSet, later: ReplicaSet) -> Check:
     return Check(
         says="members with the newest writes",
         ok=len(near) >= needed,
-        value=listed(m.name for m in near),
+        value=join_names(m.name for m in near),
         limit=f"at least {needed}, at most {LAG_LIMIT_S:g} s behind",
         warns=len(near) < needed <= len(up_to_date(later)),
     )
@@ -137,7 +137,7 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
     if not names:
         return ()
     limit = f"none; repair the network, or run `step-down --to {successor}`"
-    return (Check(says="possible successors that are cut off", ok=False, value=listed(names), limit=limit),)
+    return (Check(says="possible successors that are cut off", ok=False, value=join_names(names), limit=limit),)
 
 
 def _eligible_check(candidates: list[Candidate], soon: list[str]) -> Check:
@@ -146,7 +146,7 @@ def _eligible_check(candidates: list[Candidate], soon: list[str]) -> Check:
     return Check(
         says="secondaries that can take over",
         ok=bool(eligible),
-        value=listed(eligible) if eligible else f"none ({why or 'there is no other member'})",
+        value=join_names(eligible) if eligible else f"none ({why or 'there is no other member'})",
         limit="at least 1",
         warns=not eligible and bool(soon),
     )
@@ -201,7 +201,7 @@ def _settings(snapshot: Snapshot, _: str, given: Mapping[str, Value]) -> Setting
     """The Primary, and which members can take over."""
     primary = snapshot.replica_set.primary
     able = [candidate.member for candidate in electable_after_step_down(snapshot) if candidate.eligible]
-    possible = f"{listed(able).replace(' and ', ' or ')}; empty: by election" if able else "no member can take over"
+    possible = f"{join_names(able).replace(' and ', ' or ')}; empty: by election" if able else "no member can take over"
     return {"to": Setting(now="", possible=possible, shown=primary.name if primary else "none")}
 
 

@@ -10,7 +10,7 @@ from console.change.pools import servers as pool
 from console.change.pools.down_balancers import find_skipped
 from console.cluster.base.freshness import fresh, seen
 from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 
 def checks(snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Value]) -> tuple[Check, ...]:
@@ -55,7 +55,7 @@ def _unread_checks(snapshot: Snapshot, name: str) -> Iterator[Check]:
     """A server in no known backend may still get traffic from a load balancer that cannot be read."""
     skipped = find_skipped(snapshot)
     if never_read := [balancer.name for balancer in snapshot.balancers if balancer.age_s is None]:
-        value = f"unknown, never read from {listed(never_read)}"
+        value = f"unknown, never read from {join_names(never_read)}"
         yield Check(says=f"{name} in the backends", ok=False, value=value, limit="known")
     for balancer in snapshot.balancers:
         if balancer.name in (*skipped, *never_read) or (balancer.health is Health.UP and fresh(balancer.age_s)):

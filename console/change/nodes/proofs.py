@@ -9,7 +9,7 @@ from console.cluster.analysis.whatif import standing, without_member
 from console.cluster.base.bytesize import exactly
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Member, MemberState, ServiceState, Size, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 
 class ServiceIs(Immutable):
@@ -175,7 +175,7 @@ class Spared(Immutable):
         if not member.votes:
             return ProofResult(True, self.says)
         if behind := wanting(snapshot, self.member):
-            return ProofResult(False, f"down or behind, but needed without {self.member}: {listed(behind)}")
+            return ProofResult(False, f"down or behind, but needed without {self.member}: {join_names(behind)}")
         left = standing(without_member(snapshot, self.member))
         if left.votes_up < left.majority:
             return ProofResult(False, f"votes left without {self.member}: {left.votes_up}, {left.majority} are needed")

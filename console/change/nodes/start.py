@@ -21,7 +21,7 @@ from console.cluster.analysis.assumptions import with_server, with_started
 from console.cluster.analysis.whatif import Grade, Impact, impact
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
-from console.cluster.text import count, listed
+from console.cluster.text import count, join_names
 
 CHOICES = ("wait", "extend", "undo")
 """The possible actions if the node does not work at the deadline."""
@@ -125,14 +125,15 @@ def _notes(snapshot: Snapshot, found: StartedNode) -> Iterator[str]:
     name, primary = found.node.name, snapshot.replica_set.primary
     states = found.server.admins - {Admin.READY} if found.server else ()
     if states and not found.returns:
-        yield f"{name} stays out of service ({listed(states)}). `ready {name}` puts it back into its pools."
+        yield f"{name} stays out of service ({join_names(states)}). `ready {name}` puts it back into its pools."
     if found.returns:
         yield from reload.state_notes(snapshot, found.returns, Admin.READY, {})
     if found.member and primary and found.member.priority > primary.priority:
         yield f"{name} has a higher priority than {primary.name}: it becomes Primary by an election after the start."
     out = [s.name for s in snapshot.app_servers if s.admins - {Admin.READY}] if found.balancer else []
     if out:
-        yield f"{name} starts with its own configuration and may send traffic to {listed(out)}: repeat the drain then."
+        names = join_names(out)
+        yield f"{name} starts with its own configuration and may send traffic to {names}: repeat the drain then."
 
 
 def _is_missing(snapshot: Snapshot, found: StartedNode) -> bool:

@@ -20,7 +20,7 @@ from console.cluster.snapshot import (
     Snapshot,
     SpareMember,
 )
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 
 class StartedNode(Immutable, kw_only=True):
@@ -112,5 +112,5 @@ def _other_process(snapshot: Snapshot, found: StartedNode) -> Iterator[Check]:
 def _answer(thing: Member | AppServer | Balancer | SpareMember) -> tuple[Health, str]:
     """Whether it answers; of a member that is not read yet, what all other members report."""
     if isinstance(thing, Member) and thing.health is Health.UNKNOWN and lost(thing):
-        return Health.DOWN, f"no answer to {listed(name for name, _ in thing.seen_by)}"
+        return Health.DOWN, f"no answer to {join_names(name for name, _ in thing.seen_by)}"
     return thing.health, thing.reason

@@ -9,7 +9,7 @@ from console.change.model.plan import Check, Plan, PlanError
 from console.change.planning.registry import TARGETLESS, action_named
 from console.cluster.identity import find_neighbours
 from console.cluster.snapshot import Snapshot
-from console.cluster.text import count, form, listed
+from console.cluster.text import count, form, join_names
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Refused
 
@@ -55,7 +55,7 @@ def _name_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
     names = [f"{name} ({', '.join(sorted(backends))})" for name, backends in serving.items()]
     if len(names) > NEIGHBOURS_NAMED:
         names[NEIGHBOURS_NAMED:] = [count(len(names) - NEIGHBOURS_NAMED, "other node")]
-    fact = f"{listed(names)} {form(len(serving), 'keeps', 'keep')} serving"
+    fact = f"{join_names(names)} {form(len(serving), 'keeps', 'keep')} serving"
     own = {entry.backend for entry in server.pools}
     if all(backends & own for backends in serving.values()):  # several instances of one application
         return replace(plan, notes=(*plan.notes, f"{fact} at the address of {server.name}."))

@@ -6,7 +6,7 @@ from console.change.model.plan import Check
 from console.change.pools.operations import BackendServer
 from console.change.pools.session_wait import GRACE_S
 from console.cluster.snapshot import AppServer, PoolMember, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 
 def drains(snapshot: Snapshot, at: PoolMember | BackendServer) -> bool:
@@ -58,4 +58,4 @@ def undrained_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
 
 
 def _places(pools: Iterable[PoolMember]) -> str:
-    return listed(f"{pool.backend} on {pool.balancer}" for pool in pools)
+    return join_names(f"{pool.backend} on {pool.balancer}" for pool in pools)

@@ -12,13 +12,12 @@ from console.change.model.plan import Check, Holding, Plan, PlanError
 from console.change.pools import persist, ramp
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
-from console.change.pools.new_server import joining_notes, line_of
 from console.change.pools.operations import AddServers, BackendServer, Entry
 from console.cluster.analysis.whatif import impact, with_joined
 from console.cluster.base.duration import Duration
 from console.cluster.observed import split
-from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
-from console.cluster.text import listed, meant
+from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot, WrittenLine
+from console.cluster.text import join_names, meant
 
 PARAMETERS = (
     Parameter(
@@ -39,6 +38,42 @@ PARAMETERS = (
     ),
     persist.PARAMETER,
 )
+
+
+def line_of(
+    snapshot: Snapshot, entries: tuple[Entry, ...], written: WrittenLine | None, place: BackendServer
+) -> str | None:
+    """The existing configuration line, or a new one in the format of the load balancer; None if unknown."""
+    if written:
+        return written.line
+    joining = snapshot.backend(place.balancer, place.backend)
+    [entry] = [entry for entry in entries if entry.place == place]
+    return joining.line_of(place.server, entry.address, entry.weight) if joining else None
+
+
+def joining_notes(snapshot: Snapshot, entries: tuple[Entry, ...], *, persists: bool) -> tuple[str, ...]:
+    """Notes of the load balancers, and the lines that must be added so that the server survives a reload."""
+    said: dict[str, list[str]] = {}
+    lines: dict[tuple[str, str], list[str]] = {}
+    for entry in entries:
+        place = entry.place
+        joining = snapshot.backend(place.balancer, place.backend)
+        if joining is None:
+            continue
+        for note in joining.notes:
+            said.setdefault(note, []).append(f"{place.backend} on {place.balancer}")
+        if joining.refuses_drain:
+            note = f"{joining.refuses_drain}; the server is not tested without traffic first."
+            said.setdefault(note, []).append(f"{place.backend} on {place.balancer}")
+        if place.server not in joining.missing and not joining.lasts and not persists:
+            line = joining.line_of(place.server, entry.address, entry.weight)
+            lines.setdefault((place.backend, line), []).append(place.balancer)
+    notes = [f"{join_names(where)}: {note}" for note, where in said.items()]
+    notes += [
+        f"A reload of {join_names(where)} removes the server, unless you add this line to backend {backend}: {line}"
+        for (backend, line), where in lines.items()
+    ]
+    return tuple(notes)
 
 
 def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
@@ -145,7 +180,7 @@ def _address(snapshot: Snapshot, server: AppServer, balancer: str, backend: str)
 
 
 def _lacking_check(server: AppServer, entries: tuple[Entry, ...]) -> Check:
-    present = listed(f"{entry.backend} on {entry.balancer}" for entry in server.pools)
+    present = join_names(f"{entry.backend} on {entry.balancer}" for entry in server.pools)
     return Check(
         says=f"backends without {server.name}",
         ok=bool(entries),

@@ -7,7 +7,7 @@ from console.change.pools.down_balancers import find_skipped, make_warning
 from console.cluster.analysis.serving import Entry, Where, pools_known, serves, standby
 from console.cluster.base.freshness import FRESH_S, fresh, seen
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, PoolMember, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 PUT_BACK = 3
 """The maximum number of servers that a refusal suggests to put back."""
@@ -97,7 +97,7 @@ def capacity_check(snapshot: Snapshot, server: AppServer, asked: Admin = Admin.D
         says=f"other servers in service in every backend of {server.name}",
         ok=not unread and (least is None or least >= 1),
         warns=least == 0 and all_fail,
-        value="unknown" if unread else backups or value + (f" (not counted: {listed(old)})" if old else ""),
+        value="unknown" if unread else backups or value + (f" (not counted: {join_names(old)})" if old else ""),
         limit="at least 1" + _to_put_back(server, [pools[where] for where, serving in others.items() if not serving]),
     )
 
@@ -120,7 +120,7 @@ def _only_backups(snapshot: Snapshot, server: AppServer, pools: dict[Where, list
     names = {backup.name for backups in left for backup, _ in backups}
     if not left or not all(left):
         return ""
-    return f"only backup server{'s' * (len(names) != 1)} {listed(names)}"
+    return f"only backup server{'s' * (len(names) != 1)} {join_names(names)}"
 
 
 def _may_carry(pool: PoolMember, asked: Admin) -> bool:

@@ -14,7 +14,7 @@ from console.cluster.analysis.whatif import Grade
 from console.cluster.base.freshness import fresh, reason_of
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Balancer, Health, Snapshot
-from console.cluster.text import form, listed
+from console.cluster.text import form, join_names
 
 Planner = Callable[[Snapshot, str, Mapping[str, Value]], Plan]
 
@@ -65,7 +65,7 @@ def adapt_stored_plan(plan: Plan, snapshot: Snapshot) -> Plan:
 
 
 def _mark_skipped(plan: Plan, skipped: tuple[str, ...]) -> Plan:
-    names = listed(skipped)
+    names = join_names(skipped)
     grade = Grade.DEGRADED if plan.impact.grade is Grade.SAFE else plan.impact.grade
     summary = f"{plan.impact.says}; {names} {form(len(skipped), 'is', 'are')} down and will not be changed"
     note = (
@@ -87,7 +87,7 @@ def _mark_step(step: Step, skipped: tuple[str, ...]) -> Step:
         return replace(step, expects=replace(step.expects, down=tuple(sorted({*step.expects.down, *skipped}))))
     if isinstance(step.op, Wait) or not any(_list_balancers(step.op)):
         return step
-    return replace(step, does=f"{step.does} (without {listed(skipped)})")
+    return replace(step, does=f"{step.does} (without {join_names(skipped)})")
 
 
 def _adapt_step(step: Step, skipped: tuple[str, ...]) -> Step:

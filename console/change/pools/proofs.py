@@ -6,7 +6,7 @@ from console.change.model.proof import ProofResult
 from console.change.pools.operations import BackendServer
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Health, PoolMember, Snapshot
-from console.cluster.text import count, listed
+from console.cluster.text import count, join_names
 
 STATES = {Admin.READY: "ready", Admin.DRAIN: "draining", Admin.MAINT: "in maintenance"}
 """Administrative states in prose."""
@@ -57,9 +57,9 @@ class NoSessions(Immutable):
         """Names the load balancers."""
         uncounted = {place.balancer for place in self.uncounted}
         counted = {place.balancer for place in self.places} - uncounted
-        clauses = [f"no session left on {listed(counted)}"] if counted else []
+        clauses = [f"no session left on {join_names(counted)}"] if counted else []
         if uncounted:
-            clauses.append(f"the old workers of {listed(uncounted)} have ended, or the grace period is over")
+            clauses.append(f"the old workers of {join_names(uncounted)} have ended, or the grace period is over")
         return "; ".join(clauses)
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
@@ -97,10 +97,10 @@ class Serves(Immutable):
         """Names the server and load balancers, and those without a health check."""
         checking = sorted({place.balancer for place in self.places if place not in self.unchecked})
         trusting = sorted({place.balancer for place in self.unchecked})
-        ready = f"ready on {listed(trusting)} (no health check there)"
+        ready = f"ready on {join_names(trusting)} (no health check there)"
         if not checking and trusting:
             return f"{self.server} is healthy and {ready}"
-        up = f"{self.server} is healthy and up on {listed(checking)}"
+        up = f"{self.server} is healthy and up on {join_names(checking)}"
         return f"{up}, and {ready}" if trusting else up
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
@@ -159,7 +159,7 @@ def where(places: Iterable[BackendServer]) -> str:
     backends: dict[str, list[str]] = {}
     for place in places:
         backends.setdefault(place.balancer, []).append(place.backend)
-    return listed(f"{balancer} ({', '.join(names)})" for balancer, names in sorted(backends.items()))
+    return join_names(f"{balancer} ({', '.join(names)})" for balancer, names in sorted(backends.items()))
 
 
 def unseen(snapshot: Snapshot, place: BackendServer, since_s: float) -> str:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from console.change.model.action import Value
 from console.change.pools import abilities, persist
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 REVERTS = {Admin.READY: "makes {} ready again", Admin.MAINT: "puts {} into maintenance again"}
 
@@ -21,8 +21,8 @@ def state_notes(
         if (configured := _configured(snapshot, entry)) is not admin:
             reverted.setdefault(configured, []).append(entry)
     return tuple(
-        f"The next reload of {listed(entry.balancer for entry in entries)} {REVERTS[configured].format(server.name)}."
-        + _hint(snapshot, entries, parameters)
+        f"The next reload of {join_names(entry.balancer for entry in entries)} "
+        f"{REVERTS[configured].format(server.name)}." + _hint(snapshot, entries, parameters)
         for configured, entries in reverted.items()
     )
 
@@ -38,11 +38,11 @@ def weight_notes(
     unseen = [entry for entry in entries if entry.written_weight is None]
     notes = []
     if differs:
-        configured = listed(f"{entry.written_weight} in {entry.backend} on {entry.balancer}" for entry in differs)
+        configured = join_names(f"{entry.written_weight} in {entry.backend} on {entry.balancer}" for entry in differs)
         says = f"The next reload reverts this change: the configuration has weight {configured}."
         notes.append(says + _hint(snapshot, differs, parameters))
     if unseen:
-        where = listed(entry.balancer for entry in unseen)
+        where = join_names(entry.balancer for entry in unseen)
         notes.append(f"The next reload of {where} sets the weight of {server.name} to the configured one again.")
     return tuple(notes)
 

@@ -13,7 +13,7 @@ from console.change.pools.join_proofs import Gone, Stands
 from console.change.pools.operations import AddServers, DeleteServers, Entry
 from console.cluster.analysis.whatif import impact, without_left
 from console.cluster.snapshot import Admin, AppServer, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 DELETE_S = 30.0
 """The time limit for the last connection to close."""
@@ -98,10 +98,10 @@ def _written_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
     unseen = [f"{entry.backend} on {entry.balancer}" for entry in forgets if entry.dynamic is None]
     notes = []
     if written:
-        notes.append(f"The next reload adds {server.name} again: it is in the configuration of {listed(written)}.")
+        notes.append(f"The next reload adds {server.name} again: it is in the configuration of {join_names(written)}.")
     if unseen:
         notes.append(
-            f"Whether {server.name} is in the configuration of {listed(unseen)} is unknown: "
+            f"Whether {server.name} is in the configuration of {join_names(unseen)} is unknown: "
             "if it is, the next reload adds it again."
         )
     return tuple(notes)

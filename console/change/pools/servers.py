@@ -18,7 +18,7 @@ from console.change.pools.operations import BackendServer, EndSessions, SetAdmin
 from console.change.pools.proofs import AdminIs, NoSessions, Serves
 from console.cluster.diagnoses.pools import places
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot, all_sessions
-from console.cluster.text import count, listed, meant
+from console.cluster.text import count, join_names, meant
 
 __all__ = [
     "answering_checks",
@@ -130,7 +130,9 @@ def taken_out(snapshot: Snapshot, server: AppServer, deadline_s: float, *, stops
 def drained_on(snapshot: Snapshot, server: AppServer) -> Step | None:
     """The step that drains every backend that supports it; None if there is nothing to drain."""
     draining = [pool for pool in server.pools if drains(snapshot, pool)]
-    every = "every load balancer" if len(draining) == len(server.pools) else listed(pool.balancer for pool in draining)
+    every = (
+        "every load balancer" if len(draining) == len(server.pools) else join_names(pool.balancer for pool in draining)
+    )
     return set_admin(draining, Admin.DRAIN, f"drain {server.name} on {every}")
 
 

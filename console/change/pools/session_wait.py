@@ -8,7 +8,7 @@ from console.change.model.proof import ProofResult
 from console.change.pools.proofs import NoSessions, pool_at
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, PoolMember, Snapshot
-from console.cluster.text import clean, count, listed
+from console.cluster.text import clean, count, join_names
 from console.ports.instances import PluginInstances
 from console.ports.protocols import FindsOldWorkers, OldWorkers
 
@@ -62,7 +62,7 @@ class SessionWait:
     def _describe_success(self) -> str:
         if not self._proof.uncounted:
             return self._proof.says
-        names = listed(place.balancer for place in self._proof.uncounted)
+        names = join_names(place.balancer for place in self._proof.uncounted)
         return f"no request in flight: the old workers of {names} have ended"
 
     async def _read(self, name: str, pools: Sequence[PoolMember]) -> None:

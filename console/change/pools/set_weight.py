@@ -12,7 +12,7 @@ from console.change.pools.proofs import WeightIs
 from console.cluster.analysis.whatif import impact, with_weight
 from console.cluster.diagnoses.pools import places
 from console.cluster.snapshot import AppServer, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 AS_OTHERS = -1
 PARAMETERS = (
@@ -73,8 +73,8 @@ def settings(snapshot: Snapshot, target: str, _: Mapping[str, Value]) -> Setting
     if not weights:
         return {}
     others = sorted({pool.usual_weight(snapshot, entry.balancer, entry.backend, target) for entry in pools})
-    possible = f"0 to 256; other servers: {listed(map(str, others))}"
-    return {"weight": Setting(now=weights[0], possible=possible, shown=listed(map(str, weights)))}
+    possible = f"0 to 256; other servers: {join_names(map(str, others))}"
+    return {"weight": Setting(now=weights[0], possible=possible, shown=join_names(map(str, weights)))}
 
 
 def _step(

@@ -12,7 +12,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.history.samples import EVERY_S, Sample
 from console.cluster.service.meter import WINDOW_S
 from console.cluster.snapshot import Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 COMPARED_S = 180.0
 """Length of each of the two periods that are compared."""
@@ -90,7 +90,10 @@ def _judged(measures: tuple[Measure, ...], before_s: float, since_s: float) -> t
     if worse := [measure for measure in measures if measure.worse]:
         return AftercareResult.WORSE, f"worse in the {span(since_s)} after the change: {', '.join(map(str, worse))}"
     if lost := [measure.what for measure in measures if measure.before is not None and measure.since is None]:
-        return AftercareResult.UNKNOWN, f"effect unknown, because there is no data after the change on {listed(lost)}"
+        return (
+            AftercareResult.UNKNOWN,
+            f"effect unknown, because there is no data after the change on {join_names(lost)}",
+        )
     if all(measure.worse is None for measure in measures):
         return AftercareResult.UNKNOWN, "effect unknown, because nothing was measured"
     compared = ", ".join(str(measure) for measure in measures if measure.worse is not None)

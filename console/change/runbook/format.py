@@ -27,10 +27,9 @@ from console.change.runbook.selectors import LISTED, SELECTORS
 from console.change.runbook.toml_lines import line_of, place
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import meant
-from console.ports.system.bounded import head
-from console.ports.system.permissions import changeable_by_anyone
+from console.ports.system.files import changeable_by_anyone, read_limited
 from console.ports.toml.decode import Mistake, convert, spell_as_written
-from console.ports.toml.textfile import decoded, parsed
+from console.ports.toml.textfile import decode_text, parsed
 
 KINDS = ("action", "check", "wait", "question", "manual", "each")
 """Kinds of stages; each stage has exactly one."""
@@ -137,7 +136,7 @@ class Runbook:
         try:
             if insecure := changeable_by_anyone(path):
                 raise RunbookError(f"Runbook {path} changes the cluster, but {insecure}")
-            found = cls.decode(path.stem, decoded(head(path, LIMIT_BYTES)), path)
+            found = cls.decode(path.stem, decode_text(read_limited(path, LIMIT_BYTES)), path)
         except OSError as error:
             raise RunbookError(f"Cannot read runbook {path}: {error.strerror}") from None
         except ValueError as error:

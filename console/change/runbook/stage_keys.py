@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from console.change.runbook.format import Runbook, StageTable
-from console.cluster.text import whole
+from console.cluster.text import parse_digits
 
 
 class StagePosition(NamedTuple):
@@ -45,6 +45,6 @@ def selector(runbook: Runbook, key: str) -> str:
     if within:
         found = place(runbook, number)
         return found.stage.on if found else ""
-    index = (whole(number) or 0) - 1
+    index = (parse_digits(number) or 0) - 1
     stages = runbook.table.stages
     return stages[index].each if 0 <= index < len(stages) else ""

@@ -8,9 +8,8 @@ import click
 from rich.text import Text
 
 from console.cli.commands.status import open_session, waited
-from console.cli.common.duration_range import DurationRange
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_DOCUMENT, settings, shared
+from console.cli.common.settings import JSON_DOCUMENT, DurationRange, settings, shared
 from console.cli.output.tables import print_rows, say, text
 from console.cluster import advice
 from console.cluster.advice import Advice

@@ -20,9 +20,8 @@ from console.change.model.plan import Plan, refusals
 from console.change.planning.registry import ACTIONS, action_named
 from console.change.reports.json_documents import aftercare_document, event_document, plan_document
 from console.cli.commands.status import asked, open_session, waited
-from console.cli.common.duration_range import DurationRange
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_DOCUMENT, JSON_LINES, Mistake, settings, shared
+from console.cli.common.settings import JSON_DOCUMENT, JSON_LINES, DurationRange, Mistake, settings, shared
 from console.cli.output.plan_text import print_aftercare, print_event, print_plan
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration

@@ -24,7 +24,7 @@ from console.cli.output import tables
 from console.cluster.base.times import format_time
 from console.cluster.events.changes import changes
 from console.cluster.events.grouping import together
-from console.cluster.service.sight import bridge_gap
+from console.cluster.service.visibility import bridge_gap
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.session import Session

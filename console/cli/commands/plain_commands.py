@@ -12,6 +12,7 @@ import console
 from console.change.engine.cluster_lock import owner
 from console.change.journal import JournalError, recent
 from console.change.journal.history import done
+from console.cli.command_list import VERBS as COMMAND_LINE
 from console.cli.commands.change import EXIT_CODES, followed
 from console.cli.commands.timeline import incident_lines
 from console.cli.commands.topology import topology_document, topology_lines
@@ -26,7 +27,6 @@ from console.cli.output.tables import (
     print_nodes,
     print_servers,
 )
-from console.cli.verbs import VERBS as COMMAND_LINE
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_clock
 from console.cluster.events.changes import Change

@@ -9,9 +9,8 @@ from typing import Any, TypeVar
 
 import click
 
-from console.cli.common.duration_range import DurationRange
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_DOCUMENT, JSON_LINES, settings, shared
+from console.cli.common.settings import JSON_DOCUMENT, JSON_LINES, DurationRange, settings, shared
 from console.cli.output.document import change_document, finding_document, service_document, status_document
 from console.cli.output.tables import print_findings, print_service, print_snapshot
 from console.cluster.base.times import format_clock
@@ -19,7 +18,7 @@ from console.cluster.diagnoses.finding import in_order
 from console.cluster.diagnoses.own_state import unread
 from console.cluster.diagnoses.requirements import check as requirements
 from console.cluster.events.changes import Change, changes
-from console.cluster.service.sight import bridge_gap
+from console.cluster.service.visibility import bridge_gap
 from console.cluster.snapshot import Severity, Snapshot
 from console.ports.config.clusterfile import ClusterFile
 from console.session import Session

@@ -7,9 +7,8 @@ import click
 from console.change.journal.history import done
 from console.change.reports.timeline_document import markdown
 from console.cli.commands.status import changing, open_session, waited
-from console.cli.common.duration_range import DurationRange
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import settings, shared
+from console.cli.common.settings import DurationRange, settings, shared
 from console.cluster.base.times import format_clock, format_time
 from console.cluster.events.timeline import Entry, Incident, incidents, seen
 from console.cluster.text import clean

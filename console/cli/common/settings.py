@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 import platformdirs
 
+from console.cluster.base.duration import EXPECTED, Duration
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 
@@ -21,6 +22,21 @@ APP = "watchkeeper"
 Command = TypeVar("Command", bound=Callable[..., Any])
 JSON_DOCUMENT = click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
 JSON_LINES = click.option("--json", "as_json", is_flag=True, help="Print one JSON object per line.")
+
+
+class DurationRange(click.FloatRange):
+    """Seconds, from a text such as `30s` or `2min`."""
+
+    def __init__(self, max: float | None = None) -> None:
+        super().__init__(min=0, max=max)
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
+        """Raises BadParameter."""
+        try:
+            seconds = float(Duration(value))
+        except ValueError:
+            self.fail(f"expected {EXPECTED}, got '{value}'", param, ctx)
+        return float(super().convert(seconds, param, ctx))
 
 
 class Mistake(click.ClickException):

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Node
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 SAFER = "a larger node remains a single point of failure; only more nodes tolerate the loss of one"
 WRITES = "every member applies all writes: more members add redundancy, not write throughput"
@@ -27,7 +27,7 @@ def prepared(action: str, names: Iterable[str]) -> str:
 
 def check_first(names: Iterable[str]) -> str:
     """Nothing is recommended for a node that may be up."""
-    return f"Check {listed(names)} first: the state is unknown."
+    return f"Check {join_names(names)} first: the state is unknown."
 
 
 def resize(node: Node) -> str:

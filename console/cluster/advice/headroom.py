@@ -9,7 +9,7 @@ from console.cluster.analysis.whatif import impact
 from console.cluster.base.immutable import Immutable
 from console.cluster.sizing import held
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 FULL = 0.8
 """Above this part of a server's capacity there is too little reserve."""
@@ -81,8 +81,8 @@ def cpu_use(snapshot: Snapshot) -> CpuUse | None:
         one_less=one_less,
         holds=True if one_less <= FULL else False if rise <= FAR_BELOW_PEAK else None,
         missing=max(0, ceil((used * rise / FULL - sum(cpus[:-1])) / cpus[0])),
-        basis=f"{listed(node.name for node in nodes)} use {used:.1f} of {sum(cpus):g} CPUs at {load.requests_s:.0f} "
-        f"requests/s; the peak was {load.peak_requests_s:.0f} requests/s",
+        basis=f"{join_names(node.name for node in nodes)} use {used:.1f} of {sum(cpus):g} CPUs at "
+        f"{load.requests_s:.0f} requests/s; the peak was {load.peak_requests_s:.0f} requests/s",
     )
 
 

@@ -7,7 +7,7 @@ from console.cluster.analysis.candidates import LAG_LIMIT_S
 from console.cluster.base.duration import span
 from console.cluster.diagnoses.requirements import MEMBERS
 from console.cluster.snapshot import Health, Member, Snapshot
-from console.cluster.text import form, listed
+from console.cluster.text import form, join_names
 
 VOTES_MOST = 7
 
@@ -24,7 +24,7 @@ def more_members(snapshot: Snapshot) -> Iterator[Advice]:
     up, votes, majority = replica_set.voters_up, replica_set.votes, replica_set.majority
     because = f"{up} of {votes} votes {form(up, 'is', 'are')} known to be up; a majority needs {majority}"
     if down := [m.name for m in missing if m.name not in unseen]:
-        yield Advice(subject=name, says=f"Bring {listed(down)} back before you add anything.", because=(because,))
+        yield Advice(subject=name, says=f"Bring {join_names(down)} back before you add anything.", because=(because,))
     if unseen:
         yield Advice(subject=name, says=check_first(unseen), because=(because,))
     if holding < MEMBERS:
@@ -61,7 +61,8 @@ def lag(snapshot: Snapshot) -> Iterator[Advice]:
         most_s, most = max(late)
         yield Advice(
             subject=snapshot.replica_set.title,
-            says=f"Give {listed(name for _, name in late)} faster disks or more CPUs, unless the cause is temporary.",
+            says=f"Give {join_names(name for _, name in late)} faster disks or more CPUs, "
+            "unless the cause is temporary.",
             because=(f"{most} is {span(most_s)} behind", WRITES),
         )
 

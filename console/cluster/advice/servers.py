@@ -7,7 +7,7 @@ from console.cluster.advice.headroom import FULL, cpu_use, servers_needed, unmea
 from console.cluster.analysis.redundancy import serving
 from console.cluster.diagnoses.requirements import APP_SERVERS, BALANCERS
 from console.cluster.snapshot import Health, Snapshot
-from console.cluster.text import form, listed
+from console.cluster.text import form, join_names
 
 SUBJECT = "application servers"
 TO_MEASURE = "to measure it, add a `size` table whose plugin reads the CPU use, or run the node on its own host"
@@ -49,11 +49,11 @@ def unknown_cpu_use(snapshot: Snapshot) -> Iterator[Advice]:
     for node in unmeasured(snapshot) if snapshot.load.peak_requests_s else ():
         reasons.setdefault(node.cpus_used_reason or "its number of CPUs is unknown", []).append(node.name)
     if reasons:
-        names = listed(name for nodes in reasons.values() for name in nodes)
+        names = join_names(name for nodes in reasons.values() for name in nodes)
         yield Advice(
             subject=SUBJECT,
             says=f"Measure the CPU use of {names}: it is unknown, so there is no advice on CPUs.",
-            because=(*(f"{listed(nodes)}: {reason}" for reason, nodes in reasons.items()), TO_MEASURE),
+            because=(*(f"{join_names(nodes)}: {reason}" for reason, nodes in reasons.items()), TO_MEASURE),
         )
 
 
@@ -63,7 +63,7 @@ def _back_into_service(snapshot: Snapshot, there: int) -> Iterator[Advice]:
     known = serving(snapshot)
     because = (f"{known} of {there} {form(known, 'is', 'are')} known to serve in every backend",)
     if down := [s.name for s in idle if s.name not in unseen]:
-        yield Advice(subject=SUBJECT, says=f"Bring {listed(down)} back into service.", because=because)
+        yield Advice(subject=SUBJECT, says=f"Bring {join_names(down)} back into service.", because=because)
     if unseen:
         yield Advice(subject=SUBJECT, says=check_first(unseen), because=because)
 

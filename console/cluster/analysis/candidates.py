@@ -6,7 +6,7 @@ from console.cluster.analysis.reachability import list_copies, list_cut_off, rea
 from console.cluster.base.freshness import FRESH_S, fresh, seen
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 LAG_LIMIT_S = 10.0
 """A member further behind the Primary than this does not count as caught up."""
@@ -141,7 +141,7 @@ def _candidate(member: Member, replica_set: ReplicaSet) -> Candidate:
             _predicate("priority", member.priority > 0, f"{member.priority:g}", "above 0"),
             _full(member),
             *([_predicate("backup lock", False, "held", "none")] if member.backup_lock else ()),
-            *([_predicate("link", False, f"to {listed(cut_off)} broken", "to work")] if cut_off else ()),
+            *([_predicate("link", False, f"to {join_names(cut_off)} broken", "to work")] if cut_off else ()),
             _within("lag", member.lag_s, LAG_LIMIT_S),
             _within("heartbeat", heartbeat_age_s(member, primary), HEARTBEAT_LIMIT_S),
         ),

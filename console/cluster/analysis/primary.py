@@ -3,7 +3,7 @@
 import re
 
 from console.cluster.snapshot import Health, ReplicaSet
-from console.cluster.text import form, listed
+from console.cluster.text import form, join_names
 
 
 def votes_up(replica_set: ReplicaSet) -> str:
@@ -39,5 +39,5 @@ def why_unknown(replica_set: ReplicaSet) -> str:
         m.name: names.get(m.believes_primary, m.believes_primary) for m in answering.values() if m.believes_primary
     }
     elsewhere = {who: primary for who, primary in named.items() if primary not in answering}
-    says = f"no answer from {listed(silent)}"
-    return f"{says}; according to {listed(elsewhere)} it is {listed(elsewhere.values())}" if elsewhere else says
+    says = f"no answer from {join_names(silent)}"
+    return f"{says}; according to {join_names(elsewhere)} it is {join_names(elsewhere.values())}" if elsewhere else says

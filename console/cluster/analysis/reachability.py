@@ -2,7 +2,7 @@
 
 from console.cluster.base.once import once
 from console.cluster.snapshot import Health, Member, MemberState, PeerView, ReplicaSet
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 SETTLED_HEARTBEATS = 5
 """After a start, a member may be reported as down until this many heartbeats have passed."""
@@ -35,7 +35,7 @@ def describe_broken_links(replica_set: ReplicaSet) -> dict[tuple[str, str], str]
         if (target, source) not in broken:
             phrases[source, target] = f"{source} cannot reach {target}"
         elif source < target:
-            phrases[source, target] = f"{listed((source, target))} cannot reach each other"
+            phrases[source, target] = f"{join_names((source, target))} cannot reach each other"
     return phrases
 
 

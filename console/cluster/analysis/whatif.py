@@ -26,7 +26,7 @@ from console.cluster.analysis.redundancy import Standing, pools_known, quorum, s
 from console.cluster.base.duration import span, spelled
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import AppServer, Balancer, Member, ReplicaSet, Snapshot
-from console.cluster.text import are, count, form, listed
+from console.cluster.text import are, count, form, join_names
 
 __all__ = [
     "Candidate",
@@ -258,7 +258,7 @@ def _oplog_says(name: str, covers: Predicate, absence_s: float) -> str:
 
 
 def _either(names: list[str]) -> str:
-    return listed(names).replace(" and ", " or ")
+    return join_names(names).replace(" and ", " or ")
 
 
 def _more(spare: int) -> str:

@@ -14,7 +14,7 @@ from console.cluster.analysis.reachability import list_copies
 from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import Lines
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet
-from console.cluster.text import are, count, whole
+from console.cluster.text import are, count, parse_digits
 from console.cluster.views import MemberConfig
 
 SET_DEFAULT = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
@@ -91,7 +91,7 @@ def changed_default(replica_set: ReplicaSet, after: Lines, *, forced: bool = Fal
 def _older(replica_set: ReplicaSet) -> bool:
     """Every member runs a version that has no implicit default of that kind, by its feature compatibility."""
     versions = [m.compatibility or m.version for m in replica_set.members if m.compatibility or m.version]
-    majors = [whole(version.partition(".")[0]) for version in versions]
+    majors = [parse_digits(version.partition(".")[0]) for version in versions]
     return bool(majors) and all(major is not None and major < REFUSED_SINCE for major in majors)
 
 

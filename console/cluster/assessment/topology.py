@@ -9,7 +9,7 @@ from console.cluster.analysis.redundancy import Quorum, quorum, serves, serving
 from console.cluster.base.immutable import Immutable
 from console.cluster.diagnoses.app import contradicting
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, PeerView, Result, Snapshot
-from console.cluster.text import count, grouped, listed
+from console.cluster.text import count, grouped, join_names
 
 Placed = TypeVar("Placed", Balancer, AppServer, Member)
 STANDS = {(True, True): "service and writes continue", (True, False): "writes stop", (False, True): "service stops"}
@@ -75,7 +75,7 @@ def server_contradiction(snapshot: Snapshot, server: AppServer) -> str:
     """How reports on a server differ: load balancers, its own health, its database; empty if they agree."""
     says = []
     if differing := contradicting(server):
-        where = listed(pool.balancer for pool in differing)
+        where = join_names(pool.balancer for pool in differing)
         says.append(f"{str(differing[0].check).upper()} on {where}, own health check {str(server.health).upper()}")
     for backend in sorted({pool.backend for pool in server.pools}):
         admins: dict[str, object] = {p.balancer: p.admin for p in server.pools if p.known and p.backend == backend}
@@ -85,7 +85,7 @@ def server_contradiction(snapshot: Snapshot, server: AppServer) -> str:
         says.append("it reports that its database fails, but the replica set has a Primary")
     if server.health is Health.DOWN and server.database is Health.UP and not differing:
         taken = [pool for pool in server.pools if pool.known and pool.admin is Admin.READY and pool.check is Health.UP]
-        says += [f"it still gets traffic from {listed(pool.balancer for pool in taken)}"] if taken else []
+        says += [f"it still gets traffic from {join_names(pool.balancer for pool in taken)}"] if taken else []
     return "; ".join(says)
 
 

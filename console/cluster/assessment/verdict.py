@@ -5,7 +5,7 @@ from enum import StrEnum
 from console.cluster.base.freshness import awaited
 from console.cluster.base.immutable import Immutable
 from console.cluster.diagnoses.finding import harms_now
-from console.cluster.service.sight import is_disturbed
+from console.cluster.service.visibility import is_disturbed
 from console.cluster.snapshot import Admin, AppServer, Balancer, Finding, Health, Member, Result, Severity, Snapshot
 from console.cluster.text import count
 

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from console.cluster.analysis.serving import alike
 from console.cluster.diagnoses import app
 from console.cluster.diagnoses.finding import DECLARATIONS, Scope, in_order, run_diagnoses
-from console.cluster.service.sight import is_disturbed
+from console.cluster.service.visibility import is_disturbed
 from console.cluster.snapshot import AppServer, Finding, Snapshot
 
 for _module in iter_modules(__path__):  # importing a module declares its findings

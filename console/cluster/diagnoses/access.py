@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from console.cluster.diagnoses.finding import Rank, diagnosis, info, warning
 from console.cluster.snapshot import Finding, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 SECTION = "Replica set"
 
@@ -40,8 +40,8 @@ def not_measured(snapshot: Snapshot) -> Iterator[Finding]:
     replica_set, messages = snapshot.replica_set, []
     if missing := [entry for member in replica_set.members for entry in member.missing_privileges]:
         messages.append(
-            f"Not measured, because the monitoring user lacks a privilege: {listed(e.subject for e in missing)}. "
-            f"On the Primary, run {listed(f'`{entry.grant}`' for entry in missing)}."
+            f"Not measured, because the monitoring user lacks a privilege: {join_names(e.subject for e in missing)}. "
+            f"On the Primary, run {join_names(f'`{entry.grant}`' for entry in missing)}."
         )
     if (probe := replica_set.facts.write_probe) and probe.refusal:
         messages.append(f"The write probe cannot run: {probe.refusal}.")

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
-from console.cluster.service.probes import is_blocked, list_failing_addresses, list_failing_probes
+from console.cluster.service.requests import is_blocked, list_failing_addresses, list_failing_probes
 from console.cluster.snapshot import Finding, ProbeFailure, Result, Snapshot
 
 SECTION = "Requests"

@@ -11,9 +11,9 @@ from console.cluster.diagnoses.steps import (
     restore_server,
     start_subject,
 )
-from console.cluster.service.sight import is_silent
+from console.cluster.service.visibility import is_silent
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, Snapshot
-from console.cluster.text import count, form, grouped, listed
+from console.cluster.text import count, form, grouped, join_names
 
 SECTION = "Application servers and pools"
 
@@ -114,7 +114,7 @@ def server_drained(snapshot: Snapshot) -> Iterator[Finding]:
     for server in snapshot.app_servers:
         pools = server.known_pools
         if pools and all(pool.admin is not Admin.READY for pool in pools):
-            states = listed({str(pool.admin) for pool in pools})
+            states = join_names({str(pool.admin) for pool in pools})
             left = (
                 "unknown number of sessions left"
                 if server.sessions is None
@@ -137,7 +137,7 @@ def server_not_in_pool(snapshot: Snapshot) -> Iterator[Finding]:
     for server in snapshot.app_servers:
         missing = answering - {pool.balancer for pool in server.pools}
         if server.name in apps and missing:
-            says = f"{server.name} is in no backend of {listed(missing)}: it gets no traffic from there."
+            says = f"{server.name} is in no backend of {join_names(missing)}: it gets no traffic from there."
             yield warning(server.name, says, f"add-server {server.name}")
 
 
@@ -175,7 +175,7 @@ def only_backup_serving(snapshot: Snapshot) -> Iterator[Finding]:
         balancer, backend = where
         backups = standby(snapshot, where, entries)
         if backups and not _may_be_served(entries):
-            names, backup = listed(server.name for server, _ in backups), form(len(backups), "backup", "backups")
+            names, backup = join_names(server.name for server, _ in backups), form(len(backups), "backup", "backups")
             says = f"No regular server of {backend} on {balancer} is in service: clients are sent to {backup} {names}."
             yield critical(f"{balancer}/{backend}", says)
 
@@ -208,9 +208,9 @@ def last_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
             backups = tuple(server.name for server, _ in standby(snapshot, where, entries))
             alone.setdefault((serving, backups), []).append(f"{backend} on {balancer}")
     for (name, backups), backends in alone.items():
-        left = form(len(backups), f"backup {listed(backups)} is", f"backups {listed(backups)} are")
+        left = form(len(backups), f"backup {join_names(backups)} is", f"backups {join_names(backups)} are")
         loss = f"only {left} left" if backups else "service stops"
-        says = f"{name} is the only server known to be in service in {listed(backends)}: if it fails, {loss}."
+        says = f"{name} is the only server known to be in service in {join_names(backends)}: if it fails, {loss}."
         yield warning(name, says)
 
 
@@ -265,4 +265,4 @@ def _is_down(server: AppServer) -> bool:
 
 
 def _balancers(pools: list[PoolMember]) -> str:
-    return listed(pool.balancer for pool in pools)
+    return join_names(pool.balancer for pool in pools)

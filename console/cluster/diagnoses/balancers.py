@@ -7,7 +7,7 @@ from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, w
 from console.cluster.diagnoses.steps import (
     start_subject,
 )
-from console.cluster.service.probes import loses_clients
+from console.cluster.service.requests import loses_clients
 from console.cluster.snapshot import Finding, Health, Snapshot
 
 SECTION = "Load balancers"

@@ -12,7 +12,7 @@ from console.cluster.diagnoses.steps import (
 )
 from console.cluster.service.writes import needs_majority, refuses_connections, stalled_s
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
-from console.cluster.text import grouped, listed
+from console.cluster.text import grouped, join_names
 
 SECTION = "Members"
 _SERVING = (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
@@ -48,7 +48,9 @@ def member_down(snapshot: Snapshot) -> Iterator[Finding]:
         if member.health is Health.DOWN and not outside and not seen_up_by(snapshot, member):
             message = f"{member.name} is down{_because(member)}{_seen(member)}."
             if blocked and (waiting := [m.name for m in replica_set.members if m.sync_source == member.address]):
-                yield critical(member.name, f"{message} Writes wait: it is still the sync source of {listed(waiting)}.")
+                yield critical(
+                    member.name, f"{message} Writes wait: it is still the sync source of {join_names(waiting)}."
+                )
             else:
                 yield warning(member.name, message)
 

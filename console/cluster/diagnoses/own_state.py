@@ -6,9 +6,9 @@ from pathlib import Path
 from console.cluster.base.duration import span
 from console.cluster.base.freshness import awaited
 from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, warning
-from console.cluster.service.sight import is_cut_off, is_disturbed, is_silent
+from console.cluster.service.visibility import is_cut_off, is_disturbed, is_silent
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, Snapshot
-from console.cluster.text import listed
+from console.cluster.text import join_names
 
 SECTION = "This console"
 
@@ -54,7 +54,7 @@ def unread(snapshot: Snapshot) -> Iterator[Finding]:
         names.append(snapshot.replica_set.title)
     if not names:
         return
-    says = f"The state of {listed(names)} is unknown: there was no time to read it. Repeat the command."
+    says = f"The state of {join_names(names)} is unknown: there was no time to read it. Repeat the command."
     yield critical(snapshot.cluster, says)
 
 

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 
 from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, info, warning
 from console.cluster.snapshot import Admin, Finding, Health, PoolMember, Snapshot
-from console.cluster.text import grouped, listed
+from console.cluster.text import grouped, join_names
 
 SECTION = "Application servers and pools"
 
@@ -23,7 +23,7 @@ def drain_lost(snapshot: Snapshot) -> Iterator[Finding]:
         if lost:
             was_maint = any(entry.lost is Admin.MAINT for entry in lost)
             admin = Admin.MAINT if was_maint else Admin.DRAIN
-            who = listed(entry.balancer for entry in lost)
+            who = join_names(entry.balancer for entry in lost)
             says = (
                 f"{server.name} was in {admin} but takes traffic again in {places(lost)}, after a reload or restart "
                 f"of {who}. Run `{admin} {server.name}` to take it out of service again, or `ready {server.name}` "
@@ -41,7 +41,7 @@ def pool_membership(snapshot: Snapshot) -> Iterator[Finding]:
             having = {entry.balancer for entry in server.known_pools if entry.backend == backend}
             standing = {entry.balancer for entry in server.pools if entry.backend == backend}
             if lacking := {b.name for b in answering if backend in b.backends} - standing:
-                says = f"{server.name} is in {backend} on {listed(having)}, but not on {listed(lacking)}."
+                says = f"{server.name} is in {backend} on {join_names(having)}, but not on {join_names(lacking)}."
                 yield warning(server.name, says, f"add-server {server.name}")
 
 
@@ -70,8 +70,8 @@ def server_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
         if added:
             lines = dict.fromkeys(f"to backend {entry.backend}: {_line(snapshot, entry)}" for entry in added)
             says = (
-                f"{server.name} was added at run time: the next reload of {listed(entry.balancer for entry in added)} "
-                f"removes it. To keep it, add {'; '.join(lines)}"
+                f"{server.name} was added at run time: the next reload of "
+                f"{join_names(entry.balancer for entry in added)} removes it. To keep it, add {'; '.join(lines)}"
             )
             yield warning(server.name, says)
 
@@ -90,7 +90,9 @@ def server_only_in_config(snapshot: Snapshot) -> Iterator[Finding]:
             for server in pool.missing:
                 configured.setdefault(server, []).append(f"{pool.name} on {balancer.name}")
     for server, where in sorted(configured.items()):
-        says = f"{server} was deleted at run time, but is still configured in {listed(where)}: a reload adds it again."
+        says = (
+            f"{server} was deleted at run time, but is still configured in {join_names(where)}: a reload adds it again."
+        )
         yield info(server, says)
 
 
@@ -116,7 +118,7 @@ def weight_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
 
 def places(entries: Iterable[PoolMember]) -> str:
     """`app on lb1 and web on lb1`."""
-    return listed(f"{entry.backend} on {entry.balancer}" for entry in entries)
+    return join_names(f"{entry.backend} on {entry.balancer}" for entry in entries)
 
 
 def _line(snapshot: Snapshot, entry: PoolMember) -> str:

@@ -14,7 +14,7 @@ from console.cluster.diagnoses.steps import (
     start_voter,
 )
 from console.cluster.snapshot import Finding, Health, Member, ReplicaSet, Snapshot
-from console.cluster.text import are, count, grouped, listed
+from console.cluster.text import are, count, grouped, join_names
 
 SECTION = "Replica set"
 VOTING_S = 2.0
@@ -77,7 +77,7 @@ def two_primaries(snapshot: Snapshot) -> Iterator[Finding]:
     writable = [m for m in answering_members(snapshot.replica_set) if m.writable]
     primary = snapshot.replica_set.primary
     if primary and len(writable) > 1:
-        who = listed(f"{m.name} (term {m.term})" for m in writable)
+        who = join_names(f"{m.name} (term {m.term})" for m in writable)
         yield critical(
             snapshot.replica_set.title,
             f"{who} each accept writes as Primary. {primary.name} has the highest term and is the current Primary.",
@@ -221,7 +221,7 @@ def _describe_locked_votes(replica_set: ReplicaSet) -> str:
     locked = [member.name for member in replica_set.members if member.voting and member.up and member.backup_lock]
     if replica_set.voters_up - len(locked) >= replica_set.majority:
         return ""
-    return f"{listed(locked)} cannot vote while locked for a backup; run `db.fsyncUnlock()` there"
+    return f"{join_names(locked)} cannot vote while locked for a backup; run `db.fsyncUnlock()` there"
 
 
 def _votes(replica_set: ReplicaSet) -> str:

@@ -7,10 +7,9 @@ from console.cluster.base.freshness import reason_of
 from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, warning
 from console.cluster.diagnoses.pools import places
 from console.cluster.diagnoses.steps import add_spare_server, offer_action, restore_server, start_subject
-from console.cluster.service.probes import loses_clients
-from console.cluster.service.requests import fails_clients
+from console.cluster.service.requests import fails_clients, loses_clients
 from console.cluster.snapshot import Admin, Balancer, Fault, Finding, Health, PoolMember, Route, Snapshot, Traffic
-from console.cluster.text import count, form, listed
+from console.cluster.text import count, form, join_names
 
 SECTION = "Requests"
 NEARLY_FULL_SHARE = 0.8
@@ -123,7 +122,7 @@ def frontend_closed(snapshot: Snapshot) -> Iterator[Finding]:
             commands = "; ".join(f"enable frontend {name}" for name in names)
             message = (
                 f"{balancer.name} refuses clients on the disabled {form(len(names), 'frontend', 'frontends')} "
-                f"{listed(names)}. Send `{commands}` to its stats socket, or reload it."
+                f"{join_names(names)}. Send `{commands}` to its stats socket, or reload it."
             )
             yield (critical if harmful else warning)(balancer.name, message)
 
@@ -133,7 +132,7 @@ def frontend_full(snapshot: Snapshot) -> Iterator[Finding]:
     """A frontend has been at its own limit of connections, or that of the process, for 2 s: new clients wait."""
     for balancer in snapshot.balancers:
         if full := [frontend for frontend in balancer.facts.frontends if frontend.saturated]:
-            names, sessions = listed(route.name for route in full), sum(route.sessions or 0 for route in full)
+            names, sessions = join_names(route.name for route in full), sum(route.sessions or 0 for route in full)
             message = f"Frontend {names} on {balancer.name} is full with {count(sessions, 'connection')}"
             yield critical(balancer.name, f"{message}: new clients wait. {RAISE_LIMIT}")
 

@@ -9,7 +9,7 @@ from console.cluster.diagnoses.steps import (
     add_spare_server,
 )
 from console.cluster.snapshot import Finding, Health, Member, Snapshot
-from console.cluster.text import are, count, form, listed
+from console.cluster.text import are, count, form, join_names
 
 SECTION = "Requirements"
 APP_SERVERS = 2
@@ -101,7 +101,7 @@ def domains_declared(snapshot: Snapshot) -> Iterator[Finding]:
     nameless = [node.name for node in snapshot.nodes if not node.domain]
     if nameless:
         tables = form(len(nameless), "its [[nodes]] table", "their [[nodes]] tables")
-        says = f"No failure domain is set for {listed(nameless)}. Add `domain` to {tables}."
+        says = f"No failure domain is set for {join_names(nameless)}. Add `domain` to {tables}."
         yield warning(snapshot.cluster, says)
 
 
@@ -115,11 +115,11 @@ def separate_domains(snapshot: Snapshot) -> Iterator[Finding]:
     """Members do not share a failure domain, and application servers do not all share one."""
     for domain, names in _by_domain(_voting(snapshot)).items():
         if len(names) > 1:
-            says = f"{listed(names)} are all in {domain}: they may fail together."
+            says = f"{join_names(names)} are all in {domain}: they may fail together."
             yield warning(snapshot.replica_set.title, says)
     declared = {server.domain for server in snapshot.app_servers if server.domain}
     if len(declared) == 1 and len(snapshot.app_servers) > 1:
-        says = f"All application servers are in {listed(declared)}: they may fail together."
+        says = f"All application servers are in {join_names(declared)}: they may fail together."
         yield warning(snapshot.cluster, says)
 
 
@@ -136,7 +136,7 @@ def domain_loss(snapshot: Snapshot) -> Iterator[Finding]:
         left = replica_set.votes - len(names)
         if left < replica_set.majority:
             says = (
-                f"If {domain} fails ({listed(names)}), {left} of {replica_set.votes} votes "
+                f"If {domain} fails ({join_names(names)}), {left} of {replica_set.votes} votes "
                 f"{form(left, 'is', 'are')} left and {are(replica_set.majority)} needed: writes would stop."
             )
             yield warning(domain, says)
@@ -199,7 +199,7 @@ def monitoring(snapshot: Snapshot) -> Iterator[Finding]:
     """This console can read every host."""
     unseen = [node.name for node in snapshot.nodes if node.health is not Health.UP]
     if unseen:
-        says = f"This console cannot read the {form(len(unseen), 'host', 'hosts')} of {listed(unseen)}."
+        says = f"This console cannot read the {form(len(unseen), 'host', 'hosts')} of {join_names(unseen)}."
         yield info(snapshot.cluster, says)
 
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from console.cluster.diagnoses.finding import Rank, diagnosis, warning
 from console.cluster.snapshot import Finding, Snapshot
-from console.cluster.text import form, listed, whole
+from console.cluster.text import form, join_names, parse_digits
 
 SECTION = "Replica set"
 CONFIRM_SINCE = (7, 0)
@@ -32,7 +32,7 @@ def compatibility_version_behind(snapshot: Snapshot) -> Iterator[Finding]:
         f'`db.adminCommand({{setFeatureCompatibilityVersion: "{new}"{confirm}}})` on the Primary.'
     )
     if unknown := [member.name for member in members if not member.version]:
-        message += f" First check the version of {listed(unknown)}: the command cuts off older members."
+        message += f" First check the version of {join_names(unknown)}: the command cuts off older members."
     yield warning(snapshot.replica_set.title, message)
 
 
@@ -44,7 +44,8 @@ def version_end_of_life(snapshot: Snapshot) -> Iterator[Finding]:
     if ended and ended < snapshot.at.date():
         old = [member for member in members if member.end_of_life == ended]
         message = (
-            f"{listed(m.name for m in old)} {form(len(old), 'runs', 'run')} MongoDB {listed(m.version for m in old)}, "
+            f"{join_names(m.name for m in old)} {form(len(old), 'runs', 'run')} MongoDB "
+            f"{join_names(m.version for m in old)}, "
             f"whose series reached its end of life on {ended}: it gets no regular security fixes. Upgrade one series "
             "at a time, and raise the feature compatibility version after each."
         )
@@ -52,5 +53,5 @@ def version_end_of_life(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _series(version: str) -> tuple[int, int] | None:
-    major, minor = map(whole, f"{version}.".split(".")[:2])
+    major, minor = map(parse_digits, f"{version}.".split(".")[:2])
     return None if major is None or minor is None else (major, minor)

@@ -9,7 +9,7 @@ from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.service.writes import needs_majority, stalled_s
 from console.cluster.snapshot import Finding, Health, Rollback, Snapshot
-from console.cluster.text import count, listed
+from console.cluster.text import count, join_names
 
 SECTION = "Replica set"
 ROLLBACK_WARNS_FOR, ROLLBACK_SHOWN_FOR = timedelta(hours=1), timedelta(days=7)
@@ -127,6 +127,6 @@ def writes_rolled_back(snapshot: Snapshot) -> Iterator[Finding]:
 
 def _describe(rollback: Rollback) -> str:
     writes = "writes" if rollback.writes is None else count(rollback.writes, "write operation")
-    collections = f" on {listed(rollback.collections)}" if rollback.collections else ""
+    collections = f" on {join_names(rollback.collections)}" if rollback.collections else ""
     when = "at" if rollback.time_known else "since its start at"
     return f"rolled back {writes}{collections} {when} {format_time(rollback.at, 'minutes')}"

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.events.kinds import SERVING
-from console.cluster.merging.handover import gap_words
+from console.cluster.merging.elections import gap_words
 from console.cluster.snapshot import (
     AppServer,
     Balancer,

@@ -137,7 +137,7 @@ def _rank(change: "Change | Entry") -> int:
 
 def summary(parts: "tuple[Part, ...]") -> "Part":
     """The change that describes the event best, with all places where it happened."""
-    from console.cluster.text import listed
+    from console.cluster.text import join_names
 
     first = min(parts, key=_rank)
     same = [part for part in parts if (part.kind, part.after) == (first.kind, first.after)]
@@ -146,6 +146,6 @@ def summary(parts: "tuple[Part, ...]") -> "Part":
     if first.kind not in PLACES or len(same) < 2:
         return first
     places = [part.subject.split("/") for part in same]
-    name, where = places[0][-1], listed(place[0] for place in places)
+    name, where = places[0][-1], join_names(place[0] for place in places)
     says = f"{name} {PLACES[first.kind]} {first.after} on {where}, was {first.before}"
     return replace(first, subject=name, says=says)

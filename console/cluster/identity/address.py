@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from ipaddress import IPv6Address, ip_address
 
-from console.cluster.text import whole
+from console.cluster.text import parse_digits
 
 Resolved = Mapping[str, frozenset[str]]
 """The IP addresses of each host name, resolved here; names that were not resolved are missing."""
@@ -16,7 +16,7 @@ LOCAL: Resolved = {"localhost": frozenset({"127.0.0.1", "::1"})}
 def split(address: str) -> tuple[str, int | None]:
     """Host and port of `host`, `host:port` or `[ipv6]:port`."""
     host, colon, port = address.rpartition(":")
-    if colon and (number := whole(port)) is not None and (":" not in host or host.endswith("]")):
+    if colon and (number := parse_digits(port)) is not None and (":" not in host or host.endswith("]")):
         return host.strip("[]"), number
     return address.strip("[]"), None
 

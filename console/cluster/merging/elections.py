@@ -1,6 +1,9 @@
-"""Counts recent elections: a replica set with repeated elections must not be changed."""
+"""Counts recent elections, and measures how long the replica set was without a Primary."""
 
 from collections import deque
+
+from console.cluster.snapshot import ReplicaSet
+from console.cluster.views import MemberView
 
 LATELY_S = 60.0
 
@@ -23,3 +26,36 @@ class Elections:
     def lately(self, now_s: float) -> int:
         """How many terms began in the last LATELY_S."""
         return sum(now_s - began_s <= LATELY_S for began_s in self._began_s)
+
+
+class Handovers:
+    """Measures the time between the last report of the old Primary and the first one of the new Primary."""
+
+    def __init__(self) -> None:
+        self._leading: frozenset[str] = frozenset()
+        """The addresses that accept writes."""
+        self._ended_s: float | None = None
+        self._newest: tuple[int | None, float] | None = None
+        """(term, seconds without a Primary before it)."""
+
+    def hear(self, view: MemberView, at_s: float) -> None:
+        """Record a member's report, at a second of the monotonic clock."""
+        before, itself = self._leading, {view.address}
+        self._leading = before | itself if view.itself.writable else before - itself
+        if before and not self._leading:
+            self._ended_s = at_s
+        elif not before and self._leading and self._ended_s is not None:
+            self._newest = (view.itself.term, max(0.0, at_s - self._ended_s))
+        elif before and self._leading - before:
+            self._newest = (view.itself.term, 0.0)  # it reported before the old one stepped down
+
+    def gap_s(self, term: int | None) -> float | None:
+        """Seconds without a Primary before that of this term; None when the handover was not seen."""
+        return self._newest[1] if self._newest and self._newest[0] == term else None
+
+
+def gap_words(replica_set: ReplicaSet) -> str:
+    """The end of a sentence: how long there was no Primary before; empty when that was not seen."""
+    if replica_set.gap_s is None:
+        return ""
+    return f"; no Primary for {replica_set.gap_s * 1000:.0f} ms as seen from here"

@@ -10,8 +10,18 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.identity import Nodes, Roster, roster
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.observed import Known, Observed, known
-from console.cluster.snapshot import Health, Member, MemberState, Node, PeerView, ReplicaSet, ServiceState, SetFacts
-from console.cluster.views import MemberConfig, MemberView
+from console.cluster.snapshot import (
+    Health,
+    Member,
+    MemberState,
+    Node,
+    PeerView,
+    ReplicaSet,
+    ServiceState,
+    SetFacts,
+    SpareMember,
+)
+from console.cluster.views import MemberConfig, MemberView, SpareView
 
 
 class _Witness(Immutable, kw_only=True):
@@ -251,3 +261,18 @@ def _lag_s(own: _Witness | None, judge: _Witness | None, seen: Sequence[tuple[_W
     if opinion is None:
         return own.view.itself.lag_s if own and own.answers else None
     return opinion.lag_s if opinion.health is Health.UP else None
+
+
+def spare_members(
+    layout: Layout, looks: Mapping[str, Observed[SpareView]], members: Roster, now_s: float
+) -> tuple[SpareMember, ...]:
+    """Every spare node with the role `member` that is not in the configuration."""
+    joined = {node.name for node in members.nodes.values()}
+    spares = (node for node in layout.role("member") if node.spare and node.name not in joined)
+    return tuple(_spare(node, looks.get(node.name), layout.stale_after_s, now_s) for node in spares)
+
+
+def _spare(node: NodeLine, look: Observed[SpareView] | None, stale_after_s: float, now_s: float) -> SpareMember:
+    itself = look.view.itself if look else SpareMember(name=node.name, address=node.address)
+    now = known(look, itself.health, itself.reason, now_s, stale_after_s)
+    return replace(itself, name=node.name, domain=node.domain, health=now.health, reason=now.reason, age_s=now.age_s)

@@ -10,7 +10,7 @@ from console.cluster.base.once import once
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.observed import Observed, known, split
 from console.cluster.snapshot import Health, Member, Node, ServiceState
-from console.cluster.text import listed
+from console.cluster.text import join_names
 from console.cluster.views import HostView, ServiceView, SizeView
 
 HOST_STALE_AFTER_S = 60.0
@@ -91,7 +91,7 @@ def _merged(line: NodeLine, seen: Seen, hosted: Sequence[str], now_s: float, lim
     host, service, size = seen
     node = _node(line, host, now_s, limit_s)
     if others := [name for name in hosted if name != line.name]:
-        node = replace(node, cpus_used=None, cpus_used_reason=f"its host also runs {listed(others)}")
+        node = replace(node, cpus_used=None, cpus_used_reason=f"its host also runs {join_names(others)}")
     return _sized(_served(node, service, now_s, limit_s), size, now_s, limit_s)
 
 

@@ -12,17 +12,14 @@ from console.cluster.diagnoses import diagnose
 from console.cluster.history.samples import History, Sample
 from console.cluster.identity import Nodes, Resolved, pools
 from console.cluster.layout import Layout
-from console.cluster.merging.elections import Elections
-from console.cluster.merging.handover import Handovers
+from console.cluster.merging.elections import Elections, Handovers
 from console.cluster.merging.lease import lease_of
-from console.cluster.merging.members import explained, replica_set
+from console.cluster.merging.members import explained, replica_set, spare_members
 from console.cluster.merging.nodes import Nodes as MergedNodes
 from console.cluster.merging.nodes import with_data_disks
 from console.cluster.merging.pool_reads import PoolReads
 from console.cluster.merging.pools import AppServers, Lost, PoolPlace, balancers, drop_outdated, entries, kept_lost
-from console.cluster.merging.returns import Returns
-from console.cluster.merging.spares import spare_members
-from console.cluster.merging.stability import Stability
+from console.cluster.merging.stability import Returns, Stability
 from console.cluster.observed import Latest, Observed, source
 from console.cluster.service.requests import judge_requests
 from console.cluster.service.writes import judge_writes

@@ -1,11 +1,11 @@
-"""Keeps an application server that fails again and again out of the count until it has been healthy for a while."""
+"""Remembers which application servers fail again and again, and when each member came back."""
 
 from collections import deque
 
 from msgspec.structs import replace
 
 from console.cluster.snapshot import Health
-from console.cluster.views import HealthView
+from console.cluster.views import HealthView, MemberView
 
 FAILURES = 3
 WITHIN_S = 60.0
@@ -30,3 +30,25 @@ class Stability:
             if len(failed_s) == FAILURES and at_s - failed_s[0] <= WITHIN_S:
                 return replace(view, health=Health.DOWN, reason=f"unstable: {FAILURES} failures within a minute")
         return view
+
+
+class Returns:
+    """A member that was paused does not know that, and reports that it has seen its peers all the time."""
+
+    def __init__(self) -> None:
+        self._processes: dict[str, str | None] = {}
+        """By address, the process that answered the latest read; None if none did."""
+        self._returned_s: dict[str, float] = {}
+
+    def limit_uptimes(self, view: MemberView, at_s: float) -> MemberView:
+        """The view at a second of the monotonic clock, with no peer seen for longer than the member is back."""
+        if not view.asked:
+            return view
+        process = view.itself.process_id if view.itself.health is Health.UP else None
+        if self._processes.setdefault(view.address, process) != process:
+            self._processes[view.address], self._returned_s[view.address] = process, at_s
+        if view.address not in self._returned_s:
+            return view
+        back_s = at_s - self._returned_s[view.address]
+        peers = (replace(peer, up_s=min(peer.up_s, back_s)) if peer.up_s else peer for peer in view.peers)
+        return replace(view, peers=tuple(peers))

@@ -7,9 +7,23 @@ from msgspec.structs import replace
 from console.cluster.analysis.serving import alike, pools_known, serving_in
 from console.cluster.base.freshness import NOT_LOOKED_AT, awaited
 from console.cluster.service.meter import MIN_REQUESTS
-from console.cluster.service.probes import list_failing_addresses
-from console.cluster.snapshot import Answer, Balancer, Fault, Health, PoolMember, Probe, Result, Route, Snapshot
-from console.cluster.text import count, listed
+from console.cluster.service.visibility import is_cut_off, is_disturbed
+from console.cluster.snapshot import (
+    Answer,
+    Balancer,
+    Fault,
+    Health,
+    PoolMember,
+    Probe,
+    ProbeFailure,
+    Result,
+    Route,
+    Snapshot,
+)
+from console.cluster.text import count, join_names
+
+MIN_CLIENT_REQUESTS_PER_S = 2.0
+"""Fewer answers than this, beside those of its own probes, may all be for other consoles and for monitoring."""
 
 
 def judge_requests(snapshot: Snapshot) -> Answer:
@@ -51,11 +65,11 @@ def _judge_states(snapshot: Snapshot) -> Iterator[Answer]:
         result = Result.PARTLY if _has_current_success(balancers) else Result.NO
         yield _make_answer(result, "no load balancer accepts new clients on all its frontends", balancers)
     elif full := [b.name for b in balancers if any(route.saturated for route in b.facts.frontends)]:
-        yield _make_answer(Result.PARTLY, f"new clients wait at {listed(full)}", balancers)
+        yield _make_answer(Result.PARTLY, f"new clients wait at {join_names(full)}", balancers)
     counts = serving_in(snapshot)
     if empty := [where for where, serving in counts.items() if not serving and _has_no_server(snapshot, *where)]:
         everywhere = len(empty) == len(counts) and all(b.health is not Health.UNKNOWN for b in balancers)
-        evidence = f"no server of {listed(backend for _, backend in empty)} is in service"
+        evidence = f"no server of {join_names(backend for _, backend in empty)} is in service"
         yield _make_answer(Result.NO if everywhere else Result.PARTLY, evidence, balancers)
 
 
@@ -102,7 +116,7 @@ def _find_success(snapshot: Snapshot) -> Answer:
     unseen = {b.name for b in snapshot.balancers if b.health is not Health.UP or not b.accepts_clients} - probed
     if unseen and "" not in probed:
         unread = any(map(awaited, snapshot.balancers))
-        return Answer(evidence=NOT_LOOKED_AT if unread else f"what the clients of {listed(unseen)} get is unknown")
+        return Answer(evidence=NOT_LOOKED_AT if unread else f"what the clients of {join_names(unseen)} get is unknown")
     balancers = [balancer for balancer in snapshot.balancers if balancer.health is Health.UP]
     backends = [route for balancer in balancers for route in balancer.facts.backends if route.counts_answers]
     traffic = [route.traffic for route in backends if route.traffic and route.requests_s is not None]
@@ -115,7 +129,7 @@ def _find_success(snapshot: Snapshot) -> Answer:
         return _make_answer(Result.YES, evidence, balancers, f"{rate:.0f}/s" if rate >= 1 else "")
     if probes := [probe for probe in snapshot.probes if probe.result is Result.YES]:
         figure = f"{max(probe.latency_ms or 0.0 for probe in probes):.0f} ms"
-        return _make_answer(Result.YES, f"probes get answers from {listed(p.name for p in probes)}", probes, figure)
+        return _make_answer(Result.YES, f"probes get answers from {join_names(p.name for p in probes)}", probes, figure)
     reason = "too few requests were counted" if backends else "the load balancers do not count answers"
     if not balancers:
         reason = "the cluster file has no load balancer"
@@ -137,3 +151,36 @@ def _has_current_success(balancers: Iterable[Balancer]) -> bool:
 def _make_answer(result: Result, evidence: str, sources: Iterable[Balancer | Probe], figure: str = "") -> Answer:
     age_s = max((source.age_s for source in sources if source.age_s is not None), default=None)
     return Answer(result=result, evidence=evidence, figure=figure, age_s=age_s)
+
+
+def list_failing_probes(snapshot: Snapshot) -> list[Probe]:
+    """The probes that fail for a reason outside this machine and its network."""
+    failing = [probe for probe in snapshot.probes if probe.failure and not is_blocked(probe, snapshot)]
+    if failing and (is_cut_off(snapshot) or is_disturbed(snapshot)):
+        return [probe for probe in failing if probe.failure is not ProbeFailure.UNREACHED]
+    return failing
+
+
+def list_failing_addresses(snapshot: Snapshot) -> list[Probe]:
+    """The failing probes that clients depend on: with a working address of the site, not those of load balancers."""
+    site_answers = any(not probe.balancer and probe.result is Result.YES for probe in snapshot.probes)
+    return [probe for probe in list_failing_probes(snapshot) if not (probe.balancer and site_answers)]
+
+
+def loses_clients(balancer: str, snapshot: Snapshot) -> bool:
+    """Whether an address fails that may lead to this load balancer."""
+    return any(probe.balancer in ("", balancer) for probe in list_failing_addresses(snapshot))
+
+
+def is_blocked(probe: Probe, snapshot: Snapshot) -> bool:
+    """The probe gets no answer at all, while the counters show that clients are served at its address."""
+    if probe.failure is not ProbeFailure.UNREACHED or probe.result is not Result.NO:
+        return False
+    # The counted clients may all use another address that leads to the same load balancers.
+    if any(other.balancer == probe.balancer and other.result is Result.YES for other in snapshot.probes):
+        return False
+    facts = [balancer.facts for balancer in snapshot.balancers if probe.balancer in ("", balancer.name)]
+    if any(route.blocked or route.fault for fact in facts for route in (*fact.frontends, *fact.backends)):
+        return False
+    served = sum(route.traffic.succeeded_per_s for fact in facts for route in fact.backends if route.traffic)
+    return served - sum(other.traffic.succeeded_per_s for other in snapshot.probes) >= MIN_CLIENT_REQUESTS_PER_S

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from console.cluster.analysis.redundancy import quorum
 from console.cluster.analysis.write_concern import unmet_reason
 from console.cluster.base.duration import span
-from console.cluster.service.sight import is_disturbed
+from console.cluster.service.visibility import is_disturbed
 from console.cluster.snapshot import Answer, Health, Member, MemberState, ReplicaSet, Result, Snapshot
 
 STALLED_S = 5.0

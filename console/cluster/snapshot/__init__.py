@@ -3,10 +3,9 @@
 Ages and other values that change all the time are not compared, so equal snapshots cause no redraw.
 """
 
+from console.cluster.snapshot.cluster import Approval, Bar, Finding, Hold, Lease, SetChange, Snapshot, Tolerates
 from console.cluster.snapshot.entries import Entries, renewed, state_of
-from console.cluster.snapshot.load import Load, ServerLoad
 from console.cluster.snapshot.node import Node, Size
-from console.cluster.snapshot.picture import Approval, Bar, Finding, Hold, Lease, SetChange, Snapshot, Tolerates
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer, PoolMember, WrittenLine, all_sessions
 from console.cluster.snapshot.replica_set import (
     Connections,
@@ -22,8 +21,8 @@ from console.cluster.snapshot.replica_set import (
     WriteProbe,
 )
 from console.cluster.snapshot.service import Answer, ConsoleState, Result, Service
-from console.cluster.snapshot.traffic import BalancerFacts, Fault, Probe, ProbeFailure, Route, Traffic
-from console.cluster.snapshot.words import Admin, Health, MemberState, ServiceState, Severity
+from console.cluster.snapshot.states import Admin, Health, MemberState, ServiceState, Severity
+from console.cluster.snapshot.traffic import BalancerFacts, Fault, Load, Probe, ProbeFailure, Route, ServerLoad, Traffic
 
 __all__ = [
     "Admin",

@@ -3,7 +3,7 @@
 from typing import Any
 
 from console.cluster.base.immutable import Immutable, Uncompared
-from console.cluster.snapshot.words import Health, ServiceState
+from console.cluster.snapshot.states import Health, ServiceState
 
 
 class Size(Immutable, kw_only=True):

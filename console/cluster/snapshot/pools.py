@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 
 from console.cluster.base.immutable import Immutable, Uncompared
+from console.cluster.snapshot.states import Admin, Health
 from console.cluster.snapshot.traffic import BalancerFacts, Fault, Traffic
-from console.cluster.snapshot.words import Admin, Health
 
 
 class PoolMember(Immutable, kw_only=True):

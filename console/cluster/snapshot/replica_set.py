@@ -3,7 +3,7 @@
 from datetime import date, datetime
 
 from console.cluster.base.immutable import Immutable, Uncompared
-from console.cluster.snapshot.words import Health, MemberState
+from console.cluster.snapshot.states import Health, MemberState
 
 
 class PeerView(Immutable, kw_only=True):

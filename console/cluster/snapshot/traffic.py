@@ -1,4 +1,4 @@
-"""The evidence on requests: what the load balancers count, and what probes get."""
+"""The evidence on requests: what the load balancers count, what probes get, and the peak load."""
 
 from datetime import datetime
 from enum import StrEnum
@@ -108,3 +108,33 @@ class Probe(Immutable, kw_only=True):
     sent: Uncompared[int] = 0
     """Requests since this console started."""
     age_s: Uncompared[float | None] = None
+
+
+class ServerLoad(Immutable, kw_only=True):
+    """The highest load seen on one application server."""
+
+    server: str
+    peak_requests_s: float | None = None
+    """None if no rate was seen."""
+    peak_sessions: int | None = None
+    """None if it was never known."""
+
+
+class Load(Immutable, kw_only=True):
+    """The load of all load balancers together while this console was running."""
+
+    over_s: float = 0.0
+    """Seconds of observation; a peak over a few seconds is not reliable."""
+    requests_s: float | None = None
+    """Now; None until there are two reads."""
+    errors_s: float | None = None
+    peak_requests_s: float | None = None
+    peak_sessions: int | None = None
+    """The highest number at once, read every few seconds; None if it was never known."""
+    servers: tuple[ServerLoad, ...] = ()
+
+    @property
+    def peak_of_one_s(self) -> float | None:
+        """The highest requests per second seen on one server."""
+        seen = [one.peak_requests_s for one in self.servers if one.peak_requests_s is not None]
+        return max(seen, default=None)

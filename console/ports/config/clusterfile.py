@@ -13,12 +13,11 @@ from console.cluster.layout import BalancerLine, Layout, NodeLine
 from console.cluster.text import cleaned
 from console.ports.plugins import Context, PluginError, Plugins
 from console.ports.secrets import Secret, resolve
-from console.ports.system.bounded import head
 from console.ports.system.error import OperatorError
-from console.ports.system.permissions import changeable_by_anyone
+from console.ports.system.files import changeable_by_anyone, read_limited
 from console.ports.system.query_secrets import find_query_secrets
 from console.ports.toml.decode import Mistake, convert
-from console.ports.toml.textfile import decoded, parsed
+from console.ports.toml.textfile import decode_text, parsed
 
 if TYPE_CHECKING:
     from console.ports.protocols import Shells
@@ -130,7 +129,7 @@ class ClusterFile:
         try:
             if insecure := changeable_by_anyone(path):
                 raise ClusterFileError(f"{path} names commands to execute, but {insecure}")
-            text = decoded(head(path, SIZE_LIMIT_BYTES))
+            text = decode_text(read_limited(path, SIZE_LIMIT_BYTES))
         except OSError as error:
             raise ClusterFileError(f"cluster file {path} cannot be read: {error.strerror}") from None
         except ValueError as error:
@@ -142,7 +141,7 @@ class ClusterFile:
     def has_changed(self) -> bool:
         """Whether the file now has another text than when it was read; a file that is missing for a moment has not."""
         try:
-            return bool(self._text) and decoded(head(self.path, SIZE_LIMIT_BYTES)) != self._text
+            return bool(self._text) and decode_text(read_limited(self.path, SIZE_LIMIT_BYTES)) != self._text
         except OSError:
             return False
         except ValueError:

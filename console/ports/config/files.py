@@ -6,13 +6,12 @@ from base64 import b64decode
 from collections.abc import Sequence
 from pathlib import Path
 
-from console.cluster.text import clean, whole
+from console.cluster.text import clean, parse_digits
 from console.ports.protocols import Shell, ShellError
-from console.ports.protocols.written import Unread
-from console.ports.system.bounded import head
-from console.ports.toml.textfile import MARKS, TextError, decoded
+from console.ports.protocols.written import CONFIG_LIMIT_BYTES, Unread
+from console.ports.system.files import read_limited
+from console.ports.toml.textfile import MARKS, TextError, decode_text
 
-LIMIT_BYTES = 4 * 2**20
 MATCHING = 'IFS=; for file in $1; do if [ -f "$file" ]; then printf "%s\\n" "$file"; fi; done'
 """Unquoted, `$1` is only matched against file names: nothing in it is run, and it is not split at spaces."""
 PART = 'exec <"$1" || exit; tail -c "+$2" | head -c "$3" | base64'
@@ -20,7 +19,7 @@ PART = 'exec <"$1" || exit; tail -c "+$2" | head -c "$3" | base64'
 PART_BYTES = 180_000
 """Shells return at most 256 KiB, and base64 needs a third more."""
 COPY_IT = "copy it to this machine, and give the path of the copy"
-TOO_LARGE = f"larger than {LIMIT_BYTES // 1024} KiB: check that this is the right file, or shorten it"
+TOO_LARGE = f"larger than {CONFIG_LIMIT_BYTES // 1024} KiB: check that this is the right file, or shorten it"
 MENDS = {
     "No such file or directory": "check the path on that host",
     "Permission denied": f"make it readable for this user there, or {COPY_IT}",
@@ -36,7 +35,7 @@ class LocalFiles:
     async def read(self, path: str) -> str:
         """All of one. Raises Unread."""
         try:
-            raw = await asyncio.to_thread(head, Path(path), LIMIT_BYTES)
+            raw = await asyncio.to_thread(read_limited, Path(path), CONFIG_LIMIT_BYTES)
         except OSError as error:
             raise Unread(f"{path} cannot be read: {error.strerror}") from None
         except ValueError as error:
@@ -58,10 +57,10 @@ class RemoteFiles:
 
     async def read(self, path: str) -> str:
         """All of one. Raises Unread."""
-        size = whole((await self._said(path, "stat", "-L", "-c", "%s", "--", path)).strip())
+        size = parse_digits((await self._said(path, "stat", "-L", "-c", "%s", "--", path)).strip())
         if size is None:
             raise Unread(f"{path} on {self.host} cannot be read: `stat` printed no size there; {COPY_IT}")
-        if size > LIMIT_BYTES:
+        if size > CONFIG_LIMIT_BYTES:
             raise Unread(f"{path} on {self.host}: {TOO_LARGE}")
         raw = bytearray()
         while len(raw) < size:
@@ -101,7 +100,7 @@ def _text(path: str, raw: bytes) -> str:
     """Raises Unread. Bytes that are not UTF-8 are replaced: load balancers accept them in comments and texts."""
     if b"\0" in raw or any(raw.startswith(mark) for mark, _ in MARKS):
         try:
-            return decoded(raw)
+            return decode_text(raw)
         except TextError as error:
             raise Unread(f"{path}: {error}") from None
     return re.sub("\r\n?", "\n", raw.decode("utf-8", "replace"))

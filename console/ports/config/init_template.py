@@ -10,7 +10,7 @@ from urllib.parse import unquote_plus
 from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
-from console.cluster.text import listed
+from console.cluster.text import join_names
 from console.ports.config.init_machines import Machine, group_servers
 from console.ports.protocols.written import WrittenBalancer, WrittenServer, WrittenSet
 from console.ports.system.query_secrets import mask_query, split_query
@@ -114,7 +114,7 @@ class InitTemplate:
         for name, _, balancer in self.balancers:
             other = [s.name for s in balancer.servers if s.check.path and s.check != written[s.address, s.port]]
             if other:
-                yield f"{name} checks {listed(other[:3])} differently from another load balancer: check `health`"
+                yield f"{name} checks {join_names(other[:3])} differently from another load balancer: check `health`"
 
 
 def text_of(begun: InitTemplate) -> str:

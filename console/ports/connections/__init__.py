@@ -5,10 +5,9 @@ from collections.abc import AsyncGenerator
 from functools import partial
 from pathlib import Path
 
-from console.ports.connections.balancers import servers_and_balancers
+from console.ports.connections.balancers import servers_and_balancers, try_probes
 from console.ports.connections.file import Found, JournalCheck, named_secrets, resolved, try_journal, writable
 from console.ports.connections.hosts import hosts
-from console.ports.connections.probes import try_probes
 from console.ports.connections.replica_set import replica_set
 from console.ports.connections.row import Row, Trial, TrialResult
 from console.ports.plugins import Plugins

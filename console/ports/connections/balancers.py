@@ -1,18 +1,27 @@
-"""Application servers, load balancers and journal copies in the connection test."""
+"""Application servers, load balancers, probes and journal copies in the connection test."""
 
 from collections.abc import Iterable
 from functools import partial
 
+from console.cluster.base.times import format_date
 from console.cluster.identity import Nodes, pools, split
 from console.cluster.layout import NodeLine
-from console.cluster.snapshot import Health
+from console.cluster.snapshot import Health, ProbeFailure
 from console.cluster.views import BalancerView
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.row import LOOK_AT_IT, Failed, Skipped, Trial, Tries
 from console.ports.instances import PluginInstances
+from console.ports.prober import Prober
 from console.ports.protocols import BalancerPort, HealthCheck, JournalCopy, NotKept, ReadsBack
 
 WRONG_PATH = "Correct `path` in the [health] table, or read the log of the server"
+FIXES = {
+    ProbeFailure.ERROR: "The address answers with an error: run `watchkeeper check` for the cause",
+    ProbeFailure.EXPIRED: "Renew the certificate of this address",
+}
+UNREACHED_FIX = (
+    "Check `url` of the probe, and for https `host` and `ca_file`. Remove the probe if this machine may not connect"
+)
 
 
 def servers_and_balancers(trial: Trial, file: ClusterFile, reach: PluginInstances) -> list[Tries]:
@@ -109,3 +118,17 @@ async def _readable(port: JournalCopy) -> str:
     except NotKept as why:
         raise Failed(str(why), otherwise="Correct its [[journal]] table") from None
     return "can be read back"
+
+
+def try_probes(trial: Trial, reach: PluginInstances) -> list[Tries]:
+    """One test for each probe."""
+    return [trial.one_by_one(prober.unmeasured.name, {"probe": partial(_request, prober)}) for prober in reach.probers]
+
+
+async def _request(prober: Prober) -> str:
+    reply = await prober.port.look()
+    if reply.failure:
+        raise Failed(reply.reason, FIXES.get(reply.failure, UNREACHED_FIX))
+    latency = "" if reply.latency_ms is None else f" in {reply.latency_ms:.0f} ms"
+    expiry = reply.certificate_expires_at
+    return f"answered{latency}" + (f"; certificate valid until {format_date(expiry)}" if expiry else "")

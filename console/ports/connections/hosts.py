@@ -6,12 +6,12 @@ import time
 from collections.abc import Mapping
 from functools import partial
 
-from console.cluster.text import whole
+from console.cluster.text import parse_digits
 from console.ports.connections.row import Attempt, Failed, Skipped, Trial, TrialResult, Tries
 from console.ports.inspection.hosts import Hops, forbidden, hops, round_trip_ms
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Route, Shell, ShellError, Shells, TrustsHosts
-from console.ports.system.resolver import connect
+from console.ports.system.resolver import open_connection
 
 CLOCK_LIMIT_S = 3.0
 """Clocks further apart make logs hard to compare and leases unreliable."""
@@ -80,7 +80,7 @@ async def _resolves(address: str) -> str:
 
 async def _listens(address: str, port: int) -> str:
     try:
-        _, writer = await connect(address, port)
+        _, writer = await open_connection(address, port)
     except OSError as error:
         says = "connection refused" if isinstance(error, ConnectionRefusedError) else error.strerror or str(error)
         raise Failed(f"port {port} of {address}: {says}", otherwise="Check the firewalls in between") from None
@@ -114,7 +114,7 @@ async def _login(shell: Shell) -> str:
 
 async def _clock(shell: Shell) -> str:
     asked_s = time.time()
-    said = whole((await shell.run(["date", "+%s"])).stdout.strip())
+    said = parse_digits((await shell.run(["date", "+%s"])).stdout.strip())
     if said is None:
         raise Skipped("not tested: `date +%s` prints no time there")
     off_s = said + 0.5 - (asked_s + time.time()) / 2

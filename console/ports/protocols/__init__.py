@@ -17,13 +17,13 @@ from console.ports.protocols.balancer import (
     SetsWeight,
 )
 from console.ports.protocols.errors import MALFORMED, Refused, ShellError, Unclear
-from console.ports.protocols.health import HealthCheck, TellsSizing
+from console.ports.protocols.health import HealthCheck, ProbePort, ProbeReply, TellsSizing
 from console.ports.protocols.host import Completed, HostFacts, HostKey, Route, Shell, Shells, TrustsHosts
+from console.ports.protocols.inspection import ExplainsLog, Level, LogRecord, RawDocument, TellsLog, TellsRaw
 from console.ports.protocols.journal import CopiedRecord, Forked, JournalCopy, NotKept, ReadsBack
 from console.ports.protocols.lease import Claim, Holder, KeepsLease, LeaseState, LeaseStore
 from console.ports.protocols.node import Closes, ServicePort, SizePort, Verb
 from console.ports.protocols.permissions import Permission, TellsPermissions, Use
-from console.ports.protocols.probe import ProbePort, ProbeReply
 from console.ports.protocols.replica_set import (
     Freezes,
     LooksAtSpares,
@@ -34,7 +34,6 @@ from console.ports.protocols.replica_set import (
     StepsDown,
     TellsRights,
 )
-from console.ports.protocols.telling import ExplainsLog, Level, LogRecord, RawDocument, TellsLog, TellsRaw
 
 __all__ = [
     "MALFORMED",

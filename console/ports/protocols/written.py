@@ -5,6 +5,9 @@ from typing import Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
 
+CONFIG_LIMIT_BYTES = 4 * 2**20
+"""The largest configuration of a load balancer that is read."""
+
 
 class WrittenCheck(Immutable, kw_only=True):
     """The health check of a server, as its load balancer does it."""

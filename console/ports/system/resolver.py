@@ -58,7 +58,7 @@ class Resolver:
             answer.set_result(found)
 
 
-async def connect(host: str, port: int, **options: Any) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+async def open_connection(host: str, port: int, **options: Any) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
     """As `asyncio.open_connection`; also with several addresses, the error shows whether one of them refused."""
     try:
         return await asyncio.open_connection(host, port, **options)

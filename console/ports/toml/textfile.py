@@ -43,7 +43,7 @@ class TextError(ValueError):
     """A file is not readable text; the message names the line and the fix."""
 
 
-def decoded(content: bytes, *, comments: str = "#") -> str:
+def decode_text(content: bytes, *, comments: str = "#") -> str:
     """The text of a file: UTF-8 or UTF-16, with LF at the ends of its lines. Raises TextError.
 
     Comments may be in an older encoding, because they have no effect.
@@ -119,10 +119,10 @@ def _hint(text: str, error: str) -> str:
     number = min(int(found[1]), len(lines)) if found else len(lines)
     if lines[number - 1].startswith("```"):
         return "; delete this line, which is no part of the file"
-    says = replacement(lines[number - 1]) or fix(lines, number)
+    says = suggest_replacement(lines[number - 1]) or fix(lines, number)
     return f"; {says}" if says else ""
 
 
-def replacement(text: str) -> str:
+def suggest_replacement(text: str) -> str:
     """What to replace in a text with a character that word processors and web pages put there; empty: none has one."""
     return next((f"replace {says.format(one)}" for one, says in REPLACED.items() if one in text), "")

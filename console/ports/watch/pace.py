@@ -30,7 +30,7 @@ class Pace:
         return self.every_s if time.monotonic() - self._changed_s < RECENT_S else self.calm_s
 
 
-def state_of(view: View) -> object:
+def strip_measurements(view: View) -> object:
     """A view without the numbers that change all the time, such as sessions and lag."""
     match view:
         case BalancerView():

@@ -18,9 +18,8 @@ from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ReplicaSetPort
 from console.ports.watch import names
-from console.ports.watch.attention import Attention
-from console.ports.watch.balancer_checks import BalancerChecks
-from console.ports.watch.pace import state_of
+from console.ports.watch.attention import Attention, BalancerChecks
+from console.ports.watch.pace import strip_measurements
 from console.ports.watch.source import Source, make_probe_source, sources
 from console.ports.watch.starvation import TICK_S, Pulse, Starvation
 
@@ -303,7 +302,7 @@ class Watch:
         if changed:
             if isinstance(view, BalancerView):
                 view = self._board.balancers.get(view.balancer, view)  # with its faults
-            before, now = self._states.get(source_of(view)), state_of(view)
+            before, now = self._states.get(source_of(view)), strip_measurements(view)
             self._states[source_of(view)], changed = now, now != before
             if changed:
                 self._attention.wake()

@@ -12,9 +12,9 @@ from console.change.engine.run import Confirmation
 from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput
-from console.tui.widgets.parts import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.styled_text import WARN, Cell, line, paragraph
 from console.tui.widgets.text_field import TextField
-from console.tui.widgets.words import WARN, Cell, line, paragraph
 
 
 class ConfirmDialog(ModalScreen[Confirmation | None]):

@@ -21,10 +21,10 @@ from console.tui.screens.dashboard.text import titled
 from console.tui.screens.text import TextScreen
 from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
-from console.tui.widgets.parts import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
+from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, QUIET, STRONG, UP, Cell, heading, line, paragraph
 from console.tui.widgets.table import Table
-from console.tui.widgets.words import CHANGING, DOWN, OFF, QUIET, STRONG, UP, Cell, heading, line, paragraph
 
 VERDICT = {
     TrialResult.FAILED: Cell("■ failed", DOWN),

@@ -17,11 +17,11 @@ from console.tui.feed import Feed
 from console.tui.screens.dashboard.text import titled
 from console.tui.screens.verdict import VerdictLine, evidence_lines
 from console.tui.view import View
-from console.tui.widgets.parts import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
+from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, UP, WARN, Cell, heading, paragraph
 from console.tui.widgets.symbols import SEVERITY
 from console.tui.widgets.table import Table
-from console.tui.widgets.words import CHANGING, DOWN, QUIET, UP, WARN, Cell, heading, paragraph
 
 COLUMNS = (
     Column("severity", 11),

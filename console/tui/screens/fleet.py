@@ -15,11 +15,11 @@ from console.tui.commands import bindings
 from console.tui.screens.dashboard.text import environment
 from console.tui.screens.verdict import evidence_lines
 from console.tui.view import View
-from console.tui.widgets.parts import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
+from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, STRONG, UNKNOWN, UP, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import SEVERITY
 from console.tui.widgets.table import Table
-from console.tui.widgets.words import CHANGING, DOWN, QUIET, STRONG, UNKNOWN, UP, Cell, heading, line, paragraph
 
 COLUMNS = (
     Column("cluster", 7, 24),

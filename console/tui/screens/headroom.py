@@ -5,8 +5,8 @@ from textual.content import Content
 from console.cluster.advice import advise
 from console.cluster.advice.headroom import headroom
 from console.tui.feed import Feed
-from console.tui.widgets.words import CHANGING, DOWN, QUIET, STRONG, UP, Cell, heading, line
-from console.tui.widgets.words import paragraph as wrapped
+from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, STRONG, UP, Cell, heading, line
+from console.tui.widgets.styled_text import paragraph as wrapped
 
 NARROW = 65
 """Below this width titles are shorter."""

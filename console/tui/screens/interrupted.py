@@ -19,10 +19,10 @@ from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.dashboard.text import titled
 from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
-from console.tui.widgets.parts import TextBlock
+from console.tui.widgets.common import TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
+from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.table import Table
-from console.tui.widgets.words import CHANGING, DOWN, QUIET, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 
 COLUMNS = (
     Column("run", 8, 8),

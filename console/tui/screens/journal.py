@@ -17,11 +17,11 @@ from console.tui.screens.dashboard.text import titled
 from console.tui.screens.records import RecordsScreen, change_lines
 from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
-from console.tui.widgets.parts import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
+from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import outcome_cell
 from console.tui.widgets.table import Table
-from console.tui.widgets.words import CHANGING, DOWN, QUIET, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 
 COLUMNS = (
     Column("UTC", 5, 16),

@@ -14,11 +14,11 @@ from console.tui.feed import Feed
 from console.tui.screens.text import TextScreen
 from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
-from console.tui.widgets.parts import TextBlock
+from console.tui.widgets.common import TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
+from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, QUIET, UP, WARN, Cell, line, paragraph
 from console.tui.widgets.symbols import outcome_cell
 from console.tui.widgets.table import Table
-from console.tui.widgets.words import CHANGING, DOWN, OFF, QUIET, UP, WARN, Cell, line, paragraph
 
 COLUMNS = (
     Column("UTC", 8, 8),

@@ -15,9 +15,9 @@ from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.keymap import Keymap
 from console.tui.view import View
-from console.tui.widgets.parts import Draw, KeyBar, TextBlock
+from console.tui.widgets.common import Draw, KeyBar, TextBlock
+from console.tui.widgets.styled_text import KEY, QUIET, Cell, heading, line, paragraph
 from console.tui.widgets.table import CHANGED, HERE, MARKED
-from console.tui.widgets.words import KEY, QUIET, Cell, heading, line, paragraph
 
 LEAST = (60, 15)
 """The minimum size of the terminal in columns and lines."""

@@ -16,11 +16,11 @@ from console.tui.screens.dashboard.text import environment
 from console.tui.screens.verdict import VerdictLine
 from console.tui.themes import ThemeLibrary
 from console.tui.view import View
-from console.tui.widgets.parts import TextBlock
+from console.tui.widgets.common import TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
+from console.tui.widgets.styled_text import CHANGING, KEY, QUIET, STRONG, WARN, Cell, heading, line
 from console.tui.widgets.symbols import HEALTH, SEVERITY, SPARE, STATE, admin_and_check
 from console.tui.widgets.table import Table
-from console.tui.widgets.words import CHANGING, KEY, QUIET, STRONG, WARN, Cell, heading, line
 
 COLUMNS = (Column("theme", 12, 24), Column("for", 20, rest=True))
 

@@ -21,11 +21,11 @@ from console.tui.screens.dashboard.text import titled
 from console.tui.screens.text import TextScreen
 from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
-from console.tui.widgets.parts import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
+from console.tui.widgets.styled_text import DOWN, OFF, QUIET, WARN, Cell, heading, paragraph, span
 from console.tui.widgets.symbols import outcome_cell
 from console.tui.widgets.table import Table
-from console.tui.widgets.words import DOWN, OFF, QUIET, WARN, Cell, heading, paragraph, span
 
 COLUMNS = (
     Column("UTC", 8, 19),

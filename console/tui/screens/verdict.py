@@ -6,8 +6,20 @@ from console.cluster.assessment.verdict import ALL_UP, Condition
 from console.cluster.snapshot import Answer, Result, Service, Tolerates
 from console.cluster.text import count
 from console.tui.feed import Feed
-from console.tui.widgets.parts import TextBlock
-from console.tui.widgets.words import CHANGING, DOWN, QUIET, STRONG, UNKNOWN, UP, WARN, Cell, line, paragraph, span
+from console.tui.widgets.common import TextBlock
+from console.tui.widgets.styled_text import (
+    CHANGING,
+    DOWN,
+    QUIET,
+    STRONG,
+    UNKNOWN,
+    UP,
+    WARN,
+    Cell,
+    line,
+    paragraph,
+    span,
+)
 
 WORDS = {
     Condition.READING: Cell("◎ READING", CHANGING),

@@ -6,7 +6,7 @@ from math import ceil, floor, log10
 
 from console.cluster.history.samples import EVERY_S, KEPT_S
 from console.cluster.history.series import Point, Series
-from console.tui.widgets.words import CHANGING, QUIET, STRONG, Cell
+from console.tui.widgets.styled_text import CHANGING, QUIET, STRONG, Cell
 
 LABEL = 6
 """Width of the y axis labels, in columns."""

@@ -10,8 +10,8 @@ from textual.style import Style
 
 from console.tui.commands import bindings
 from console.tui.widgets.pager import Line, Pager
+from console.tui.widgets.styled_text import Cell
 from console.tui.widgets.table import HERE
-from console.tui.widgets.words import Cell
 
 
 class LogPager(Pager):

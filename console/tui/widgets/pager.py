@@ -12,7 +12,7 @@ from textual.style import Style
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
-from console.tui.widgets.words import DOWN, STRONG, WARN, Cell
+from console.tui.widgets.styled_text import DOWN, STRONG, WARN, Cell
 
 LINE = 2000
 """Characters shown of each line."""

@@ -5,8 +5,8 @@ from collections.abc import Callable, Sequence
 from textual.content import Content
 from textual.widget import Widget
 
-from console.tui.widgets.parts import TextBlock
-from console.tui.widgets.words import Cell, heading, line
+from console.tui.widgets.common import TextBlock
+from console.tui.widgets.styled_text import Cell, heading, line
 
 Part = tuple[str, Sequence[Content]]
 """The title and the lines; without a title, a part without a frame has only its lines."""

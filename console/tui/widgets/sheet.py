@@ -1,15 +1,22 @@
-"""The contents of a table as data: columns and rows."""
+"""The contents of a table as data: columns, rows, and their order."""
 
+import re
 from collections.abc import Callable, Sequence
-from typing import overload
+from typing import NamedTuple, overload
 
 from console.cluster.base.immutable import Immutable
-from console.tui.widgets.words import CHANGING, DOWN, OFF, UNKNOWN, WARN, Cell
+from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, UNKNOWN, WARN, Cell
 
 WRONG = (DOWN, UNKNOWN, WARN)
 """The styles of cells with problems, including unknown states."""
 UNUSUAL = (*WRONG, CHANGING, OFF)
 """Also those of nodes that are out of service by plan."""
+
+DIGITS = re.compile(r"(\d+)")
+AMOUNT = re.compile(r"\d+(?:\.\d+)?(?= |$)")
+UNITS = {"ms": 0.001, "s": 1.0, "min": 60.0, "h": 3600.0, "d": 86400.0}
+"""Units of time in seconds, as written by `words.span`."""
+TIME = re.compile(rf"(\d+(?:\.\d+)?) ({'|'.join(UNITS)})\b")
 
 
 class Column(Immutable):
@@ -95,3 +102,31 @@ class Sheet(Immutable):
     """Only rows that differ are shown until the table is filtered or sorted."""
     differing: frozenset[str] | None = None
     """The keys of the rows that may differ from normal operation; None: any row may."""
+
+
+class Order(NamedTuple):
+    """The index of the column to sort by, and whether the highest value comes first."""
+
+    column: int
+    down: bool
+
+
+def ordered(rows: Sequence[Row], order: Order) -> tuple[Row, ...]:
+    """Sort rows; equal rows keep their order, and unknown values come last in both directions."""
+    known = [row for row in rows if _known(row, order)]
+    known.sort(key=lambda row: _rank(row.cells[order.column].text), reverse=order.down)
+    return (*known, *(row for row in rows if not _known(row, order)))
+
+
+def _known(row: Row, order: Order) -> bool:
+    return row.cells[order.column].text.strip() not in ("", "-", "none", "?")
+
+
+def _rank(text: str) -> tuple[tuple[int, float, str], ...]:
+    """The sort key of a cell: numbers and times by value; names by their digits, so that app10 follows app9."""
+    if time := TIME.fullmatch(text.strip()):
+        return ((0, float(time[1]) * UNITS[time[2]], ""),)
+    if amount := AMOUNT.match(text):
+        return ((0, float(amount[0]), ""),)
+    parts = [part for part in DIGITS.split(text.lower()) if part]
+    return tuple((0, float(part), "") if part.isdigit() else (1, 0.0, part) for part in parts)

@@ -4,7 +4,7 @@ from console.change.model.events import EventKind, Outcome
 from console.cluster.analysis.whatif import Grade
 from console.cluster.assessment.topology import Domain
 from console.cluster.snapshot import Admin, Health, Member, MemberState, Severity
-from console.tui.widgets.words import CHANGING, DOWN, OFF, QUIET, UNKNOWN, UP, WARN, Cell
+from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, QUIET, UNKNOWN, UP, WARN, Cell
 
 HEALTH = {Health.UP: Cell("● up", UP), Health.DOWN: Cell("■ down", DOWN), Health.UNKNOWN: Cell("? unknown", UNKNOWN)}
 STATE = {

@@ -19,11 +19,10 @@ from console.cluster.base.matching import matches, problem
 from console.cluster.text import clean
 from console.tui.commands import bindings
 from console.tui.widgets.columns import Columns
-from console.tui.widgets.ordering import Order, ordered
 from console.tui.widgets.panel import framed
 from console.tui.widgets.recent import RecentChanges
-from console.tui.widgets.sheet import Column, Row, Sheet, keys_of
-from console.tui.widgets.words import Cell, line
+from console.tui.widgets.sheet import Column, Order, Row, Sheet, keys_of, ordered
+from console.tui.widgets.styled_text import Cell, line
 
 __all__ = ["HEAD", "Column", "Row", "Sheet", "Table"]
 

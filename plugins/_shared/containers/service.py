@@ -6,10 +6,7 @@ from typing import Any
 
 import msgspec
 
-from console.cluster.snapshot import ServiceState
-from console.cluster.views import ServiceView
-from console.ports.plugins import Context
-from console.ports.protocols import MALFORMED, Permission, Use, Verb
+from console.api import MALFORMED, Context, Permission, ServiceState, ServiceView, Use, Verb
 from plugins._shared.host.node_commands import Commands, Unread
 from plugins._shared.host.sudo import Needed
 

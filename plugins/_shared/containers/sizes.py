@@ -3,10 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from console.cluster.snapshot import Size
-from console.cluster.views import SizeView
-from console.ports.plugins import Context
-from console.ports.protocols import MALFORMED, Permission, Refused, Use
+from console.api import MALFORMED, Context, Permission, Refused, Size, SizeView, Use
 from plugins._shared.containers.service import Container, inspected, inspecting
 from plugins._shared.host.cgroups import Meter, Usage, cgroup_of, filled, whole_host
 from plugins._shared.host.node_commands import Commands, Unread

@@ -3,10 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import PurePosixPath
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import Size
-from console.cluster.text import whole
-from console.ports.protocols import MALFORMED
+from console.api import MALFORMED, Immutable, Size, parse_digits
 from plugins._shared.host.node_commands import Commands, Unread
 
 ROOT = "/sys/fs/cgroup"
@@ -31,9 +28,10 @@ async def whole_host(commands: Commands) -> Size:
     """Memory and CPUs of the whole host. Raises Unread."""
     memory = await commands.read(["cat", "/proc/meminfo"])
     kib = next(
-        (whole(words[1]) for line in memory.splitlines() if (words := [*line.split(), ""])[0] == "MemTotal:"), None
+        (parse_digits(words[1]) for line in memory.splitlines() if (words := [*line.split(), ""])[0] == "MemTotal:"),
+        None,
     )
-    cpus = whole((await commands.read(["nproc", "--all"])).strip())
+    cpus = parse_digits((await commands.read(["nproc", "--all"])).strip())
     if kib is None or cpus is None:
         raise Unread(f"cannot read the memory and the number of CPUs of {commands.where}")
     return Size(cpus=float(cpus), memory_bytes=kib * KIB)

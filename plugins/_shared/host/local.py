@@ -6,8 +6,7 @@ from asyncio.subprocess import PIPE, Process
 from collections.abc import Sequence
 from contextlib import suppress
 
-from console.ports.protocols import Completed, ShellError
-from console.ports.secrets import environment
+from console.api import Completed, ShellError, copy_safe_environment
 from plugins._shared.host.output import text_of
 
 
@@ -18,7 +17,7 @@ class LocalShell:
         """Run one command; it is killed after `timeout_s`. Raises ShellError."""
         try:
             process = await asyncio.create_subprocess_exec(
-                *argv, stdin=PIPE, stdout=PIPE, stderr=PIPE, env={**environment(), "LC_ALL": "C"}
+                *argv, stdin=PIPE, stdout=PIPE, stderr=PIPE, env={**copy_safe_environment(), "LC_ALL": "C"}
             )
         except OSError as error:
             raise ShellError(f"cannot run {argv[0]} on this machine: {error.strerror}") from None

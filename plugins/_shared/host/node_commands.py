@@ -5,8 +5,7 @@ import shlex
 import time
 from collections.abc import Sequence
 
-from console.ports.plugins import Context
-from console.ports.protocols import Completed, Permission, Refused, Shell, ShellError, Unclear
+from console.api import Completed, Context, Permission, Refused, Shell, ShellError, Unclear
 from plugins._shared.host.output import message_of
 from plugins._shared.host.sudo import REFUSED, SUDO, Needed, as_run, permissions, sudoers_line, sudoers_rule, unallowed
 

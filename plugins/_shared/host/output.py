@@ -5,8 +5,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Protocol
 
-from console.cluster.text import clean
-from console.ports.protocols import Completed
+from console.api import Completed, clean
 
 LIMIT_BYTES = 256 * 1024
 TRUNCATED = "\n(truncated here: the output is larger than 256 KiB)\n"

@@ -4,9 +4,7 @@ from collections.abc import Sequence
 from ipaddress import ip_address
 from itertools import pairwise
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.identity.address import split
-from console.ports.protocols import MALFORMED, Shell
+from console.api import MALFORMED, Immutable, Shell, split
 from plugins._shared.host.output import TRUNCATED, first_line
 
 END = "end of list"

@@ -1,7 +1,6 @@
 """Checks that a size has only memory and CPUs, which can be set without editing the configuration of the service."""
 
-from console.cluster.snapshot import Size
-from console.ports.protocols import Refused
+from console.api import Refused, Size
 
 GIB = 2**30
 IN_ITS_FILE = {"cache_bytes": "cache", "workers": "workers"}

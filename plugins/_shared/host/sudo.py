@@ -8,8 +8,7 @@ import re
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from fnmatch import fnmatchcase
 
-from console.cluster.base.immutable import Immutable
-from console.ports.protocols import Completed, Permission, ShellError
+from console.api import Completed, Immutable, Permission, ShellError
 
 SUDO = ("sudo", "-n")
 """Fails instead of asking for a password."""

@@ -6,10 +6,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from pathlib import PurePosixPath
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.text import clean, whole
-from console.ports.config.files import LIMIT_BYTES
-from console.ports.protocols import Completed, Refused, Shell, ShellError, Unclear
+from console import api
 from plugins._shared.host.output import allow_output, message_of
 from plugins._shared.host.sudo import Needed, as_run, sudoers_line, sudoers_rule, unallowed
 
@@ -20,24 +17,26 @@ Check = Callable[[str], Awaitable[str]]
 """Checks a new file by its path: returns the error, or an empty string."""
 
 
-class TextFile(Immutable):
+class TextFile(api.Immutable):
     """One text file; for a symbolic link, its target is edited and the link stays."""
 
     host: str
     """The name of the host, for messages."""
-    shell: Shell
+    shell: api.Shell
     path: str
     sudo: bool = False
 
     async def read(self) -> str:
         """The whole text. Raises Refused if it could not be written back unchanged."""
         size = await self._must("stat", "-L", "-c", "%s", "--", self.path)
-        if (whole(size.strip()) or 0) > LIMIT_BYTES:
-            raise Refused(f"cannot edit {self.path} on {self.host}: it is larger than {LIMIT_BYTES // 1024} KiB")
-        with allow_output(LIMIT_BYTES):
+        if (api.parse_digits(size.strip()) or 0) > api.CONFIG_LIMIT_BYTES:
+            raise api.Refused(
+                f"cannot edit {self.path} on {self.host}: it is larger than {api.CONFIG_LIMIT_BYTES // 1024} KiB"
+            )
+        with allow_output(api.CONFIG_LIMIT_BYTES):
             text = await self._must("cat", "--", self.path)
-        if "\ufffd" in text or len(text.encode()) != whole(size.strip()):
-            raise Refused(f"cannot edit {self.path} on {self.host}: it is not UTF-8 text, or is too large")
+        if "\ufffd" in text or len(text.encode()) != api.parse_digits(size.strip()):
+            raise api.Refused(f"cannot edit {self.path} on {self.host}: it is not UTF-8 text, or is too large")
         return text
 
     async def refuses_edits(self) -> str:
@@ -55,7 +54,7 @@ class TextFile(Immutable):
                 if (await self._tried(argv)).status:
                     says = "'{}' failed: this user has no write permission; set `sudo = true` if sudo is allowed there"
                     return says.format(shlex.join(argv))
-        except (Refused, ShellError) as problem:
+        except (api.Refused, api.ShellError) as problem:
             return str(problem)
         return ""
 
@@ -71,16 +70,16 @@ class TextFile(Immutable):
             await self._must("cp", "-p", "--", target, kept)
             await self._must(*_writing(new), stdin=after.encode())
             if await self._owner(new) != await self._owner(target):
-                raise Refused(
+                raise api.Refused(
                     f"the new {target} on {self.host} would have a different owner or mode: set `sudo = true`"
                 )
             if await TextFile(self.host, self.shell, new, self.sudo).read() != after:
-                raise Refused(f"{new} on {self.host} differs from what was written: check for a full disk")
+                raise api.Refused(f"{new} on {self.host} differs from what was written: check for a full disk")
             if checked and (why := await checked(new)):
-                raise Refused(why)
+                raise api.Refused(why)
             if (now := await self.read()) != before:
-                raise Refused(f"{target} on {self.host} was changed in the meantime: {_difference(before, now)}")
-        except Refused:
+                raise api.Refused(f"{target} on {self.host} was changed in the meantime: {_difference(before, now)}")
+        except api.Refused:
             await self._away(new)
             raise
         await self._renamed(new, target)
@@ -92,15 +91,15 @@ class TextFile(Immutable):
         try:
             await self._must("cp", "-p", "--", kept, new)
             await self._renamed(new, target)
-        except (Refused, Unclear) as problem:
-            raise Unclear(f"cannot restore {target} on {self.host} from {kept}: {problem}") from None
+        except (api.Refused, api.Unclear) as problem:
+            raise api.Unclear(f"cannot restore {target} on {self.host} from {kept}: {problem}") from None
 
     async def needed(self, *, restores: bool = False) -> list[Needed]:
         """Every command that reads and replaces the file, and restores it; none without sudo."""
         if not self.sudo:
             return []
         target = self.path
-        with suppress(ShellError):
+        with suppress(api.ShellError):
             found = await self._tried(("readlink", "-f", "--", self.path))
             target = found.stdout.rstrip("\n") or target
         new, kept = _beside(target, "new"), _beside(target, "before")
@@ -115,7 +114,7 @@ class TextFile(Immutable):
         ]
         return [Needed(command) for command in commands]
 
-    async def _tried(self, argv: Sequence[str]) -> Completed:
+    async def _tried(self, argv: Sequence[str]) -> api.Completed:
         return await self.shell.run(argv, timeout_s=COMMAND_S)
 
     def _commands(self, target: str) -> list[tuple[str, ...]]:
@@ -133,27 +132,27 @@ class TextFile(Immutable):
     async def _renamed(self, new: str, target: str) -> None:
         try:
             done = await self._run(("mv", "-f", "-T", "--", new, target))
-        except ShellError as problem:
-            raise Unclear(f"cannot confirm that {new} was renamed to {target} on {self.host}: {problem}") from None
+        except api.ShellError as problem:
+            raise api.Unclear(f"cannot confirm that {new} was renamed to {target} on {self.host}: {problem}") from None
         if done.status:
             await self._away(new)
-            raise Refused(f"cannot rename {new} to {target} on {self.host}: {message_of(done)}")
+            raise api.Refused(f"cannot rename {new} to {target} on {self.host}: {message_of(done)}")
 
     async def _away(self, path: str) -> None:
-        with suppress(ShellError):  # the error that led here is more useful
+        with suppress(api.ShellError):  # the error that led here is more useful
             await self._run(("rm", "-f", "--", path))
 
     async def _must(self, *argv: str, stdin: bytes = b"") -> str:
         """The output of a command. Raises Refused, because none of these commands changes the file itself."""
         try:
             done = await self._run(argv, stdin)
-        except ShellError as problem:
-            raise Refused(str(problem)) from None
+        except api.ShellError as problem:
+            raise api.Refused(str(problem)) from None
         if done.status:
-            raise Refused(f"{self.host}: {message_of(done) or f'{argv[0]} exited with status {done.status}'}")
+            raise api.Refused(f"{self.host}: {message_of(done) or f'{argv[0]} exited with status {done.status}'}")
         return done.stdout
 
-    async def _run(self, argv: Sequence[str], stdin: bytes = b"") -> Completed:
+    async def _run(self, argv: Sequence[str], stdin: bytes = b"") -> api.Completed:
         return await self.shell.run(as_run(argv, sudo=self.sudo), timeout_s=COMMAND_S, stdin=stdin)
 
 
@@ -170,4 +169,4 @@ def _beside(target: str, word: str) -> str:
 
 def _difference(before: str, now: str) -> str:
     lines = [line for line in difflib.ndiff(before.splitlines(), now.splitlines()) if line[:1] in "+-"]
-    return clean("; ".join(lines[:4]))
+    return api.clean("; ".join(lines[:4]))

@@ -5,11 +5,7 @@ from collections.abc import Mapping
 from typing import Any
 from urllib.parse import quote, urlsplit
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import Health
-from console.cluster.text import clean
-from console.ports.protocols import Refused, Unclear
-from console.ports.secrets import Secret
+from console.api import Health, Immutable, Refused, Secret, Unclear, clean
 from plugins._shared.http.client import Client
 from plugins._shared.http.settings import Endpoint, Unfit
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import httpx
 
-from console.cluster.snapshot import Health
+from console.api import Health
 from plugins._shared.http.settings import BODY_LIMIT_BYTES, Answer, Connection, Unfit, transport_problem, trust
 
 NOTHING: Mapping[str, str] = {}

@@ -9,9 +9,7 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import Health
-from console.ports.secrets import Secret
+from console.api import Health, Immutable, Secret
 
 BODY_LIMIT_BYTES = 64 * 1024
 LOCAL = ("127.0.0.1", "::1", "localhost")

@@ -11,9 +11,7 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import Health
-from console.ports.system.resolver import connect
+from console.api import Health, Immutable, open_connection
 from plugins._shared.http.settings import Answer, Unfit
 
 STATUS = re.compile(rb"HTTP/1\.[01] ([1-9]\d\d)(?: (.*))?")
@@ -45,7 +43,7 @@ async def answer_to(
     """The final answer; `name` is the one in the certificate. Raises Unfit, OSError or ValueError."""
     sent = request.encoded()
     options = {"ssl": tls, "server_hostname": name, "ssl_shutdown_timeout": 1.0} if tls else {}
-    reader, writer = await connect(host, port, **options)
+    reader, writer = await open_connection(host, port, **options)
     try:
         end = (writer.get_extra_info("peercert") or {}).get("notAfter")
         expires_at = datetime.fromtimestamp(ssl.cert_time_to_seconds(end), UTC) if end else None

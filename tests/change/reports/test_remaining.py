@@ -13,7 +13,7 @@ from console.change.journal import PastChange, operator
 from console.change.model.events import Outcome
 from console.change.reports.remaining import UNTIL, left_by, remaining
 from console.cluster.snapshot import Admin, Hold, ServiceState, Snapshot
-from console.cluster.snapshot.picture import Bar
+from console.cluster.snapshot.cluster import Bar
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import AT, calm, draining, with_node, with_server
 

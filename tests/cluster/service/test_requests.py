@@ -14,7 +14,7 @@ from console.cluster.assessment.topology import domains
 from console.cluster.assessment.verdict import verdict
 from console.cluster.events.changes import changes
 from console.cluster.merging.observation_store import judged
-from console.cluster.service.sight import bridge_gap
+from console.cluster.service.visibility import bridge_gap
 from console.cluster.snapshot import (
     BalancerFacts,
     ConsoleState,

@@ -20,8 +20,8 @@ from console.ports.config.files import LocalFiles
 from console.ports.plugins import Context
 from console.ports.protocols.written import WrittenBalancer, WrittenCheck
 from plugins.haproxy import HAProxy
+from plugins.haproxy.discovery import WrittenConfig
 from plugins.haproxy.options import WITH_VALUE
-from plugins.haproxy.written import WrittenConfig
 
 pytestmark = pytest.mark.live
 

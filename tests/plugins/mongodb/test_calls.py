@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from plugins.mongodb.calls import Calls
+from plugins.mongodb.client import Calls
 
 
 async def test_a_call_ends_by_itself_when_its_caller_is_cancelled_or_stops_waiting() -> None:

@@ -10,9 +10,9 @@ from bson import Timestamp
 from pymongo.errors import OperationFailure
 
 from console.cluster.snapshot import MissingPrivilege, Rollback
-from plugins.mongodb.lifecycle import end_of_life
 from plugins.mongodb.measurements import read_commit_point, read_rollback
 from plugins.mongodb.measuring import Measurement, Measuring, Results
+from plugins.mongodb.release import end_of_life
 
 
 class Counter:

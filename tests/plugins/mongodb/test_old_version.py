@@ -11,7 +11,7 @@ import pytest
 from console.cluster.snapshot import Health
 from console.ports.plugins import Context
 from plugins.mongodb import MongoDB
-from plugins.mongodb.written import WrittenAddress
+from plugins.mongodb.discovery import WrittenAddress
 
 HELLO = bson.encode({"ok": 1.0, "ismaster": True, "setName": "rs0", "minWireVersion": 0, "maxWireVersion": 8})
 MESSAGE = "MongoDB 4.2 is not supported: upgrade it to 4.4 or newer"

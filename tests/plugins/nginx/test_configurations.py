@@ -15,7 +15,7 @@ import pytest
 
 from console.ports.config.files import LocalFiles
 from console.ports.protocols.written import WrittenServer
-from plugins.nginx.written import WrittenConfig
+from plugins.nginx.discovery import WrittenConfig
 from tests.contract.nginx_process import TEMPORARY, draining_nginx, installed
 
 pytestmark = pytest.mark.live

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from console.ports.config.files import LIMIT_BYTES, LocalFiles, RemoteFiles
+from console.api import CONFIG_LIMIT_BYTES
+from console.ports.config.files import LocalFiles, RemoteFiles
 from console.ports.protocols import Completed
 from console.ports.protocols.written import Files, Unread
 from tests.plugins.support.ssh_server import Network
@@ -77,7 +78,7 @@ async def test_a_missing_file_is_reported_with_its_path(files: Files, tmp_path: 
 
 async def test_a_file_that_is_too_large_is_not_read_in_part(files: Files, tmp_path: Path) -> None:
     with (tmp_path / "haproxy.cfg").open("wb") as file:
-        file.truncate(LIMIT_BYTES + 1)
+        file.truncate(CONFIG_LIMIT_BYTES + 1)
     assert str(tmp_path / "haproxy.cfg") in await why(files, str(tmp_path / "haproxy.cfg"))
 
 

@@ -9,7 +9,7 @@ from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.plugins import PluginError, Plugins
-from console.ports.system.permissions import changeable_by_anyone
+from console.ports.system.files import changeable_by_anyone
 from console.tui.keymap import Keymap
 
 

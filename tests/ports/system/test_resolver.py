@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from console.ports.system.resolver import Resolver, connect
+from console.ports.system.resolver import Resolver, open_connection
 
 HANGING = 40
 """More than the threads that asyncio shares with all other work."""
@@ -81,4 +81,4 @@ async def test_one_refused_address_of_several_is_a_refusal(monkeypatch: pytest.M
         silent.bind(("127.0.0.1", 0))
         port = silent.getsockname()[1]
         with pytest.raises(ConnectionRefusedError):
-            await connect("app1", port)
+            await open_connection("app1", port)

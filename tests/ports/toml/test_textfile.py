@@ -12,12 +12,12 @@ from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.config.files import LocalFiles
 from console.ports.plugins import Plugins, bundled
 from console.ports.secrets import resolve
-from console.ports.toml.textfile import TextError, decoded, parsed
+from console.ports.toml.textfile import TextError, decode_text, parsed
 from console.tui.keymap import FILE, Keymap
 from console.tui.themes import read_theme
-from plugins.haproxy.written import WrittenConfig as HAProxyConfig
+from plugins.haproxy.discovery import WrittenConfig as HAProxyConfig
 from plugins.memory import cluster_file
-from plugins.nginx.written import WrittenConfig as NginxConfig
+from plugins.nginx.discovery import WrittenConfig as NginxConfig
 
 TEXT = 'name = "zürich"\n# a comment\nport = 8080\n'
 SAVED = {
@@ -34,12 +34,12 @@ SAVED = {
 
 @pytest.mark.parametrize("content", SAVED.values(), ids=SAVED)
 def test_every_common_encoding_is_read(content: bytes) -> None:
-    assert decoded(content).strip() == TEXT.strip()
-    assert parsed(decoded(content)) == {"name": "zürich", "port": 8080}
+    assert decode_text(content).strip() == TEXT.strip()
+    assert parsed(decode_text(content)) == {"name": "zürich", "port": 8080}
 
 
 def test_a_comment_may_be_in_an_older_encoding() -> None:
-    assert parsed(decoded('name = "a#b"  # Zürich\nport = 1'.encode("latin-1"))) == {"name": "a#b", "port": 1}
+    assert parsed(decode_text('name = "a#b"  # Zürich\nport = 1'.encode("latin-1"))) == {"name": "a#b", "port": 1}
 
 
 @pytest.mark.parametrize(
@@ -53,7 +53,7 @@ def test_a_comment_may_be_in_an_older_encoding() -> None:
 )
 def test_what_has_no_certain_meaning_is_refused_with_its_line(content: bytes, says: str) -> None:
     with pytest.raises(TextError, match=f"^{re.escape(says)}$"):
-        decoded(content)
+        decode_text(content)
 
 
 @pytest.mark.parametrize(

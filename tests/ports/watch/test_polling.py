@@ -19,9 +19,8 @@ from console.cluster.views import BalancerView, HealthView, View
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.watch import polling as watching
-from console.ports.watch.attention import RESTS_AFTER_S
-from console.ports.watch.balancer_checks import BalancerChecks
-from console.ports.watch.pace import Pace, state_of
+from console.ports.watch.attention import RESTS_AFTER_S, BalancerChecks
+from console.ports.watch.pace import Pace, strip_measurements
 from console.ports.watch.polling import Watch
 from console.ports.watch.source import CHECKED_TIMES, Source
 from tests.cluster.pictures import calm, with_member
@@ -166,7 +165,7 @@ def test_sessions_are_no_state(server: PoolMember, same: bool) -> None:
     def view(one: PoolMember) -> View:
         return BalancerView(balancer="lb1", health=Health.UP, servers=(one,))
 
-    assert (state_of(view(server)) == state_of(view(entry()))) is same
+    assert (strip_measurements(view(server)) == strip_measurements(view(entry()))) is same
 
 
 async def test_a_shorter_interval_also_shortens_a_wait_that_has_begun() -> None:

@@ -24,8 +24,8 @@ from console.tui.terminal.glyphs import CharacterSet
 from console.tui.view import View
 from console.tui.widgets.chart import MARK, current, spark, trend
 from console.tui.widgets.panel import Panel, Part
+from console.tui.widgets.styled_text import CHANGING, QUIET, STRONG, UNKNOWN, UP, WARN, Cell, line, paragraph
 from console.tui.widgets.symbols import HEALTH, lost
-from console.tui.widgets.words import CHANGING, QUIET, STRONG, UNKNOWN, UP, WARN, Cell, line, paragraph
 
 APART = 3
 """Columns between two graphs."""

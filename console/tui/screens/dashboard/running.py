@@ -11,8 +11,8 @@ from console.cluster.text import count
 from console.tui.feed import Feed
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.widgets.chart import bar
+from console.tui.widgets.styled_text import CHANGING, KEY, LOUD, QUIET, STRONG, Cell, line, paragraph, span
 from console.tui.widgets.symbols import OUTCOME
-from console.tui.widgets.words import CHANGING, KEY, LOUD, QUIET, STRONG, Cell, line, paragraph, span
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run

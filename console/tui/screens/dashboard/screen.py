@@ -19,10 +19,10 @@ from console.tui.nodes_view import NodesView
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.dashboard.layout import SteadyHeights
 from console.tui.terminal.internals import get_time
+from console.tui.widgets.common import KeyBar, Prompt, TextBlock
 from console.tui.widgets.panel import Panel
-from console.tui.widgets.parts import KeyBar, Prompt, TextBlock
+from console.tui.widgets.styled_text import CHANGING, KEY, QUIET, Cell, line, paragraph
 from console.tui.widgets.table import Table
-from console.tui.widgets.words import CHANGING, KEY, QUIET, Cell, line, paragraph
 
 if TYPE_CHECKING:
     from console.cluster.snapshot import Snapshot

@@ -7,8 +7,8 @@ from console.cluster.analysis.serving import alike
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, PoolMember, Snapshot, SpareMember
 from console.tui.widgets.chart import bar
 from console.tui.widgets.sheet import UNUSUAL, Column, LazyRows, Row, Sheet
+from console.tui.widgets.styled_text import DOWN, QUIET, UNKNOWN, WARN, Cell, span
 from console.tui.widgets.symbols import HEALTH, SPARE, admin_and_check, member_state
-from console.tui.widgets.words import DOWN, QUIET, UNKNOWN, WARN, Cell, span
 
 OLD_S, LATE_TIMES = 6.0, 2.0
 """Data is shown with its age if it is older than this, and than so many intervals of its source."""

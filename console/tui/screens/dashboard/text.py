@@ -13,9 +13,9 @@ from console.cluster.snapshot import Finding, Health, Snapshot
 from console.tui.feed import Feed
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.widgets.panel import Part
+from console.tui.widgets.styled_text import CHANGING, KEY, LOUD, QUIET, STRONG, UP, WARN, Cell, heading, line
+from console.tui.widgets.styled_text import paragraph as wrapped
 from console.tui.widgets.symbols import SEVERITY
-from console.tui.widgets.words import CHANGING, KEY, LOUD, QUIET, STRONG, UP, WARN, Cell, heading, line
-from console.tui.widgets.words import paragraph as wrapped
 
 PRODUCT = Cell(" Watchkeeper ", KEY)
 WIDE = 100

@@ -26,8 +26,8 @@ from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.screens.plan.text import check_text
-from console.tui.widgets.parts import KeyBar, TextBlock
-from console.tui.widgets.words import QUIET, STRONG, WARN, Cell, line, paragraph
+from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.styled_text import QUIET, STRONG, WARN, Cell, line, paragraph
 
 BOX = 96
 """The maximum width of the box; as in console.tcss."""

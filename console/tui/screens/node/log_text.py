@@ -9,9 +9,9 @@ from console.cluster.base.times import format_clock, format_date
 from console.cluster.text import clean
 from console.ports.inspection.logs import LINES_LIMIT, Log, described
 from console.ports.protocols import Level, LogRecord
+from console.tui.widgets.common import Draw
 from console.tui.widgets.pager import LINE, Line, logged
-from console.tui.widgets.parts import Draw
-from console.tui.widgets.words import DOWN, QUIET, WARN, Cell, paragraph
+from console.tui.widgets.styled_text import DOWN, QUIET, WARN, Cell, paragraph
 
 LEVELS: Mapping[Level, tuple[str, str]] = {
     "fatal": ("fatal", DOWN),

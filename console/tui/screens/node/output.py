@@ -23,10 +23,10 @@ from console.tui.screens.node.log_text import log_lines, record_page
 from console.tui.screens.text import TextScreen
 from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
+from console.tui.widgets.common import Prompt, TextBlock
 from console.tui.widgets.log_pager import LogPager
 from console.tui.widgets.pager import LINE, Line, Pager
-from console.tui.widgets.parts import Prompt, TextBlock
-from console.tui.widgets.words import CHANGING, QUIET, STRONG, UNKNOWN, WARN, Cell, line, paragraph
+from console.tui.widgets.styled_text import CHANGING, QUIET, STRONG, UNKNOWN, WARN, Cell, line, paragraph
 
 
 class NodeOutputScreen(View[None]):

@@ -23,9 +23,9 @@ from console.tui.screens.verdict import VerdictLine
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.view import View
 from console.tui.widgets.chart import LABEL, chart
-from console.tui.widgets.parts import RowActionRequested, TextBlock
+from console.tui.widgets.common import RowActionRequested, TextBlock
+from console.tui.widgets.styled_text import QUIET, UNKNOWN, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import outcome_cell
-from console.tui.widgets.words import QUIET, UNKNOWN, Cell, heading, line, paragraph
 
 WIDE = 120
 """From this width the charts are beside the text."""

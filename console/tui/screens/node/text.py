@@ -20,8 +20,8 @@ from console.cluster.snapshot import (
     SpareMember,
 )
 from console.cluster.text import count
+from console.tui.widgets.styled_text import QUIET, Cell, heading, line, padded, paragraph, span
 from console.tui.widgets.symbols import HEALTH, SPARE, STATE, admin_and_check, member_state
-from console.tui.widgets.words import QUIET, Cell, heading, line, padded, paragraph, span
 
 MARGIN = 20
 YES_NO = {True: "yes", False: "no", None: "unknown"}

@@ -11,9 +11,9 @@ from console.change.model.action import Action, Value
 from console.change.model.plan import Plan, PlanError
 from console.session import Session
 from console.tui.screens.plan.setting_field import SettingField, titles
-from console.tui.widgets.parts import TextBlock
+from console.tui.widgets.common import TextBlock
+from console.tui.widgets.styled_text import QUIET, Cell, line
 from console.tui.widgets.text_field import TextField
-from console.tui.widgets.words import QUIET, Cell, line
 
 
 class ParameterFields(Vertical):

@@ -18,9 +18,9 @@ from console.tui.keymap import keymap_of
 from console.tui.screens.dashboard.text import titled
 from console.tui.screens.text import Question
 from console.tui.screens.verdict import VerdictLine
-from console.tui.widgets.parts import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.styled_text import CHANGING, KEY, LOUD, QUIET, STRONG, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import EVENT, OUTCOME
-from console.tui.widgets.words import CHANGING, KEY, LOUD, QUIET, STRONG, Cell, heading, line, paragraph
 
 WAITING = Cell("· waiting", QUIET)
 ROLL_BACK_OR_RESUME = " ► to roll it back or resume it: Esc, then u"

@@ -28,9 +28,9 @@ from console.tui.screens.plan.parameters import ParameterFields, field
 from console.tui.screens.plan.text import confirm_line, plan_lines
 from console.tui.screens.text import fits
 from console.tui.screens.verdict import VerdictLine
-from console.tui.widgets.parts import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.styled_text import DOWN, LOUD, STRONG, WARN, Cell, line, paragraph
 from console.tui.widgets.text_field import TextField
-from console.tui.widgets.words import DOWN, LOUD, STRONG, WARN, Cell, line, paragraph
 
 EXPIRES_S = 120.0
 """A plan older than this must be read again before it can be confirmed."""

@@ -6,9 +6,9 @@ from textual.content import Content
 from textual.widgets import Input
 
 from console.change.model.action import Parameter, Setting
-from console.tui.widgets.parts import TextBlock
+from console.tui.widgets.common import TextBlock
+from console.tui.widgets.styled_text import QUIET, Cell, line
 from console.tui.widgets.text_field import TextField
-from console.tui.widgets.words import QUIET, Cell, line
 
 NEW = 15
 """The width of a field with its margin, in columns; as in console.tcss."""

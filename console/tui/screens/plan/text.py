@@ -6,8 +6,8 @@ from console.change.model.plan import Check, Plan
 from console.cluster.analysis.whatif import Grade, Impact, Standing
 from console.tui import shell_command as equivalent
 from console.tui.screens.plan.override import Override
+from console.tui.widgets.styled_text import DOWN, QUIET, STRONG, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import GRADE
-from console.tui.widgets.words import DOWN, QUIET, STRONG, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 
 MARGIN = 12
 NUMBER = 16

@@ -6,7 +6,7 @@ from textual.content import Content
 
 from console.change.runbook.dry_run import DryStage
 from console.cluster.base.immutable import Immutable
-from console.tui.widgets.words import WARN, Cell, paragraph
+from console.tui.widgets.styled_text import WARN, Cell, paragraph
 
 NAMED_MOST = 4
 """The number of changes that are listed by name."""

@@ -39,10 +39,10 @@ from console.tui.screens.runbooks.stages import does, purpose
 from console.tui.screens.text import Question
 from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
-from console.tui.widgets.parts import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.sheet import Row, Sheet
+from console.tui.widgets.styled_text import DOWN, QUIET, STRONG, WARN, Cell, heading, paragraph
 from console.tui.widgets.table import HEAD, Table
-from console.tui.widgets.words import DOWN, QUIET, STRONG, WARN, Cell, heading, paragraph
 
 ABOUT_LEAST = 6
 """The minimum number of lines for the description of the selected row."""

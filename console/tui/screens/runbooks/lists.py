@@ -9,7 +9,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Approval
 from console.tui.widgets.sheet import Column
-from console.tui.widgets.words import DOWN, QUIET, WARN, Cell, span
+from console.tui.widgets.styled_text import DOWN, QUIET, WARN, Cell, span
 
 COLUMNS = (
     Column("name", 8, 20),

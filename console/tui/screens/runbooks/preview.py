@@ -25,9 +25,9 @@ from console.tui.screens.runbooks.early_stop import EarlyStop
 from console.tui.screens.runbooks.preview_text import about, dry_lines, expected, note
 from console.tui.screens.text import fits
 from console.tui.screens.verdict import VerdictLine
-from console.tui.widgets.parts import Draw, KeyBar, TextBlock
+from console.tui.widgets.common import Draw, KeyBar, TextBlock
+from console.tui.widgets.styled_text import DOWN, QUIET, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.text_field import TextField
-from console.tui.widgets.words import DOWN, QUIET, WARN, Cell, heading, line, paragraph
 
 REPEATED_S = 3.0
 """How often a dry run that has found a problem is repeated."""

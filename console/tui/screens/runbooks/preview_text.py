@@ -14,7 +14,7 @@ from console.change.runbook.progress import Progress
 from console.session import Session
 from console.tui.screens.plan.text import grade_word, impact_lines
 from console.tui.screens.runbooks.stages import by_stage, described, progress_lines, purpose
-from console.tui.widgets.words import CHANGING, DOWN, QUIET, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, Cell, heading, line, paragraph
 
 
 def about(runbook: Runbook, takes: str, left: Progress | None, width: int) -> list[Content]:

@@ -24,9 +24,9 @@ from console.tui.screens.runbooks.stages import progress_lines
 from console.tui.screens.runbooks.text import event_lines, now, stage_lines, state
 from console.tui.screens.text import Question, fits
 from console.tui.screens.verdict import VerdictLine
-from console.tui.widgets.parts import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.styled_text import WARN, Cell, heading, line
 from console.tui.widgets.table import Table
-from console.tui.widgets.words import WARN, Cell, heading, line
 
 FOUND_MOST = 8
 """The maximum number of lines of findings, and of events."""

@@ -11,7 +11,7 @@ from console.change.runbook.format import TARGET, StageTable, filled
 from console.change.runbook.progress import Progress
 from console.cluster.base.immutable import Immutable
 from console.tui.screens.plan.text import verdict
-from console.tui.widgets.words import CHANGING, DOWN, OFF, QUIET, STRONG, UP, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, QUIET, STRONG, UP, Cell, heading, line, paragraph
 
 WAITING = Cell("· waiting", QUIET)
 ENDED = {

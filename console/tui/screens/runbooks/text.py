@@ -19,8 +19,8 @@ from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.plan.run import event_line, step_lines
 from console.tui.screens.plan.text import check_line, leaves, plan_page
 from console.tui.screens.runbooks.stages import ROLLBACK, Now, does
-from console.tui.widgets.parts import possible
-from console.tui.widgets.words import (
+from console.tui.widgets.common import possible
+from console.tui.widgets.styled_text import (
     CHANGING,
     DOWN,
     KEY,

@@ -16,9 +16,9 @@ from console.tui.screens.text import TextScreen
 from console.tui.screens.topology import tables as topology_tables
 from console.tui.screens.topology import text as topology_text
 from console.tui.screens.verdict import VerdictLine
-from console.tui.widgets.parts import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.styled_text import QUIET, Cell, paragraph
 from console.tui.widgets.table import Table
-from console.tui.widgets.words import QUIET, Cell, paragraph
 
 WIDE = 100
 """From this width the path goes from left to right, otherwise from top to bottom."""

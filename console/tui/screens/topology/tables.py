@@ -25,8 +25,8 @@ from console.tui.screens.dashboard.tables import (
     opinion,
 )
 from console.tui.widgets.sheet import Column, Row, Sheet
+from console.tui.widgets.styled_text import DOWN, QUIET, STRONG, UNKNOWN, UP, WARN, Cell
 from console.tui.widgets.symbols import HEALTH, lost, member_state
-from console.tui.widgets.words import DOWN, QUIET, STRONG, UNKNOWN, UP, WARN, Cell
 
 AGREE, DIFFER, NO_REPORT = Cell("● agree", UP), Cell("▲ differ", WARN + " bold"), Cell("? unknown", UNKNOWN)
 NONE = Cell("(none)", QUIET)

@@ -5,8 +5,8 @@ from textual.content import Content
 from console.cluster.assessment.topology import Domain, member_contradiction, server_contradiction
 from console.cluster.snapshot import AppServer, Balancer, Member, Snapshot
 from console.tui.screens.dashboard.tables import opinion
+from console.tui.widgets.styled_text import QUIET, WARN, Cell, heading, line, padded, paragraph, span
 from console.tui.widgets.symbols import HEALTH, SEVERITY, admin_and_check, lost, member_state
-from console.tui.widgets.words import QUIET, WARN, Cell, heading, line, padded, paragraph, span
 
 
 def about(snapshot: Snapshot, tier: str, name: str, width: int) -> list[Content]:

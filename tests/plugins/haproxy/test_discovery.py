@@ -8,7 +8,7 @@ import pytest
 
 from console.ports.config.init_template import InitTemplate, text_of
 from console.ports.protocols.written import Files, WrittenBalancer, WrittenCheck
-from plugins.haproxy.written import WrittenConfig
+from plugins.haproxy.discovery import WrittenConfig
 
 SOCKET = "global\n stats socket /run/lb.sock level admin\n"
 

@@ -6,13 +6,12 @@ from msgspec import field
 
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.base.times import format_clock, format_time
-from console.cluster.snapshot.load import Load
 from console.cluster.snapshot.node import Node
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer
 from console.cluster.snapshot.replica_set import Member, ReplicaSet, SpareMember
 from console.cluster.snapshot.service import ConsoleState, Service
-from console.cluster.snapshot.traffic import Probe
-from console.cluster.snapshot.words import Admin, Severity
+from console.cluster.snapshot.states import Admin, Severity
+from console.cluster.snapshot.traffic import Load, Probe
 from console.cluster.text import count
 
 

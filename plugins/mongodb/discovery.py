@@ -7,8 +7,7 @@ from typing import Any
 from pymongo import MongoClient
 from pymongo.errors import ConfigurationError, PyMongoError
 
-from console.cluster.observed import split
-from console.ports.protocols.written import WrittenServer, WrittenSet
+from console.api import WrittenServer, WrittenSet, split
 
 from . import uri as uris
 from .client import Login, anonymous

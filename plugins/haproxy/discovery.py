@@ -7,16 +7,14 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
-from console.cluster.text import listed
-from console.ports.protocols.written import Files, WrittenBalancer, WrittenCheck, WrittenServer
-from console.ports.toml.textfile import replacement
-from plugins.haproxy.checks import check_of, split
-from plugins.haproxy.config import FILE_LIMIT_BYTES, backends_of
-from plugins.haproxy.facts import BackendFacts
-from plugins.haproxy.sections import SECTIONS, Line, lines_of
-from plugins.haproxy.sockets import Socket, best_socket
-from plugins.haproxy.words import Variables
-from plugins.haproxy.written_frontends import find_frontends
+from console import api
+
+from .checks import check_of, split
+from .config import FILE_LIMIT_BYTES, backends_of
+from .facts import BackendFacts
+from .sections import SECTIONS, Line, lines_of
+from .sockets import Socket, best_socket
+from .tokenizer import Variables
 
 VARIABLE = re.compile(r"\$\{?\.?\w+(?:\[\*\])?\}?")
 UNIX = ("unix@", "abns@", "abnsz@", "/")
@@ -26,6 +24,12 @@ ANYWHERE = frozenset({"", "*", "0.0.0.0", "::"})
 RELEVANT = ("server", "default-server", "stats socket", "option httpchk", "http-check", "backend", "listen", "defaults")
 """The beginnings of lines that are reported if they are skipped."""
 Key = tuple[str, int | None]
+FORWARDING = frozenset({"default_backend", "use_backend", "server", "server-template"})
+"""A section without any of these only redirects, or shows statistics."""
+TCP = ("ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@")
+WEB_PORTS = (80, 443)
+"""Ports that are taken for HTTP in `mode tcp`, too."""
+Section = list[list[str]]
 
 
 class Found(msgspec.Struct):
@@ -33,7 +37,7 @@ class Found(msgspec.Struct):
 
     facts: Mapping[str, BackendFacts]
     sockets: list[Socket] = msgspec.field(default_factory=list)
-    servers: dict[Key, WrittenServer] = msgspec.field(default_factory=dict)
+    servers: dict[Key, api.WrittenServer] = msgspec.field(default_factory=dict)
     pools: dict[Key, list[str]] = msgspec.field(default_factory=dict)
     checked_in: dict[Key, str] = msgspec.field(default_factory=dict)
     """The backend whose health check a server has."""
@@ -49,12 +53,12 @@ class WrittenConfig:
     """Reads files and directories in the order in which `haproxy -f` does."""
 
     @staticmethod
-    async def read(path: str, files: Files) -> WrittenBalancer:
+    async def read(path: str, files: api.Files) -> api.WrittenBalancer:
         """The socket, backends, servers and health checks. Raises Unread, or ValueError for any other file."""
         return await WrittenConfig.read_all((path,), files)
 
     @staticmethod
-    async def read_all(paths: Sequence[str], files: Files) -> WrittenBalancer:
+    async def read_all(paths: Sequence[str], files: api.Files) -> api.WrittenBalancer:
         """The same for several files or directories of one load balancer."""
         variables, lines, parts, size = Variables(), list[Line](), list[str](), 0
         for path in paths:
@@ -66,7 +70,7 @@ class WrittenConfig:
                     raise ValueError(f"the files in {path} are larger than {FILE_LIMIT_BYTES // 1024} KiB together")
                 lines += _accepted(part, lines_of(text, variables))
         if not any(line.words[0] in SECTIONS for line in lines):
-            where = listed(paths)
+            where = api.join_names(paths)
             raise ValueError(f"{where} is not a haproxy.cfg: it has no global, defaults, frontend or backend section")
         return _written(lines, parts, files)
 
@@ -78,12 +82,12 @@ def _accepted(path: str, lines: Iterable[Line]) -> Iterator[Line]:
             raise ValueError(f"{path}: line {line.number}: the quote is not closed")
         checked = line.words[:3] if line.words[0] in ("server", "stats", "backend", "listen") else line.words[:1]
         if wrong := next((word for word in checked if not word.isascii()), ""):
-            fix = replacement(wrong) or "use ASCII letters"
+            fix = api.suggest_replacement(wrong) or "use ASCII letters"
             raise ValueError(f"{path}: line {line.number}: HAProxy does not accept {wrong!r}: {fix}")
         yield line
 
 
-def _written(lines: Sequence[Line], parts: Sequence[str], files: Files) -> WrittenBalancer:
+def _written(lines: Sequence[Line], parts: Sequence[str], files: api.Files) -> api.WrittenBalancer:
     found = Found(backends_of(line for line in lines if not line.condition))
     section, name = "", ""
     for line in lines:
@@ -98,7 +102,7 @@ def _written(lines: Sequence[Line], parts: Sequence[str], files: Files) -> Writt
         elif section in ("backend", "listen"):
             _backend(found, line, name)
     socket, notes = best_socket(found.sockets, files)
-    return WrittenBalancer(
+    return api.WrittenBalancer(
         settings={"socket": socket, **_config(socket, parts), "backends": tuple(found.backends)},
         servers=tuple(replace(server, backends=tuple(found.pools[key])) for key, server in found.servers.items()),
         frontends=tuple(find_frontends(line for line in lines if not line.condition)),
@@ -111,7 +115,7 @@ def _config(socket: str, parts: Sequence[str]) -> dict[str, str]:
     return {"config": str(Path(parts[0]).absolute())} if len(parts) == 1 and not socket.startswith("tcp:") else {}
 
 
-def _global(found: Found, line: Line, files: Files) -> None:
+def _global(found: Found, line: Line, files: api.Files) -> None:
     match line.words:
         case ["stats", "socket", where, *rest]:
             found.sockets += Socket.all_of(where, rest, files)
@@ -128,7 +132,7 @@ def _assumed(found: Found, line: Line) -> None:
         found.note(f"${{{name}}} was read as {value}, its default value: check that HAProxy does not set another one")
 
 
-def _needs(checks: Iterable[WrittenCheck]) -> Iterator[str]:
+def _needs(checks: Iterable[api.WrittenCheck]) -> Iterator[str]:
     """What the health checks need that is not in the configuration."""
     if any(check.tls for check in checks):
         yield "health checks use TLS: add `ca_file` to [health] if the certificate is not signed by a public authority"
@@ -154,7 +158,9 @@ def _server(found: Found, line: Line, backend: str) -> None:
     _, name, where, *_ = line.words
     host, port = split(where)
     if variables := VARIABLE.findall(where):
-        found.note(f"the address of {name} in {backend} depends on {listed(variables)}: add a [[nodes]] table with it")
+        found.note(
+            f"the address of {name} in {backend} depends on {api.join_names(variables)}: add a [[nodes]] table with it"
+        )
     elif where.startswith(UNIX):
         found.note(f"{name} in {backend} uses a Unix socket, {where}: add a [[nodes]] table for it")
     elif "@" in where and not where.startswith(("ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@")):
@@ -170,7 +176,7 @@ def _add(found: Found, name: str, host: str, port: int | None, backend: str) -> 
     check = check_of(found.facts, backend, name)
     key = host, port
     found.pools.setdefault(key, []).append(backend)
-    server = WrittenServer(name=name, address=host, port=port, check=check.found)
+    server = api.WrittenServer(name=name, address=host, port=port, check=check.found)
     if port is None and check.found.port is None:
         found.note(f"{name} in {backend} has no port of its own: add `port` to its node")
     if not check.used:
@@ -183,3 +189,37 @@ def _add(found: Found, name: str, host: str, port: int | None, backend: str) -> 
         found.servers[key] = server
     elif found.servers[key].check != check.found:
         found.note(f"{first} and {backend} check the same servers differently: this file has the check of {first}")
+
+
+def find_frontends(lines: Iterable[Line]) -> Iterator[api.WrittenFrontend]:
+    """The `bind` addresses of sections that forward requests."""
+    default_modes: dict[str, str] = {}  # by name; the latest `defaults` is also stored without one
+    for header, *body in _split_sections(lines):
+        base = header[-1] if "from" in header[1:-1] else None if header[0] == "defaults" else ""
+        inherited = "tcp" if base is None else default_modes.get(base, "tcp")
+        mode = next((words[-1] for words in reversed(body) if words[0] == "mode"), inherited)
+        keywords = {words[0] for words in body}
+        if header[0] == "defaults":
+            default_modes |= dict.fromkeys(("", *header[1:2]), mode)
+        elif header[0] in ("frontend", "listen") and keywords & FORWARDING and "disabled" not in keywords:
+            for words in body:
+                if words[0] == "bind" and len(words) > 1 and "accept-proxy" not in words:
+                    yield from _read_bind(words[1], ssl="ssl" in words, http=mode == "http")
+
+
+def _split_sections(lines: Iterable[Line]) -> list[Section]:
+    sections: list[Section] = []
+    for line in lines:
+        if line.words[0] in SECTIONS:
+            sections.append([])
+        if sections:
+            sections[-1].append(line.words)
+    return sections
+
+
+def _read_bind(addresses: str, *, ssl: bool, http: bool) -> Iterator[api.WrittenFrontend]:
+    for address in addresses.split(","):
+        host, port = split(address)
+        is_tcp = "@" not in address or address.startswith(TCP)
+        if port and is_tcp and "$" not in host and (http or port in WEB_PORTS):
+            yield api.WrittenFrontend(address=host, port=port, tls=ssl or (not http and port == 443))

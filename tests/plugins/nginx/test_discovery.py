@@ -1,7 +1,7 @@
 """Creating a cluster file from nginx.conf."""
 
-from plugins.nginx.written import WrittenConfig
-from tests.plugins.haproxy.test_written import OneFile
+from plugins.nginx.discovery import WrittenConfig
+from tests.plugins.haproxy.test_discovery import OneFile
 
 
 async def test_a_unix_socket_is_a_note_and_no_node() -> None:

@@ -21,8 +21,8 @@ from textual.widgets import Input
 
 from console.tui.commands import Command, commands
 from console.tui.keymap import keymap_of
+from console.tui.widgets.styled_text import CHANGING, DOWN, KEY, WARN, Cell, line, paragraph
 from console.tui.widgets.text_field import TextField
-from console.tui.widgets.words import CHANGING, DOWN, KEY, WARN, Cell, line, paragraph
 
 TYPING = (("enter", "accept"), ("tab", "complete"), ("esc", "cancel"))
 """The keys of the prompt."""

@@ -1,8 +1,17 @@
-"""Finds files that other users can change: they decide what is executed."""
+"""Guards against files that are too large, or that other users can change."""
 
 import os
 import stat
 from pathlib import Path
+
+
+def read_limited(path: Path, limit_bytes: int) -> bytes:
+    """All of a file. Raises OSError, and ValueError with the fix if it is larger."""
+    with path.open("rb") as file:
+        raw = file.read(limit_bytes + 1)
+    if len(raw) > limit_bytes:
+        raise ValueError(f"larger than {limit_bytes // 1024} KiB: check that this is the right file, or shorten it")
+    return raw
 
 
 def changeable_by_anyone(path: Path) -> str:
