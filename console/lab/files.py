@@ -6,7 +6,7 @@ import re
 import secrets
 
 from console.cluster.snapshot import Size
-from console.lab import processes, programs
+from console.lab import processes
 from console.lab.balancer import FRONTENDS
 from console.lab.layout import NODES, Layout, Node, of_role
 from console.lab.record import write_private
@@ -17,12 +17,12 @@ HEALTHY = '{"states":{"mongodb":"ok"},"errors":[]}'
 HEALTHY_BASE64 = base64.b64encode(HEALTHY.encode()).decode()
 
 
-def write(layout: Layout) -> None:
+def write(layout: Layout, haproxy: str) -> None:
     """Write every file that the processes of a lab need before they start, each readable by its owner only."""
     texts = {f"{user}.password": secrets.token_urlsafe(24) for user in USERS}
     texts["health.token"] = secrets.token_urlsafe(24)
     texts["keyfile"] = base64.b64encode(secrets.token_bytes(96)).decode()
-    texts["cluster.toml"] = _cluster(layout)
+    texts["cluster.toml"] = _cluster(layout, haproxy)
     texts["ssh_config"] = "\n".join(_host(layout, node) for node in NODES)
     for node in of_role("balancer"):
         texts[f"{node.name}.cfg"] = _balancer(layout, node, texts["health.token"])
@@ -33,7 +33,7 @@ def write(layout: Layout) -> None:
         write_private(layout.path(name), text.encode())
 
 
-def _cluster(layout: Layout) -> str:
+def _cluster(layout: Layout, haproxy: str) -> str:
     def quoted(text: object) -> str:
         return json.dumps(str(text), ensure_ascii=False)
 
@@ -47,7 +47,7 @@ name = "{node.name}"
 plugin = "haproxy"
 socket = {quoted(f"unix://{layout.socket(node.name)}")}
 config = {quoted(layout.path(f"{node.name}.cfg"))}
-checker = {json.dumps([programs.haproxy(), "-c", "-f", "{config}"])}
+checker = {json.dumps([haproxy, "-c", "-f", "{config}"])}
 backends = ["app", "web"]
 """
         for node in of_role("balancer")

@@ -26,7 +26,8 @@ def up(name: str, state_dir: Path, say: Say, traffic: bool = True, owned: bool =
         LabError: it could not be started; its processes and files were removed.
     """
     home = directory(name, state_dir)
-    binaries = programs.mongod(), programs.haproxy()
+    with _interruptible():
+        binaries = programs.mongod(say), programs.haproxy(say)
     state_dir.mkdir(mode=0o700, parents=True, exist_ok=True)  # private, because it also contains the journal
     home.parent.mkdir(mode=0o700, exist_ok=True)
     home.mkdir(mode=0o700, exist_ok=True)

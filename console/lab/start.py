@@ -25,7 +25,7 @@ def start(record: Record, *, say: Say, traffic: bool, owned: bool) -> None:
     layout = record.layout
     record.sizes = {node.name: size for node in NODES if (size := sizes.at_start(node))}
     record.save()
-    files.write(layout)
+    files.write(layout, record.haproxy)
     if owned:
         starting.spawn("guard", processes.python("guard", layout.dir, *map(str, processes.this())))
     for node in of_role("member"):

@@ -28,7 +28,7 @@ MASKED = (
 )
 LEFT_OFF = ("haproxy.service", "nginx.service", "ssh.socket")
 """Disabled in the base; each host enables the services of its role."""
-EDITION = 1
+EDITION = 2
 """Increase it when `_settle` changes: then the base is built again."""
 CACHE = "WATCHKEEPER_HOSTS_CACHE"
 
@@ -54,10 +54,22 @@ def ready(say: Callable[[str], None]) -> Path:
     _run(*own_mounts, "debootstrap", "--variant=minbase", f"--include={','.join(PACKAGES)}", SUITE, str(part))
     say("fetching the libraries of the application server")
     _fetch_libraries(part / "opt" / "site-packages")
-    shutil.copy(programs.mongod(), part / "usr/local/bin/mongod")
+    _copy_mongod(part)
     _settle(part)
     part.rename(base)
     return base
+
+
+def _copy_mongod(root: Path) -> None:
+    """A mongod from conda-forge loads its own libraries from `../lib`."""
+    program, target = Path(programs.mongod()).resolve(), root / "opt/mongodb"
+    for name in ("bin", "lib"):
+        (target / name).mkdir(parents=True)
+    shutil.copy(program, target / "bin/mongod")
+    for word in subprocess.check_output(["ldd", program], text=True).split():
+        if word.startswith(f"{program.parent}/../lib/"):
+            shutil.copy(word, target / "lib")
+    (root / "usr/local/bin/mongod").symlink_to("/opt/mongodb/bin/mongod")
 
 
 def _fetch_libraries(into: Path) -> None:
