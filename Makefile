@@ -8,7 +8,7 @@ PROGRAMS := .programs
 
 export PATH := $(PATH):$(CURDIR)/$(PROGRAMS)/bin
 
-.PHONY: demo programs test test-screens test-live test-hosts test-faults test-outages check format lint types contracts contract changes bench model race kill kill-runbooks snapshots documents lock install-locked sbom audit clean
+.PHONY: demo lab-programs programs test test-screens test-live test-hosts test-faults test-outages check format lint types contracts contract changes bench model race kill kill-runbooks snapshots documents lock install-locked sbom audit clean
 
 $(READY): pyproject.toml constraints.txt
 	$(PYTHON) -m venv $(VENV)
@@ -18,8 +18,13 @@ $(READY): pyproject.toml constraints.txt
 demo: $(READY)  ## the console on the embedded lab
 	$(BIN)/watchkeeper demo
 
-programs:  ## MongoDB and nginx from conda-forge, which the lab and the tests use if no others are installed; needs micromamba
-	micromamba create --yes --quiet --prefix $(CURDIR)/$(PROGRAMS) --channel conda-forge mongodb=8.0.23 nginx=1.31.1
+lab-programs: $(READY)  ## download mongod and haproxy unless they are installed: tests have timeouts, and some have no network
+	$(BIN)/python -c 'from console.lab import programs; print(programs.mongod(), programs.haproxy())'
+
+test-live changes test-hosts contract bench race kill kill-runbooks test-faults test-outages: lab-programs
+
+programs:  ## a current nginx from conda-forge, for the live tests; needs micromamba
+	micromamba create --yes --quiet --prefix $(CURDIR)/$(PROGRAMS) --channel conda-forge nginx=1.31.1
 
 test: $(READY)  ## the tests that need no cluster, without the comparison of every screen: some minutes, most of them waiting
 	$(BIN)/pytest -m "not live and not hosts" --ignore tests/screens --numprocesses 6 --reruns 1

@@ -13,4 +13,4 @@ The front ends read snapshots of the cluster and events of a running change.
 - `plugins`: bundled plugins. They implement the same protocols, and also use internal helpers.
 """
 
-__version__ = "0.1.0"
+__version__ = "0.2.0"
