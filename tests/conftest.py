@@ -1,14 +1,23 @@
+import gc
+import inspect
 import shutil
 import signal
 import tempfile
 import warnings
 from collections.abc import Iterator
+from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
 
 from console import lab as labs
+from tests.virtual_time import use_virtual_time
+
+IN_VIRTUAL_TIME = ("tests/change/",)
+"""Asynchronous tests in these places run in virtual time, unless they are marked `real_time` or `live`."""
+
+gc.set_threshold(50_000, 5, 5)  # with the default, the collector searches all modules and tests again and again
 
 # A shell script that starts the tests with `&` makes them ignore Ctrl-C, which many of them test.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -19,6 +28,24 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if item.get_closest_marker("live") or item.get_closest_marker("hosts"):
             item.add_marker(pytest.mark.filterwarnings("default:unclosed <socket:ResourceWarning"))
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "virtual_time: waits take no real time")
+    config.addinivalue_line("markers", "real_time: an exception from virtual time")
+
+
+def pytest_collection_finish() -> None:
+    gc.freeze()
+
+
+@pytest.fixture(autouse=True)
+def _choose_time(request: pytest.FixtureRequest) -> Iterator[None]:
+    marks = {mark.name for mark in request.node.iter_markers()}
+    by_default = request.node.nodeid.startswith(IN_VIRTUAL_TIME) and inspect.iscoroutinefunction(request.function)
+    is_virtual = (by_default or "virtual_time" in marks) and not marks & {"real_time", "live"}
+    with use_virtual_time() if is_virtual else nullcontext():
+        yield
 
 
 @pytest.fixture(autouse=True)

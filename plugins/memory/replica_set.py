@@ -12,7 +12,7 @@ from .world import Port
 
 Lines = Sequence[MemberConfig]
 
-LOOK_EVERY_S = 0.1
+LOOK_EVERY_S = 0.5
 """Seconds between observations while nothing changes."""
 DATA_MEMBERS_OF_PSA = 2
 

@@ -2,15 +2,12 @@
 
 import asyncio
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
 import pytest
 
 from console.change.engine.run import Confirmation, Run
 from console.change.model.events import EventKind, Outcome
-from console.change.model.plan import Step
-from console.change.pools import servers as pool
 from console.cluster.snapshot import Admin
 from console.session import Session
 from tests.change.memory_session import memory_session
@@ -106,7 +103,6 @@ async def test_a_yes_for_another_plan_is_refused(tmp_path: Path) -> None:
 @pytest.fixture
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
     """What is not seen within a second will not be seen."""
-    monkeypatch.setattr(pool, "Step", partial(Step, patience_s=1.0))
 
 
 async def test_when_the_second_balancer_refuses_both_are_as_they_were(tmp_path: Path) -> None:

@@ -2,33 +2,17 @@
 
 import asyncio
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from console.change.engine.run import Confirmation, Run
 from console.change.model.events import Outcome
-from console.change.model.plan import Step
-from console.change.nodes import service as node
-from console.change.pools import ramp, ready, remove_server
-from console.change.pools import servers as pool
 from console.cluster.snapshot import Admin, Health
 from console.session import Session
 from plugins.memory import World
 from tests.change.memory_session import memory_session
 
 YES = Confirmation("a test")
-
-
-@pytest.fixture(autouse=True)
-def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is not seen within some seconds will not be seen."""
-    for module in (node, pool, ramp, ready, remove_server):
-        monkeypatch.setattr(module, "Step", _quick_step)
-
-
-def _quick_step(**fields: Any) -> Step:
-    return Step(**{**fields, "steady_s": min(fields.get("steady_s", 0.0), 0.2), "patience_s": 2.0})
 
 
 async def bare(session: Session, world: World, *balancers: str) -> None:
@@ -71,7 +55,7 @@ async def test_where_nothing_drains_maintenance_is_followed_by_a_grace_period(tm
         assert await finished(run) is Outcome.DONE
         assert len(run.plan.steps) == 2
         output = "\n".join(event.says for event in run.events)
-        assert "the sessions of app2 on lb1 cannot be seen: the grace period of 1 s is over" in output
+        assert "the sessions of app2 on lb1 cannot be seen: the grace period of 30 s is over" in output
         assert "no session left" not in output
 
 

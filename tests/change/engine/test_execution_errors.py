@@ -1,7 +1,6 @@
 """An error during a run: the journal shows how the run ended, and it can be resumed."""
 
 import asyncio
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -11,8 +10,6 @@ from console.change.engine.run import Confirmation, Run
 from console.change.engine.step_runner import StepRunner
 from console.change.journal import Journal, JournalError, Record
 from console.change.model.events import EventKind, Outcome
-from console.change.model.plan import Step
-from console.change.pools import servers
 from console.cluster.snapshot import Admin
 from tests.change.memory_session import memory_session
 
@@ -42,9 +39,8 @@ async def test_a_run_that_a_bug_has_ended_can_be_resumed(tmp_path: Path, monkeyp
 
 
 async def test_an_operation_that_fails_by_a_bug_of_its_plugin_has_an_unknown_result_and_is_rolled_back(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path,
 ) -> None:
-    monkeypatch.setattr(servers, "Step", partial(Step, patience_s=1.0))
 
     def bug(command: str) -> None:
         world.balancers["lb2"].before = lambda command: None

@@ -9,12 +9,8 @@ import pytest
 
 from console.change.engine.run import Confirmation, Run
 from console.change.model.events import Outcome
-from console.change.model.plan import Step
 from console.change.planning.plan_storage import decoded, encoded
 from console.change.planning.reversal import way_back
-from console.change.pools import persist as persisting
-from console.change.pools import ramp, ready, remove_server, set_weight
-from console.change.pools import servers as pool
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
 from console.session import Session
@@ -30,17 +26,6 @@ CHANGES: list[tuple[str, str, dict[str, Any]]] = [
     ("maint", "app2", {"persist": "yes"}),
 ]
 EACH = pytest.mark.parametrize(("action", "target", "given"), CHANGES, ids=[change[0] for change in CHANGES])
-
-
-@pytest.fixture(autouse=True)
-def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is not seen within some seconds will not be seen."""
-    for module in (persisting, pool, ramp, ready, remove_server, set_weight):
-        monkeypatch.setattr(module, "Step", _quick_step)
-
-
-def _quick_step(**fields: Any) -> Step:
-    return Step(**{**fields, "steady_s": min(fields.get("steady_s", 0.0), 0.2), "patience_s": 2.0})
 
 
 async def change(session: Session, action: str, target: str, given: dict[str, Any]) -> Run:

@@ -2,16 +2,13 @@
 
 import asyncio
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from console.change.engine.run import Confirmation, Run
-from console.change.members import configuration as members
 from console.change.model.events import EventKind, Outcome
-from console.change.model.plan import Step
 from console.ports.protocols import Refused
 from console.session import Session
 from plugins.memory import World
@@ -22,7 +19,7 @@ FOREVER = float("inf")
 
 
 async def finished(run: Run) -> Outcome:
-    return await asyncio.wait_for(run.finished(), 60)
+    return await asyncio.wait_for(run.finished(), 300)
 
 
 def start(session: Session, action: str, target: str, **parameters: str | int | float) -> Run:
@@ -43,13 +40,6 @@ async def until(run: Run, step: int) -> None:
     async for event in run.follow():
         if event.step == step:
             return
-
-
-@pytest.fixture
-def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is not seen within a second will not be seen."""
-    monkeypatch.setattr(members, "Step", partial(Step, patience_s=1.0))
-    monkeypatch.setattr(members, "RECONFIGURED_S", 1.0)
 
 
 async def test_a_spare_member_joins_copies_and_votes(tmp_path: Path) -> None:
@@ -135,7 +125,6 @@ async def test_a_removed_member_that_is_no_spare_is_a_finding(tmp_path: Path) ->
         assert (snapshot.replica_set.votes, snapshot.replica_set.majority) == (2, 2)
 
 
-@pytest.mark.usefixtures("impatient")
 @pytest.mark.parametrize(("applied", "outcome", "left"), [(True, Outcome.DONE, 2), (False, Outcome.FAILED, 3)])
 async def test_a_lost_answer_is_judged_by_what_is_seen(
     tmp_path: Path, applied: bool, outcome: Outcome, left: int

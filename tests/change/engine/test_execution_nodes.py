@@ -1,17 +1,12 @@
 """A node that is turned: out of its work, proved by what is read inside it; and where it stays when it fails."""
 
 import asyncio
-from dataclasses import replace
 from pathlib import Path
 
-import pytest
-
-from console.change.engine import precondition as expectation
 from console.change.engine.run import Confirmation, Run
+from console.change.engine.sender import OP_DEADLINE_S
 from console.change.model.events import EventKind, Outcome
-from console.change.model.plan import Step
 from console.change.nodes import resize
-from console.change.nodes import service as node
 from console.cluster.snapshot import Admin, Size
 from console.session import Session
 from plugins.memory import World
@@ -20,21 +15,10 @@ from tests.change.memory_session import memory_session
 GIB = 2**30
 
 
-@pytest.fixture(autouse=True)
-def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is not seen within three seconds will not be seen."""
-
-    def quick(**fields: object) -> Step:
-        return replace(Step(**fields), patience_s=3.0)  # type: ignore[arg-type]
-
-    monkeypatch.setattr(node, "Step", quick)
-    monkeypatch.setattr(resize, "Step", quick)
-
-
 async def carried_out(session: Session, action: str, target: str, **given: str | int | float) -> tuple[Outcome, Run]:
     plan = session.plan(action, target, given)
     run = session.start(plan, Confirmation("a test", words=plan.confirm_words))
-    return await asyncio.wait_for(run.finished(), 60), run
+    return await asyncio.wait_for(run.finished(), 300), run
 
 
 def turned(world: World) -> list[str]:
@@ -74,8 +58,7 @@ async def test_a_size_that_was_promised_and_not_taken_is_found_and_everything_is
         assert "app2" not in world.stopped
 
 
-async def test_who_is_needed_by_then_is_not_stopped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(expectation, "PATIENCE_S", 0.5)
+async def test_who_is_needed_by_then_is_not_stopped(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.election_s = 0.2
         handed_over = world.follow()
@@ -88,10 +71,9 @@ async def test_who_is_needed_by_then_is_not_stopped(tmp_path: Path, monkeypatch:
         assert "step 2 was not started: down or behind, but needed without db1: db3" in run.events[-1].says
 
 
-async def test_a_slow_stop_has_the_time_of_its_step(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("console.change.engine.sender.OP_DEADLINE_S", 0.1)
+async def test_a_slow_stop_has_the_time_of_its_step(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.turns_in_s = 0.5
+        world.turns_in_s = OP_DEADLINE_S + 1
         outcome, run = await carried_out(session, "restart", "db2")
         assert outcome is Outcome.DONE, run.events[-1].says
         assert EventKind.UNKNOWN not in [event.kind for event in run.events]
@@ -172,4 +154,4 @@ async def test_a_set_without_a_majority_gets_its_members_back_without_the_lease(
         await session.look("db1", "db2")
         plan = session.plan("start", "db1")
         run = session.start(plan, Confirmation("a test", words=session.cluster, without_lease=True))
-        assert await asyncio.wait_for(run.finished(), 60) is Outcome.DONE, run.events[-1].says
+        assert await asyncio.wait_for(run.finished(), 300) is Outcome.DONE, run.events[-1].says

@@ -9,9 +9,6 @@ import pytest
 
 from console.change.engine.run import Confirmation, Run
 from console.change.model.events import EventKind, Outcome
-from console.change.model.plan import Step
-from console.change.pools import ramp, remove_server, set_weight
-from console.change.pools import servers as pool
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
 from console.session import Session
@@ -28,19 +25,8 @@ CHANGES: list[tuple[str, str, dict[str, Any]]] = [
 EACH = pytest.mark.parametrize(("action", "target", "given"), CHANGES, ids=[change[0] for change in CHANGES])
 
 
-@pytest.fixture(autouse=True)
-def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What is not seen within a second or two will not be seen."""
-    for module in (pool, ramp, remove_server, set_weight):
-        monkeypatch.setattr(module, "Step", _quick_step)
-
-
-def _quick_step(**fields: Any) -> Step:
-    return Step(**{**fields, "steady_s": min(fields.get("steady_s", 0.0), 0.2), "patience_s": 1.0})
-
-
 async def finished(run: Run) -> Outcome:
-    return await asyncio.wait_for(run.finished(), 60)
+    return await asyncio.wait_for(run.finished(), 300)
 
 
 def last(run: Run) -> str:

@@ -94,10 +94,7 @@ async def test_a_copy_that_is_away_falls_behind_says_why_and_catches_up(journal:
     assert copy.seqs == [1, 2, 3]
 
 
-async def test_a_copy_that_hangs_does_not_hold_up_the_others_or_a_record(
-    journal: Journal, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("console.change.journal.copies.DEADLINE_S", 0.2)
+async def test_a_copy_that_hangs_does_not_hold_up_the_others_or_a_record(journal: Journal) -> None:
     hanging, well = Copy(), Copy()
     hanging.hangs = True
     copier = Copier(journal, {"hanging": hanging, "well": well})
@@ -105,7 +102,7 @@ async def test_a_copy_that_hangs_does_not_hold_up_the_others_or_a_record(
     turns = asyncio.create_task(copier.turn_all())
     await journal.append("step.result", run="r1")
     states = {state.name: state for state in await turns}
-    assert states["hanging"].problem == "no answer within 0.2 s"
+    assert states["hanging"].problem == "no answer within 5 s"
     assert states["well"].behind == 0
 
 

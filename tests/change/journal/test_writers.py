@@ -113,6 +113,7 @@ def test_records_are_read_over_the_edge_of_a_page(tmp_path: Path) -> None:
         assert [record.seq for record in journal.records(after=2 * PAGE_ROWS - 1)] == [2 * PAGE_ROWS, 2 * PAGE_ROWS + 1]
 
 
+@pytest.mark.real_time
 async def test_a_signal_may_write_at_once_while_records_are_under_way(tmp_path: Path) -> None:
     with closing(Journal.open(tmp_path, "prod")) as journal:
         under_way = [asyncio.ensure_future(journal.append("step.result", run="a")) for _ in range(30)]
@@ -124,6 +125,7 @@ async def test_a_signal_may_write_at_once_while_records_are_under_way(tmp_path: 
     assert verify(tmp_path / FILE).ok
 
 
+@pytest.mark.real_time
 async def test_a_record_that_missed_its_deadline_is_not_written_later(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -139,6 +141,7 @@ async def test_a_record_that_missed_its_deadline_is_not_written_later(
         assert [record.run for record in journal.records()] == ["next"]
 
 
+@pytest.mark.real_time
 async def test_a_cancelled_caller_does_not_take_back_a_record_that_still_waits(tmp_path: Path) -> None:
     with closing(Journal.open(tmp_path, "prod")) as journal:
         with closing(sqlite3.connect(tmp_path / FILE, isolation_level=None)) as other:
@@ -153,6 +156,7 @@ async def test_a_cancelled_caller_does_not_take_back_a_record_that_still_waits(t
         assert [record.run for record in journal.records()] == ["a", "b", "b"]
 
 
+@pytest.mark.real_time
 async def test_a_closed_journal_says_so(tmp_path: Path) -> None:
     journal = Journal.open(tmp_path, "prod")
     journal.close()

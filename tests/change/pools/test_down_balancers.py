@@ -5,7 +5,6 @@ from pathlib import Path
 
 import pytest
 
-from console.change.engine import precondition
 from console.change.engine.run import Confirmation, Run
 from console.change.model.events import Outcome
 from console.change.planning.plan_storage import decoded, encoded
@@ -90,8 +89,7 @@ async def test_a_lost_drain_ends_when_another_console_makes_the_server_ready(tmp
         assert "drain-lost" not in await read_codes(session)
 
 
-async def test_nothing_is_stopped_after_it_has_returned(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(precondition, "PATIENCE_S", 0.2)
+async def test_nothing_is_stopped_after_it_has_returned(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.kill("lb2")
         await session.look("app2")

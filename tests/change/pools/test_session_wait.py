@@ -1,5 +1,6 @@
 """How old workers and the grace period decide the wait for sessions."""
 
+import asyncio
 from collections.abc import Sequence
 
 import pytest
@@ -50,10 +51,11 @@ async def test_the_result(workers: OldWorkers, since_s: float, holds: bool, text
     assert ("no session left" in result.says) is (workers == OldWorkers())
 
 
-async def test_a_failed_read_does_not_end_the_wait_for_a_known_worker(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(session_wait, "READ_EVERY_S", 0.0)
+async def test_a_failed_read_does_not_end_the_wait_for_a_known_worker() -> None:
     wait = make_wait(OldWorkers(process_ids=(7,), connections=1), OldWorkers(problem="timeout"), OldWorkers())
-    assert [(await wait.evaluate(DRAINED, 50)).holds for _ in range(3)] == [False, False, True]
+    for holds in (False, False, True):
+        assert (await wait.evaluate(DRAINED, 50)).holds is holds
+        await asyncio.sleep(session_wait.READ_EVERY_S)
 
 
 @pytest.mark.parametrize(("admin", "holds"), [(Admin.DRAIN, False), (Admin.MAINT, True)])

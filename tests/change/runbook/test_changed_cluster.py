@@ -11,7 +11,6 @@ from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
 from console.change.model.plan import PlanError
 from console.change.runbook import approval as approving
-from console.change.runbook import stage
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import CONTINUE, Answer, Asks, Moment, Task
 from console.change.runbook.progress import named
@@ -57,13 +56,6 @@ on = "app2"
 with = { weight = 40 }
 approval = true
 """
-
-
-@pytest.fixture(autouse=True)
-def soon(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Report differences at once, and look for approvals often."""
-    monkeypatch.setattr(stage, "SETTLES_WITHIN_S", 0.0)
-    monkeypatch.setattr(approving, "LOOK_EVERY_S", 0.02)
 
 
 def dies_at(world: World, key: str, *names: str) -> Callable[[Task], bool]:
@@ -134,8 +126,7 @@ async def test_a_stage_skipped_for_a_difference_is_not_asked_about_again(tmp_pat
         assert named(session.journal.records(), run.progress.id).seen["servers"]["app3"] != "serves"
 
 
-async def test_a_difference_that_disappears_is_not_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(stage, "SETTLES_WITHIN_S", 30.0)
+async def test_a_difference_that_disappears_is_not_reported(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
 
         def revived(run: RunbookRun, moment: Moment) -> None:

@@ -1,0 +1,124 @@
+"""Virtual time: when every task waits, all clocks jump to the next timer. Work takes no time, however slow it is.
+
+time-machine sets the time of day. The event loop is not that of looptime, whose time passes while a thread works,
+so that a busy machine could still miss a deadline.
+"""
+
+import asyncio
+import itertools
+import random
+import selectors
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from time import clock_gettime, monotonic, sleep
+from typing import Any
+
+import pytest
+import time_machine
+
+READING_S = 1e-7
+"""Each reading is later than the one before: the console compares the times of observations and operations."""
+THREAD_TIMEOUT_S = 20.0
+"""After this many real seconds, a thread is taken to wait for a timer."""
+WORK_S = 0.002
+"""The CPU time that the console measures for any piece of its work."""
+
+
+class Clock:
+    """The monotonic clock and the time of day."""
+
+    def __init__(self, traveller: time_machine.Traveller) -> None:
+        self.stopped = False
+        self._traveller = traveller
+        self._base_s = monotonic()
+        self._readings = itertools.count()
+
+    def read(self) -> float:
+        """The real time again after the test, because a module that was imported meanwhile may keep this method."""
+        return monotonic() if self.stopped else self._base_s + next(self._readings) * READING_S
+
+    def advance(self, seconds: float) -> None:
+        self._base_s += seconds
+        self._traveller.shift(seconds)
+
+    def sleep(self, seconds: float) -> None:
+        sleep(seconds)
+        self.advance(seconds)
+
+
+class Selector(selectors.DefaultSelector):
+    """Advances the clock instead of waiting."""
+
+    def __init__(self, clock: Clock) -> None:
+        super().__init__()
+        self.jobs: set[object] = set()
+        """The work of other threads; the clock stands still until it is done."""
+        self._clock = clock
+        self._has_peers = False
+
+    def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
+        # Sockets and child processes answer in real time. The first descriptor is the loop's own.
+        self._has_peers = self._has_peers or len(self.get_map()) > 1
+        self._clock.advance(1e-6)
+        if not timeout:
+            return super().select(timeout)
+        if self._has_peers:
+            start_s = monotonic()
+            events = super().select(timeout)
+            self._clock.advance(min(timeout, monotonic() - start_s))
+        elif not (events := super().select(THREAD_TIMEOUT_S if self.jobs else 0)):
+            self.jobs.clear()
+            self._clock.advance(timeout)
+        return events
+
+
+class EventLoop(asyncio.SelectorEventLoop):
+    """An event loop in virtual time."""
+
+    def __init__(self, clock: Clock) -> None:
+        self.selector = Selector(clock)
+        super().__init__(self.selector)
+
+    def run_in_executor(self, executor: Any, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:
+        job = super().run_in_executor(executor, func, *args)
+        self.selector.jobs.add(job)
+        job.add_done_callback(self.selector.jobs.discard)
+        return job
+
+    async def shutdown_default_executor(self, timeout: float | None = None) -> None:
+        """Without the timeout, which would pass at once."""
+        await super().shutdown_default_executor()
+
+
+async def _wait_for_idle(*_: float) -> None:
+    """Textual guesses this from CPU time. A timer in virtual time fires only when all work is done."""
+    await asyncio.sleep(0.02)
+
+
+@contextmanager
+def use_virtual_time() -> Iterator[Clock]:
+    """Within this block, the clocks and all new event loops use virtual time."""
+    with time_machine.travel(time.time(), tick=False) as traveller, pytest.MonkeyPatch.context() as patch:
+        clock = Clock(traveller)
+        patch.setattr(time, "monotonic", clock.read)
+        patch.setattr(time, "monotonic_ns", lambda: int(clock.read() * 1e9))
+        patch.setattr(
+            time, "clock_gettime", lambda id: clock.read() if id == time.CLOCK_BOOTTIME else clock_gettime(id)
+        )
+        patch.setattr(time, "thread_time", itertools.count(step=WORK_S).__next__)
+        patch.setattr(time, "sleep", clock.sleep)
+        patch.setattr(random, "uniform", random.Random(0).uniform)  # the jitter of intervals
+        patch.setattr("console.ports.watch.starvation._waited_s", lambda: 0.0)
+        for module in (asyncio, asyncio.events):
+            patch.setattr(module, "new_event_loop", lambda: EventLoop(clock))
+        if "textual.app" in sys.modules:
+            for name in ("_time.time", "_time.get_time", "widget.monotonic"):
+                patch.setattr(f"textual.{name}", clock.read)
+            for name in ("app", "pilot"):
+                patch.setattr(f"textual.{name}.wait_for_idle", _wait_for_idle)
+        try:
+            yield clock
+        finally:
+            clock.stopped = True
