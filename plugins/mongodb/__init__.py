@@ -59,7 +59,7 @@ class MongoDB(Reconfiguring):
             self._leading,
             partial(self._users.operator_client, reach_s=LEASE_DEADLINE_S, timeoutMS=int(LEASE_DEADLINE_S * 1000)),
             operator.shown(self._uri.options),
-            operator.database(self._uri.options),
+            partial(writing_grant, self._users.operator_login, self._uri.options),
         )
 
     async def follow(self) -> AsyncIterator[api.MemberView]:
@@ -245,7 +245,9 @@ class MongoDB(Reconfiguring):
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         """The roles and users for this use; none are needed without access control."""
         self._begin()
-        return (permissions(use, self._settings, self._uri.options, await self._users.access_control()),)
+        logins = self._users.monitor_login, self._users.operator_login
+        await asyncio.gather(*map(self._users.locate, logins))
+        return (permissions(use, *logins, self._uri.options, await self._users.access_control()),)
 
     async def _leading(self) -> str | None:
         """The address of the Primary with the highest term; reads every member if none is known."""

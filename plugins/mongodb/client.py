@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import ssl
-from collections.abc import Coroutine, Mapping
+from collections.abc import Callable, Coroutine, Mapping
 from contextlib import suppress
 from typing import Any, TypeVar
 
@@ -96,18 +96,23 @@ class Login(Immutable, kw_only=True):
 
     async def locate(self, address: str, options: Options, deadline_s: float) -> None:
         """Try the possible databases on a member, unless the right one is known."""
+        timeout_ms = int(deadline_s * 1000)
+        with suppress(*CALL_ERRORS):
+            await self.try_databases(
+                lambda login: direct_client(address, options, login, deadline_s, timeoutMS=timeout_ms)
+            )
+
+    async def try_databases(self, connect: Callable[["Login"], Client]) -> None:
+        """Keep the first of several possible databases that accepts this login. Raises one of CALL_ERRORS."""
         if not self.databases or len(self.databases) == 1:
             return
-        for database in tuple(self.databases):
-            login = replace(self, databases=[database])
+        for database in (candidates := tuple(self.databases)):
             try:
-                async with direct_client(
-                    address, options, login, deadline_s, timeoutMS=int(deadline_s * 1000)
-                ) as client:
+                async with connect(replace(self, databases=[database])) as client:
                     await client.admin.command("ping")
             except CALL_ERRORS as error:
-                if error_code(error) != AUTHENTICATION_FAILED:
-                    return
+                if error_code(error) != AUTHENTICATION_FAILED or database == candidates[-1]:
+                    raise
             else:
                 self.databases[:] = [database]
                 return

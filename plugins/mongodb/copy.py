@@ -1,6 +1,7 @@
 """A copy of the journal in a collection: insert only, acknowledged by a majority, with the record's ID as `_id`."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import Any
 
 import msgspec
@@ -37,7 +38,7 @@ class MongoCopy:
         username: str = ""
         password: Secret | None = None
         auth_source: str = ""
-        """The database of the user; if empty, that of the URI, otherwise `admin`."""
+        """The database of the user; if empty, `authSource` of the URI, otherwise `admin` or that in the URI's path."""
         database: str = "watchkeeper"
         collection: str = "journal"
         deadline_s: float = 4.0
@@ -60,11 +61,15 @@ class MongoCopy:
     def __init__(self, settings: Settings, context: Context) -> None:
         self._settings = settings
         self._made: Client | None = None
+        uri = uris.read(settings.uri)
+        self._options = {**uri.options, "authsource": settings.auth_source} if settings.auth_source else uri.options
+        login = Login(username=settings.username, password=settings.password)
+        self._login = login.with_fallback(uri.database, self._options)
 
     async def keep(self, records: Sequence[CopiedRecord]) -> None:
         """Insert the records in order, and compare those that already exist. Raises NotKept or Forked."""
-        where = self._collection
         try:
+            where = await self._open_collection()
             for record in records:
                 try:
                     await where.insert_one(_document(record))
@@ -79,53 +84,47 @@ class MongoCopy:
         """The newest record, by `seq`. Raises NotKept."""
         of_it = {"_id": {"$gte": f"{journal_id}:", "$lt": f"{journal_id};"}}  # `;` is the character after `:`
         try:
-            found = await self._collection.find_one(of_it, sort=[("seq", -1)])
+            collection = await self._open_collection()
+            found = await collection.find_one(of_it, sort=[("seq", -1)])
         except CALL_ERRORS as error:
             raise NotKept(_problem(error, self._settings)) from None
         return (int(found["seq"]), str(found["hash"])) if found else None
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
         """The role and user for the collection; none without a login, or if nothing is recorded."""
-        settings, options = self._settings, dict(uris.read(self._settings.uri).options)
-        if settings.auth_source:
-            options["authsource"] = settings.auth_source
-        login = Login(username=settings.username, password=settings.password)
-        if use is Use.READ_ONLY or not login.exists(options):
+        if use is Use.READ_ONLY or not self._login.exists(self._options):
             return ()
-        return (copying(login, options, settings.database, settings.collection),)
+        with suppress(*CALL_ERRORS):  # a user that does not exist yet is created in `admin`
+            await self._login.try_databases(self._connect)
+        return (copying(self._login, self._options, self._settings.database, self._settings.collection),)
 
     async def close(self) -> None:
         """Close the client."""
         if self._made:
             await self._made.close()
 
-    @property
-    def _collection(self) -> AsyncCollection[Document]:
+    async def _open_collection(self) -> AsyncCollection[Document]:
+        await self._login.try_databases(self._connect)
+        self._made = self._made or self._connect(self._login)
         acknowledged = WriteConcern("majority", wtimeout=int(self._settings.deadline_s * 1000))
-        database = self._client[self._settings.database]
+        database = self._made[self._settings.database]
         return database.get_collection(self._settings.collection, write_concern=acknowledged)
 
-    @property
-    def _client(self) -> Client:
-        if self._made is None:
-            settings = self._settings
-            login: dict[str, Any] = {}
-            if settings.username:
-                login["username"] = settings.username
-                source = Login(username=settings.username).database(uris.read(settings.uri).options)
-                login["authSource"] = settings.auth_source or source
-            if settings.password:
-                login["password"] = settings.password.reveal()
-            deadline_ms = int(settings.deadline_s * 1000)
-            self._made = Client(
-                settings.uri,
-                appname="watchkeeper",
-                serverSelectionTimeoutMS=deadline_ms,
-                connectTimeoutMS=deadline_ms,
-                timeoutMS=deadline_ms,
-                **login,
-            )
-        return self._made
+    def _connect(self, login: Login) -> Client:
+        credentials: dict[str, Any] = {}
+        if login.username:
+            credentials = {"username": login.username, "authSource": login.database(self._options)}
+        if login.password:
+            credentials["password"] = login.password.reveal()
+        deadline_ms = int(self._settings.deadline_s * 1000)
+        return Client(
+            self._settings.uri,
+            appname="watchkeeper",
+            serverSelectionTimeoutMS=deadline_ms,
+            connectTimeoutMS=deadline_ms,
+            timeoutMS=deadline_ms,
+            **credentials,
+        )
 
 
 def _document(record: CopiedRecord) -> Document:

@@ -24,7 +24,6 @@ from .errors import (
     UNAUTHORIZED,
     error_code,
     error_message,
-    grant_command,
     refused_login,
 )
 from .lease_documents import (
@@ -62,12 +61,12 @@ class MongoLease:
         leading: Callable[[], Awaitable[str | None]],
         opened: Callable[[str], Awaitable[Client]],
         user: str,
-        user_database: str = "admin",
+        build_grant: Callable[[], str],
     ) -> None:
         self._leading = leading
         self._opened = opened
         self._user = user
-        self._user_database = user_database
+        self._build_grant = build_grant
         self._client: tuple[str, Client] | None = None
         self._connecting = asyncio.Lock()
         self._looking: asyncio.Task[LeaseView] | None = None
@@ -246,7 +245,7 @@ class MongoLease:
         if code == AUTHENTICATION_FAILED:
             return Refused(refused_login(error, self._user))
         if code == UNAUTHORIZED:
-            grant = grant_command(self._user, self._user_database, "readWrite", DATABASE)
+            grant = self._build_grant()
             return Refused(
                 f"user '{self._user}' may not write the lease; run on the Primary, as an administrator: {grant}"
             )

@@ -9,7 +9,6 @@ from console.api import Immutable, Permission, Use
 from .client import EXTERNAL, Login, Options
 from .errors import grant_command
 from .lease import DATABASE
-from .settings import SetSettings
 
 WHERE = "mongosh, connected to the Primary as an administrator"
 NO_ACCESS_CONTROL = (
@@ -113,15 +112,16 @@ class User(Immutable):
         )
 
 
-def permissions(use: Use, settings: SetSettings, options: Options, access_control: bool | None) -> Permission:
+def permissions(
+    use: Use, monitor: Login, operator: Login | None, options: Options, access_control: bool | None
+) -> Permission:
     """The roles and users for this use."""
-    users: dict[User, list[Role]] = {User.of(settings.login, options, MONITOR): [READ_ONLY]}
+    users: dict[User, list[Role]] = {User.of(monitor, options, MONITOR): [READ_ONLY]}
     if use in CHANGES:
-        operator = User.of(settings.operator.login if settings.operator else None, options, OPERATOR)
-        users.setdefault(operator, []).append(CHANGES[use])
+        users.setdefault(User.of(operator, options, OPERATOR), []).append(CHANGES[use])
     roles = [role for those in users.values() for role in those]
     text = "\n".join([*map(str, roles), *(user.granted(those) for user, those in users.items())])
-    notes = [ACCESS_CONTROL[access_control], *_missing(use, settings, options)]
+    notes = [ACCESS_CONTROL[access_control], *_missing(use, monitor, operator, options)]
     return Permission(where=WHERE, text=text, note=" ".join(note for note in notes if note), comment="//")
 
 
@@ -145,11 +145,11 @@ def copying(login: Login, options: Options, database: str, collection: str) -> P
     return Permission(where=where, text=text, comment="//")
 
 
-def _missing(use: Use, settings: SetSettings, options: Options) -> Iterator[str]:
+def _missing(use: Use, monitor: Login, operator: Login | None, options: Options) -> Iterator[str]:
     """The tables of the cluster file that have no user yet."""
-    if not settings.login.exists(options):
+    if not monitor.exists(options):
         yield f"Then add username = {json.dumps(MONITOR)} and its password to [replica_set]."
-    if use in CHANGES and settings.operator is None:
+    if use in CHANGES and operator is None:
         yield f"Then add username = {json.dumps(OPERATOR)} and its password to [replica_set.operator]."
 
 

@@ -86,13 +86,18 @@ class Users:
             *changing(operator.shown(options) if operator else "", await self._granted(operator) if operator else None),
         )
 
+    async def locate(self, login: Login | None) -> None:
+        """Find the database of a user on any member, if the URI leaves it open."""
+        if login:
+            deadline_s = self._settings.deadline_s
+            await asyncio.gather(*(login.locate(address, self._options, deadline_s) for address in self._addresses))
+
     async def _granted(self, login: Login) -> Granted | PyMongoError:
         """The privileges of one user, or the error if no member answers."""
         connect, database = partial(self._client, login=login), login.database(self._options)
         granted = await first_answer(connect, self._addresses)
         if isinstance(granted, PyMongoError):
-            deadline_s = self._settings.deadline_s
-            await asyncio.gather(*(login.locate(address, self._options, deadline_s) for address in self._addresses))
+            await self.locate(login)
         return granted if login.database(self._options) == database else await first_answer(connect, self._addresses)
 
     def _client(self, address: str, login: Login | None) -> Client:

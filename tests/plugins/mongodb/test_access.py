@@ -12,9 +12,10 @@ from console.cluster.snapshot import Health, MemberState
 from console.cluster.views import MemberView
 from console.contract.lease import claim
 from console.ports.plugins import Context
-from console.ports.protocols import Refused
+from console.ports.protocols import NotKept, Refused, Use
 from console.ports.secrets import Secret
 from plugins.mongodb import MongoDB
+from plugins.mongodb.copy import MongoCopy
 from plugins.mongodb.settings import Operator
 from tests.plugins.support.mongod_set import MONITOR, OPERATOR, Certificates, MongodSet, mongod_set
 
@@ -116,6 +117,34 @@ async def test_the_path_does_not_replace_auth_source_or_hide_a_wrong_password(
     uri = keyed_set.uri(**options).replace("/?", "/ops?")
     view, _ = await seen(uri, username="monitor", password=Secret(password))
     assert view.itself.reason.startswith("MongoDB refused the user 'monitor': wrong password")
+
+
+async def test_grants_name_the_database_of_each_user(keyed_set: MongodSet) -> None:
+    uri = keyed_set.uri().replace("/?", "/ops?")
+    unprivileged = Operator(username="monitor", password=Secret("look"))
+    grant = 'getSiblingDB("ops").grantRolesToUser("monitor"'
+    async with console(uri, username="operator", password=Secret("change"), operator=unprivileged) as port:
+        [permission] = await port.permissions(Use.OPERATOR)
+        assert grant in permission.text
+        assert 'getSiblingDB("admin").grantRolesToUser("operator"' in permission.text
+        with pytest.raises(Refused, match=re.escape(grant)):
+            await port.lease.acquire(claim("r1"))
+
+
+@pytest.mark.parametrize(("user", "database"), [("deputy", "ops"), ("operator", "admin"), ("new", "admin")])
+async def test_a_journal_copy_finds_the_database_of_its_user(keyed_set: MongodSet, user: str, database: str) -> None:
+    settings = MongoCopy.Settings(uri=keyed_set.uri().replace("/?", "/ops?"), username=user, password=Secret("change"))
+    [permission] = await MongoCopy(settings, Context(name="copy")).permissions(Use.OPERATOR)
+    assert f'getSiblingDB("{database}").grantRolesToUser("{user}"' in permission.text
+    copy = MongoCopy(settings, Context(name="copy"))
+    try:
+        if user == "new":
+            with pytest.raises(NotKept, match="refused the user 'new'"):
+                await copy.head("journal")
+        else:
+            assert await copy.head("journal") is None
+    finally:
+        await copy.close()
 
 
 async def test_a_wrong_password_is_the_reason_within_the_default_deadline(keyed_set: MongodSet) -> None:
