@@ -23,6 +23,7 @@ from console.ports.protocols import (
     Shells,
     SizePort,
 )
+from console.ports.protocols.capability import CAPABILITIES, LACKS, Provider
 
 LOG = logging.getLogger(__name__)
 CLOSE_WITHIN_S = 10.0
@@ -93,6 +94,13 @@ class PluginInstances(Immutable, kw_only=True):
             return self.balancers[name]
         there = ", ".join(self.balancers) or "none"
         raise Refused(f"there is no load balancer '{name}'; {meant(name, self.balancers)}there are: {there}")
+
+    def require(self, protocol: type[Provider], balancer: str = "") -> Provider:
+        """The plugin of a load balancer, or else of the replica set. Raises Refused if it lacks this capability."""
+        port = self.balancer(balancer) if balancer else self.replica_set
+        if not isinstance(port, protocol):
+            raise Refused(f"Cannot {CAPABILITIES[protocol].task} on {balancer or 'the replica set'}: {LACKS}")
+        return port
 
     def check(self, node: str) -> HealthCheck | None:
         """The health check of an application server; None if the cluster file has none."""

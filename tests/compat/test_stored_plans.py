@@ -12,11 +12,14 @@ import pytest
 
 import console.change
 from console.change.journal import Journal, confirmed_plan
+from console.change.model.operation import Op
+from console.change.model.proof import Proof
 from console.change.planning import plan_storage as stored
-from console.change.planning.plan_storage import OPERATIONS, PROOFS, decoded, encoded
+from console.change.planning.plan_storage import decoded, encoded, list_tagged
 from tests.compat.conftest import RELEASES, read_released
 from tests.compat.test_stored_data import stored as records
 
+OPERATIONS, PROOFS = list_tagged(Op), list_tagged(Proof)
 STEPS = [
     (release, field, part)
     for release in RELEASES
@@ -93,7 +96,7 @@ def test_a_plan_that_was_too_large_for_its_record_is_not_used(user: Path) -> Non
 def test_every_op_and_proof_has_a_fixed_name() -> None:
     modules = [import_module(found.name) for found in walk_packages(console.change.__path__, "console.change.")]
     classes = {kind for module in modules for kind in vars(module).values() if is_dataclass(kind)}
-    own = {kind for kind in classes if kind.__module__.endswith(("operation", "operations", "proofs"))}
+    own = {kind for kind in classes if isinstance(kind, type) and kind.__module__.startswith("console.change.")}
     own = {kind for kind in own if hasattr(kind, "apply") or hasattr(kind, "look")}
-    missing = sorted(kind.__name__ for kind in own - {*OPERATIONS.values(), *PROOFS.values()})
-    assert not missing, f"add {', '.join(missing)} to the tables in console/change/planning/plan_storage.py"
+    tagged = {kind for tag, kind in (*OPERATIONS.items(), *PROOFS.items()) if tag}
+    assert own == tagged, "each needs the base class Op or Proof, and a `tag` of its own"

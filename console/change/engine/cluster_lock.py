@@ -69,7 +69,7 @@ class ClusterLock:
             await self._continue_without_lease(f"Could not acquire the lease: {problem}")
         else:
             await self._report_takeover(self._lease)
-            if run.plan.unsettles:
+            if run.plan.causes_election:
                 await self._check_last_set_change(self._lease)
 
     async def check(self, step: int | None = None, *, changes_set: bool = False) -> None:

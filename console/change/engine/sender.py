@@ -39,7 +39,7 @@ class Sender:
         Raises LockLost or JournalError; if the lock is lost or the intent cannot be written, nothing is sent.
         """
         run, cluster = self._run, self._cluster
-        changes_set = bool(getattr(op, "unsettles", False)) and not rolls_back  # a rollback belongs to the same change
+        changes_set = op.causes_election and not rolls_back  # a rollback belongs to the same change
         await self._lock.check(step, changes_set=changes_set)
         try:
             command = op.command(cluster.reach)

@@ -46,7 +46,7 @@ class ServiceGuard:
         """The same after a step that began at this second of the monotonic clock, once its effect can be seen."""
         steps = self._run.plan.steps
         # A member that starts or stops can cause an election too, by its priority.
-        if steps[number - 1].unsettles or self._watch.snapshot().member(self._run.plan.target):
+        if steps[number - 1].op.causes_election or self._watch.snapshot().member(self._run.plan.target):
             self.expect_interruption()
         # A service that this run stopped is always started again; its rollback would do the same.
         if any(done.stops_rollback and done.undo == later.op for done in steps[:number] for later in steps[number:]):
@@ -69,7 +69,7 @@ class ServiceGuard:
             return ""
         plan, answers = self._run.plan, snapshot.service.answers
         changes_follow = any(not isinstance(step.op, Wait) for step in plan.steps[self._run.step :])
-        if not changes_follow and not plan.unsettles and not snapshot.member(plan.target):
+        if not changes_follow and not plan.causes_election and not snapshot.member(plan.target):
             del answers["writes"]  # this run cannot be their cause, and has nothing left to hold back
         if action_named(plan.action).repairs:  # an outage that grows, or becomes visible, must not stop its repair
             answers = {name: now for name, now in answers.items() if self._before.answers[name].result is Result.YES}

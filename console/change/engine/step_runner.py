@@ -122,7 +122,7 @@ class StepRunner:
         began_s = time.monotonic()
         answer = await self._sender.send(number, step.op, step.does, step.patience_s)
         await self._follow_service(number, step.op, answer)
-        if answer.refused and not (step.unsettles and await self._holds_anyway(step.proof, began_s)):
+        if answer.refused and not (step.op.causes_election and await self._holds_anyway(step.proof, began_s)):
             return ProofResult(False, answer.says, unchanged=True)
         if not answer.accepted:
             message = sentences(answer.says, "Result unknown, checking the cluster")

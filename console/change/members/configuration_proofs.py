@@ -1,6 +1,6 @@
 """Proofs that read the configuration of the replica set and the state of its members."""
 
-from console.change.model.proof import ProofResult
+from console.change.model.proof import Proof, ProofResult
 from console.cluster.analysis.candidates import LAG_LIMIT_S
 from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import configuration, difference
@@ -10,7 +10,7 @@ from console.cluster.text import count
 from console.cluster.views import MemberConfig
 
 
-class ConfigurationIs(Immutable):
+class ConfigurationIs(Immutable, Proof, tag="ConfigurationIs"):
     """Every reachable member has the same configuration, with these lines."""
 
     says: str
@@ -23,7 +23,6 @@ class ConfigurationIs(Immutable):
     """There must also be a Primary."""
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports what differs, or which member does not have it yet."""
         replica_set = snapshot.replica_set
         holders = [m for m in replica_set.members if m.configured and seen_since(m, since_s)]
         if not holders:
@@ -46,7 +45,7 @@ class ConfigurationIs(Immutable):
         return tuple(line for line in lines if not self.only or line.address in self.only)
 
 
-class Synced(Immutable):
+class Synced(Immutable, Proof, tag="Synced"):
     """A member has finished its initial sync, is SECONDARY and has caught up."""
 
     member: str
@@ -54,7 +53,6 @@ class Synced(Immutable):
 
     @property
     def says(self) -> str:
-        """Names the member and the limit."""
         return f"{self.member} is SECONDARY and at most {LAG_LIMIT_S:g} s behind"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
@@ -74,7 +72,7 @@ class Synced(Immutable):
         return ProofResult(True, f"{self.member} is SECONDARY, {member.lag_s:.0f} s behind")
 
 
-class Outside(Immutable):
+class Outside(Immutable, Proof, tag="Outside"):
     """No reachable member has it in its configuration, and it is REMOVED itself or does not answer."""
 
     member: str
@@ -83,11 +81,9 @@ class Outside(Immutable):
 
     @property
     def says(self) -> str:
-        """Names the member."""
         return f"no reachable member has {self.member} in its configuration, and it is REMOVED or does not answer"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports which member still has it, or its own state."""
         gone = ConfigurationIs(f"{self.member} is removed", self.lines).look(snapshot, since_s)
         if not gone.holds:
             return gone
@@ -100,18 +96,16 @@ class Outside(Immutable):
         return gone
 
 
-class StaysSecondary(Immutable):
+class StaysSecondary(Immutable, Proof, tag="StaysSecondary"):
     """A frozen member answers and is SECONDARY; the freeze itself cannot be read back."""
 
     member: str
 
     @property
     def says(self) -> str:
-        """Names the evidence."""
         return f"MongoDB accepted the command, and {self.member} is SECONDARY (a freeze cannot be read back)"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports its state."""
         member = snapshot.member(self.member)
         if member is None or not seen_since(member, since_s):
             return ProofResult(False, f"no new data from {self.member} yet", blind=True)

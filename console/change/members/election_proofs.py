@@ -1,7 +1,7 @@
 """Proofs before and after an election."""
 
 from console.change.members.configuration_proofs import seen_since
-from console.change.model.proof import ProofResult
+from console.change.model.proof import Proof, ProofResult
 from console.cluster.analysis.candidates import LAG_LIMIT_S, electable_after_step_down, up_to_date
 from console.cluster.analysis.redundancy import quorum
 from console.cluster.base.immutable import Immutable
@@ -10,7 +10,7 @@ from console.cluster.snapshot import MemberState, Snapshot
 from console.cluster.text import are, count, join_names
 
 
-class CanHandOver(Immutable):
+class CanHandOver(Immutable, Proof, tag="CanHandOver"):
     """MongoDB would accept a step-down of the Primary now."""
 
     to: str = ""
@@ -18,13 +18,11 @@ class CanHandOver(Immutable):
 
     @property
     def says(self) -> str:
-        """Names the limit."""
         return (
             f"{self.to or 'an electable secondary'} and a majority of the members are at most {LAG_LIMIT_S:g} s behind"
         )
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports why MongoDB would refuse."""
         needed = quorum(snapshot.replica_set).write_majority
         candidates = [c for c in electable_after_step_down(snapshot) if self.to in ("", c.member)]
         if not any(candidate.eligible for candidate in candidates):
@@ -42,7 +40,7 @@ class CanHandOver(Immutable):
         return ProofResult(True, self.says)
 
 
-class NewPrimary(Immutable):
+class NewPrimary(Immutable, Proof, tag="NewPrimary"):
     """There is one writable Primary, not the old one, in a higher term, and every reachable member agrees."""
 
     old: str
@@ -52,12 +50,10 @@ class NewPrimary(Immutable):
 
     @property
     def says(self) -> str:
-        """Names the term."""
         who = self.to or f"not {self.old}"
         return f"one writable Primary, {who}, in a term above {self.term}, confirmed by every reachable member"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports which member is Primary, or which member disagrees."""
         members = [m for m in snapshot.replica_set.members if m.configured and not m.arbiter and seen_since(m, since_s)]
         writable = [m for m in members if m.writable]
         if len(writable) != 1:

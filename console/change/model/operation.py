@@ -1,30 +1,60 @@
 """The interface of operations, and the one that changes nothing."""
 
-from typing import Protocol, runtime_checkable
+from abc import abstractmethod
+from typing import ClassVar
 
+from console.change.model.proof import Proof
 from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Snapshot
 from console.ports.instances import PluginInstances
 
 
-@runtime_checkable
-class Op(Protocol):
-    """One change, as data."""
+class Op:
+    """One change, as data. A subclass is also `Immutable`, and its `tag` is its name in stored plans."""
 
+    __slots__ = ()
+    causes_election: ClassVar[bool]
+    """It causes an election, or a reconfiguration that can lead to one: this must not happen twice in a short time."""
+
+    def __init_subclass__(cls) -> None:
+        if missing := {"causes_election", "apply", "command", "predict"} - vars(cls).keys():
+            raise TypeError(f"the operation {cls.__name__} must define {', '.join(sorted(missing))}")
+
+    @abstractmethod
     async def apply(self, reach: PluginInstances) -> None:
         """Send it. Raises Refused or Unclear."""
-        ...
 
+    @abstractmethod
     def command(self, reach: PluginInstances) -> str:
-        """The exact commands that would be sent, one per line."""
-        ...
+        """The exact commands that would be sent, one per line. Raises Refused if they cannot be."""
+
+    @abstractmethod
+    def predict(self, snapshot: Snapshot) -> Snapshot:
+        """The snapshot afterwards, without effects that end by themselves."""
+
+    def list_reconfigured(self) -> tuple[str, ...]:
+        """The addresses of the members whose configuration it changes."""
+        return ()
+
+    def list_election_blocks(self) -> tuple[tuple[str, int], ...]:
+        """(address, seconds) of members that then cannot be elected for that time; 0: they can again."""
+        return ()
+
+    def make_lasting_proof(self, proof: Proof) -> Proof | None:
+        """The part of its step's proof that must still hold after changes to other nodes; None: nothing."""
+        return proof
 
 
-class Wait(Immutable):
+class Wait(Immutable, Op, tag="Wait"):
     """Change nothing; the step is its proof."""
 
+    causes_election = False
+
     async def apply(self, reach: PluginInstances) -> None:
-        """Nothing."""
+        pass
 
     def command(self, reach: PluginInstances) -> str:
-        """Nothing is sent."""
         return ""
+
+    def predict(self, snapshot: Snapshot) -> Snapshot:
+        return snapshot

@@ -65,11 +65,6 @@ class Step(Immutable, kw_only=True):
     command: str = ""
     """The exact command, filled in by the plugin that would send it."""
 
-    @property
-    def unsettles(self) -> bool:
-        """Causes an election or a reconfiguration, which must not happen twice in a short time."""
-        return bool(getattr(self.op, "unsettles", False))
-
 
 class Holding(Immutable, kw_only=True):
     """The hold that is recorded for the target when its plan is done."""
@@ -101,9 +96,9 @@ class Plan(Immutable, kw_only=True):
     """None: no hold is recorded."""
 
     @property
-    def unsettles(self) -> bool:
+    def causes_election(self) -> bool:
         """Whether any step causes an election or a reconfiguration."""
-        return any(step.unsettles for step in self.steps)
+        return any(step.op.causes_election for step in self.steps)
 
     @property
     def hash(self) -> str:

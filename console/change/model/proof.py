@@ -1,6 +1,6 @@
 """The interface of proofs, and their result."""
 
-from typing import Protocol, runtime_checkable
+from abc import abstractmethod
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
@@ -19,15 +19,16 @@ class ProofResult(Immutable):
     """It cannot hold any more: waiting is pointless."""
 
 
-@runtime_checkable
-class Proof(Protocol):
-    """One condition that shows the effect of an operation."""
+class Proof:
+    """One condition that shows the effect of an operation. A subclass is also `Immutable`, with a `tag` as for `Op`."""
+
+    __slots__ = ()
 
     @property
+    @abstractmethod
     def says(self) -> str:
         """The expected state, as the plan shows it."""
-        ...
 
+    @abstractmethod
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Evaluate it on data no older than `since_s` seconds."""
-        ...
+        """Evaluate it on data no older than `since_s` seconds; the result names the first difference."""

@@ -2,7 +2,7 @@
 
 from console.change.members.absence import check_data
 from console.change.model.plan import refusals
-from console.change.model.proof import ProofResult
+from console.change.model.proof import Proof, ProofResult
 from console.cluster.analysis.absence import lost, wanting
 from console.cluster.analysis.candidates import LAG_LIMIT_S
 from console.cluster.analysis.whatif import standing, without_member
@@ -12,7 +12,7 @@ from console.cluster.snapshot import Health, Member, MemberState, ServiceState, 
 from console.cluster.text import join_names
 
 
-class ServiceIs(Immutable):
+class ServiceIs(Immutable, Proof, tag="ServiceIs"):
     """The service manager reports this state."""
 
     node: str
@@ -20,18 +20,16 @@ class ServiceIs(Immutable):
 
     @property
     def says(self) -> str:
-        """Names the node and the state."""
         return f"the service of {self.node} is {self.state}"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports the current state."""
         node = snapshot.node(self.node)
         if node is None or node.service_age_s is None or node.service_age_s > since_s:
             return ProofResult(False, f"no new data on the service of {self.node} yet", blind=True)
         return ProofResult(node.service is self.state, f"the service of {self.node} is {node.service_says}")
 
 
-class SizeIs(Immutable):
+class SizeIs(Immutable, Proof, tag="SizeIs"):
     """The node has the requested size, and a member has the requested cache."""
 
     node: str
@@ -39,11 +37,9 @@ class SizeIs(Immutable):
 
     @property
     def says(self) -> str:
-        """Names every value."""
         return f"size read inside {self.node}: {size_words(self.size)}"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports the first value that differs."""
         node = snapshot.node(self.node)
         if node is None or node.size_age_s is None or node.size_age_s > since_s:
             return ProofResult(False, f"no new data on the size of {self.node} yet", blind=True)
@@ -62,18 +58,16 @@ class SizeIs(Immutable):
         return ProofResult(True, self.says)
 
 
-class Healthy(Immutable):
+class Healthy(Immutable, Proof, tag="Healthy"):
     """An application server passes its own health check."""
 
     server: str
 
     @property
     def says(self) -> str:
-        """Names the server."""
         return f"{self.server} passes its health check"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports its health, in a pool or as a spare."""
         servers = (*snapshot.app_servers, *snapshot.spare_servers)
         server = next((s for s in servers if s.name == self.server), None)
         if server is None or server.age_s is None or server.age_s > since_s:
@@ -83,18 +77,16 @@ class Healthy(Immutable):
         return ProofResult(True, self.says)
 
 
-class Replicates(Immutable):
+class Replicates(Immutable, Proof, tag="Replicates"):
     """A member is SECONDARY or PRIMARY again and has caught up; an arbiter is ARBITER."""
 
     member: str
 
     @property
     def says(self) -> str:
-        """Names the member and the limit."""
         return f"{self.member} is SECONDARY, at most {LAG_LIMIT_S:g} s behind"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports its state and lag."""
         member = snapshot.member(self.member)
         if member is None or member.age_s is None or member.age_s > since_s:
             return ProofResult(False, f"no new data from {self.member} yet", blind=True)
@@ -109,18 +101,16 @@ class Replicates(Immutable):
         return ProofResult(True, f"{self.member} is {member.state}, {member.lag_s:.0f} s behind")
 
 
-class Rejoined(Immutable):
+class Rejoined(Immutable, Proof, tag="Rejoined"):
     """A member takes part in the replica set again, however far behind it is."""
 
     member: str
 
     @property
     def says(self) -> str:
-        """Names the member."""
         return f"{self.member} is SECONDARY or PRIMARY"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports its state."""
         member = snapshot.member(self.member)
         if member is None or member.age_s is None or member.age_s > since_s:
             return ProofResult(False, f"no new data from {self.member} yet", blind=True)
@@ -133,18 +123,16 @@ class Rejoined(Immutable):
         return ProofResult(member.state in working, f"{self.member} is {member.state}")
 
 
-class Answers(Immutable):
+class Answers(Immutable, Proof, tag="Answers"):
     """A load balancer answers."""
 
     balancer: str
 
     @property
     def says(self) -> str:
-        """Names the load balancer."""
         return f"{self.balancer} answers"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports its health."""
         balancer = snapshot.balancer(self.balancer)
         if balancer is None or balancer.age_s is None or balancer.age_s > since_s:
             return ProofResult(False, f"no new data from {self.balancer} yet", blind=True)
@@ -153,18 +141,16 @@ class Answers(Immutable):
         return ProofResult(True, self.says)
 
 
-class Spared(Immutable):
+class Spared(Immutable, Proof, tag="Spared"):
     """A member is not Primary, and the replica set can do without it."""
 
     member: str
 
     @property
     def says(self) -> str:
-        """Names the member."""
         return f"{self.member} is not Primary, and the replica set accepts writes without it"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports which other members are down or behind, or how many votes would be left."""
         member = snapshot.member(self.member)
         if member is None or (member.votes and not _known(snapshot, member, since_s)):
             return ProofResult(False, f"no data from {self.member} for {since_s:g} s", blind=True)

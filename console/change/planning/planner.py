@@ -83,7 +83,7 @@ def _common_checks(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
         checks.append(Check(says=says, ok=False, value=node.unclear, limit="exactly one"))
     if snapshot.lease_reason:
         checks.append(Check(says="lease", ok=False, value=snapshot.lease_reason, limit="available", warns=True))
-    if plan.unsettles:
+    if plan.causes_election:
         elections = snapshot.replica_set.elections_last_minute
         checks.append(
             Check(

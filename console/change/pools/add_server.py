@@ -16,7 +16,7 @@ from console.change.pools.operations import AddServers, BackendServer, Entry
 from console.cluster.analysis.whatif import impact, with_joined
 from console.cluster.base.duration import Duration
 from console.cluster.observed import split
-from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot, WrittenLine
+from console.cluster.snapshot import Admin, AppServer, Health, Snapshot, WrittenLine
 from console.cluster.text import join_names, meant
 
 PARAMETERS = (
@@ -83,7 +83,8 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     places, persists = [entry.place for entry in entries], persist.requested(parameters)
     written = persist.steps(snapshot, places, parameters, partial(line_of, snapshot, entries))
     joining = ramp.steps(snapshot, target, entries, float(parameters["hold"])) if entries else ()
-    after = replace(server, pools=(*server.pools, *map(_as_ready, entries)))
+    serving = (replace(entry.make_pool_member(), admin=Admin.READY, check=Health.UP) for entry in entries)
+    after = replace(server, pools=(*server.pools, *serving))
     return Plan(
         action="add-server",
         target=target,
@@ -186,22 +187,6 @@ def _lacking_check(server: AppServer, entries: tuple[Entry, ...]) -> Check:
         ok=bool(entries),
         value=str(len(entries)) if entries else f"none, it is already in {present}",
         limit="at least 1",
-    )
-
-
-def _as_ready(entry: Entry) -> PoolMember:
-    place = entry.place
-    return PoolMember(
-        balancer=place.balancer,
-        backend=place.backend,
-        server=place.server,
-        admin=Admin.READY,
-        check=Health.UP,
-        check_says="",
-        weight=entry.weight,
-        sessions=0,
-        queue=0,
-        address=entry.address,
     )
 
 

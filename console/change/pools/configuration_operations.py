@@ -1,11 +1,11 @@
 """Changes of the load balancers' configuration, so that runtime changes survive a reload."""
 
-from functools import partial
-
-from console.change.pools.operations import BackendServer, in_order
+from console.change.model.operation import Op
+from console.change.pools.operations import BackendServer, in_order, mark_missing
 from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Snapshot
 from console.ports.instances import PluginInstances
-from console.ports.protocols import LineChange, Persists, Refused
+from console.ports.protocols import LineChange, Persists
 
 
 class Rewrite(Immutable):
@@ -16,9 +16,10 @@ class Rewrite(Immutable):
     after: str | None
 
 
-class WriteLines(Immutable):
+class WriteLines(Immutable, Op, tag="WriteLines"):
     """Write the lines of servers to the configuration of their load balancers, without a reload."""
 
+    causes_election = False
     lines: tuple[Rewrite, ...]
     thorough: bool = False
     """Continue after a refusal; for a rollback."""
@@ -29,20 +30,21 @@ class WriteLines(Immutable):
         return WriteLines(tuple(Rewrite(one.place, one.after, one.before) for one in self.lines), thorough=True)
 
     async def apply(self, reach: PluginInstances) -> None:
-        """One load balancer after another; stops at the first refusal, unless thorough."""
-
-        async def write(balancer: str, changes: list[LineChange]) -> None:
-            await _persists(reach, balancer).write_lines(changes)
-
-        await in_order((partial(write, *one) for one in self._by_balancer().items()), self.thorough)
+        writes = (reach.require(Persists, name).write_lines(changes) for name, changes in self._by_balancer().items())
+        await in_order(writes, self.thorough)
 
     def command(self, reach: PluginInstances) -> str:
-        """One line for each change."""
         return "\n".join(
             f"{balancer}: {line}"
             for balancer, changes in self._by_balancer().items()
-            for line in _persists(reach, balancer).write_lines_command(changes).splitlines()
+            for line in reach.require(Persists, balancer).write_lines_command(changes).splitlines()
         )
+
+    def predict(self, snapshot: Snapshot) -> Snapshot:
+        for line in self.lines:
+            if line.after is None:
+                snapshot = mark_missing(snapshot, line.place, missing=False)
+        return snapshot
 
     def _by_balancer(self) -> dict[str, list[LineChange]]:
         found: dict[str, list[LineChange]] = {}
@@ -50,10 +52,3 @@ class WriteLines(Immutable):
             change = LineChange(one.place.backend, one.place.server, one.before, one.after)
             found.setdefault(one.place.balancer, []).append(change)
         return found
-
-
-def _persists(reach: PluginInstances, balancer: str) -> Persists:
-    port = reach.balancer(balancer)
-    if not isinstance(port, Persists):
-        raise Refused(f"Cannot write the configuration of {balancer}: its plugin does not support it")
-    return port

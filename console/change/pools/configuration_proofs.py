@@ -1,20 +1,19 @@
 """Proofs that read the configuration of the load balancers."""
 
-from console.change.model.proof import ProofResult
+from console.change.model.proof import Proof, ProofResult
 from console.change.pools.operations import BackendServer
 from console.change.pools.proofs import unseen, where
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 
 
-class LinesRead(Immutable):
+class LinesRead(Immutable, Proof, tag="LinesRead"):
     """The configuration of every load balancer has this line for the server; None: no line."""
 
     lines: tuple[tuple[BackendServer, str | None], ...]
 
     @property
     def says(self) -> str:
-        """Names the server, load balancers and backends."""
         clauses = []
         for has in (True, False):
             if places := [place for place, line in self.lines if (line is not None) is has]:
@@ -23,7 +22,6 @@ class LinesRead(Immutable):
         return ", ".join(clauses)
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports the first line that differs."""
         for place, wanted in self.lines:
             found, why = _read(snapshot, place, since_s)
             if why:
@@ -33,7 +31,7 @@ class LinesRead(Immutable):
         return ProofResult(True, self.says)
 
 
-class LinesUndone(Immutable):
+class LinesUndone(Immutable, Proof, tag="LinesUndone"):
     """No configuration has the line that the change wrote; changes by others are kept."""
 
     lines: tuple[tuple[BackendServer, str | None], ...]
@@ -41,12 +39,10 @@ class LinesUndone(Immutable):
 
     @property
     def says(self) -> str:
-        """Names the server, load balancers and backends."""
         places = [place for place, _ in self.lines]
         return f"the configuration of {where(places)} has the previous line for {places[0].server}"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports the first line that is still there."""
         for place, unwanted in self.lines:
             found, why = _read(snapshot, place, since_s)
             if why:

@@ -2,7 +2,7 @@
 
 from statistics import median
 
-from console.change.model.proof import ProofResult
+from console.change.model.proof import Proof, ProofResult
 from console.change.pools.operations import BackendServer, Entry
 from console.change.pools.proofs import WeightIs, fresh_pool, healthy, pool_at, unseen, where
 from console.cluster.base.immutable import Immutable
@@ -12,18 +12,16 @@ SLOWER_TIMES, SLOWER_MS = 3.0, 50.0
 """An added server may answer this many times slower than the median of the others, plus this many milliseconds."""
 
 
-class Stands(Immutable):
+class Stands(Immutable, Proof, tag="Stands"):
     """The server is in every backend with the expected address and weight, and its health check is enabled."""
 
     entries: tuple[Entry, ...]
 
     @property
     def says(self) -> str:
-        """Names the server, load balancers and backends."""
         return f"{self.entries[0].place.server} is present on {where(entry.place for entry in self.entries)}"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports the first backend that differs."""
         for entry in self.entries:
             pool, why = fresh_pool(snapshot, entry.place, since_s)
             if pool is None:
@@ -36,18 +34,16 @@ class Stands(Immutable):
         return ProofResult(True, self.says)
 
 
-class Gone(Immutable):
+class Gone(Immutable, Proof, tag="Gone"):
     """The server is in none of these backends."""
 
     places: tuple[BackendServer, ...]
 
     @property
     def says(self) -> str:
-        """Names the server, load balancers and backends."""
         return f"{self.places[0].server} is deleted from {where(self.places)}"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports the first backend that still has it."""
         for place in self.places:
             if why := unseen(snapshot, place, since_s):
                 return ProofResult(False, why, blind=True)
@@ -56,7 +52,7 @@ class Gone(Immutable):
         return ProofResult(True, self.says)
 
 
-class Passes(Immutable):
+class Passes(Immutable, Proof, tag="Passes"):
     """The server passes its own health check and those of the load balancers, and receives no traffic yet."""
 
     server: str
@@ -64,15 +60,13 @@ class Passes(Immutable):
 
     @property
     def says(self) -> str:
-        """Names the server, load balancers and backends."""
         return f"{self.server} passes the health checks of {where(self.places)}, without traffic"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports the first check that fails."""
         return healthy(snapshot, self.server, self.places, Admin.DRAIN, since_s) or ProofResult(True, self.says)
 
 
-class ServesWell(Immutable):
+class ServesWell(Immutable, Proof, tag="ServesWell"):
     """An added server has its weight, fails no request, and is not much slower than the others."""
 
     server: str
@@ -82,7 +76,6 @@ class ServesWell(Immutable):
 
     @property
     def says(self) -> str:
-        """Names the weights and the conditions."""
         return f"{WeightIs(self.weights).says}, is healthy, fails no request and is not much slower than the others"
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:

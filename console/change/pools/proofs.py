@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from console.change.model.proof import ProofResult
+from console.change.model.proof import Proof, ProofResult
 from console.change.pools.operations import BackendServer
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Health, PoolMember, Snapshot
@@ -12,7 +12,7 @@ STATES = {Admin.READY: "ready", Admin.DRAIN: "draining", Admin.MAINT: "in mainte
 """Administrative states in prose."""
 
 
-class AdminIs(Immutable):
+class AdminIs(Immutable, Proof, tag="AdminIs"):
     """The server has the expected administrative state in every backend."""
 
     states: tuple[tuple[BackendServer, Admin], ...]
@@ -29,7 +29,6 @@ class AdminIs(Immutable):
         return ", ".join((*clauses, *(f"{name} is still down" for name in self.down)))
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports the first backend that differs."""
         for balancer in filter(None, map(snapshot.balancer, self.down)):
             if balancer.health is not Health.DOWN:
                 return ProofResult(False, f"{balancer.name} is no longer down and lacks this change: run it again")
@@ -42,7 +41,7 @@ class AdminIs(Immutable):
         return ProofResult(True, self.says)
 
 
-class NoSessions(Immutable):
+class NoSessions(Immutable, Proof, tag="NoSessions"):
     """The server has no session and no queued request left, and receives no new traffic.
 
     A snapshot shows only counted sessions; during a run, `SessionWait` adds the others.
@@ -54,7 +53,6 @@ class NoSessions(Immutable):
 
     @property
     def says(self) -> str:
-        """Names the load balancers."""
         uncounted = {place.balancer for place in self.uncounted}
         counted = {place.balancer for place in self.places} - uncounted
         clauses = [f"no session left on {join_names(counted)}"] if counted else []
@@ -63,7 +61,6 @@ class NoSessions(Immutable):
         return "; ".join(clauses)
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports how many sessions are left on each load balancer."""
         left: dict[str, int] = {}
         for place in self.places:
             pool, why = fresh_pool(snapshot, place, since_s)
@@ -84,7 +81,7 @@ class NoSessions(Immutable):
         return ProofResult(False, f"{count(sum(left.values()), 'session')} left ({each})")
 
 
-class Serves(Immutable):
+class Serves(Immutable, Proof, tag="Serves"):
     """The server passes its own health check and those of the load balancers, and receives traffic."""
 
     server: str
@@ -94,7 +91,6 @@ class Serves(Immutable):
 
     @property
     def says(self) -> str:
-        """Names the server and load balancers, and those without a health check."""
         checking = sorted({place.balancer for place in self.places if place not in self.unchecked})
         trusting = sorted({place.balancer for place in self.unchecked})
         ready = f"ready on {join_names(trusting)} (no health check there)"
@@ -104,11 +100,10 @@ class Serves(Immutable):
         return f"{up}, and {ready}" if trusting else up
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports the first condition that is not met."""
         return healthy(snapshot, self.server, self.places, Admin.READY, since_s) or ProofResult(True, self.says)
 
 
-class WeightIs(Immutable):
+class WeightIs(Immutable, Proof, tag="WeightIs"):
     """The server has the expected weight in every backend."""
 
     weights: tuple[tuple[BackendServer, int], ...]
@@ -123,7 +118,6 @@ class WeightIs(Immutable):
         return ", ".join(clauses)
 
     def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        """Reports the first backend that differs."""
         for place, weight in self.weights:
             pool, why = fresh_pool(snapshot, place, since_s)
             if pool is None:

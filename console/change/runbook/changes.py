@@ -3,8 +3,6 @@
 from collections.abc import Iterator, Sequence
 
 from console.change.journal import Record, run_named
-from console.change.members.configuration_proofs import ConfigurationIs
-from console.change.members.operations import ForceReconfigure, Reconfigure, StepDown
 from console.change.model.plan import Plan
 from console.change.model.proof import Proof
 from console.change.nodes.operations import TurnService
@@ -13,7 +11,6 @@ from console.change.runbook.format import StageTable
 from console.change.runbook.operator import Task
 from console.change.runbook.progress import Progress
 from console.cluster.base.immutable import Immutable
-from console.cluster.configuration import moved
 from console.cluster.snapshot import ServiceState, Snapshot
 
 SAME = {"drain": "state", "maint": "state", "ready": "state", "add-server": "pools", "remove-server": "pools"} | {
@@ -37,12 +34,8 @@ class Left(Immutable, kw_only=True):
 
 def touched(plan: Plan, target: str, snapshot: Snapshot) -> set[str]:
     """Nodes that a plan changes: its target, and members whose configuration it changes."""
-    names = {target}
-    for step in plan.steps:
-        if isinstance(step.op, Reconfigure | ForceReconfigure):
-            members = (snapshot.member(address) for address in moved(step.op.before, step.op.after))
-            names |= {member.name for member in members if member}
-    return names
+    members = (snapshot.member(address) for step in plan.steps for address in step.op.list_reconfigured())
+    return {target, *(member.name for member in members if member)}
 
 
 def why_gone(plan: Plan, snapshot: Snapshot, since_s: float, *, rebooted: bool) -> str:
@@ -60,12 +53,7 @@ def _lasting(plan: Plan) -> Proof | None:
     """The lasting effect of a plan, to be checked after later stages; None for a step-down."""
     # A reboot may start a service again.
     steps = [step for step in plan.steps if step.op != TurnService(plan.target, "stop")]
-    if not steps or isinstance(steps[-1].op, StepDown):
-        return None
-    last = steps[-1]
-    if isinstance(last.op, Reconfigure | ForceReconfigure):  # other changes may affect the other members
-        return ConfigurationIs(last.proof.says, last.op.after, only=moved(last.op.before, last.op.after))
-    return last.proof
+    return steps[-1].op.make_lasting_proof(steps[-1].proof) if steps else None
 
 
 def rollbacks(progress: Progress, records: Sequence[Record]) -> Iterator[Left]:

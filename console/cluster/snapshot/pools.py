@@ -1,6 +1,8 @@
 """Application servers, and the load balancers in front of them."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+
+from msgspec import field
 
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.snapshot.states import Admin, Health
@@ -111,6 +113,8 @@ class Backend(Immutable, kw_only=True):
     """One backend of one load balancer, and how servers are added to it at run time."""
 
     name: str
+    unsupported: Uncompared[Mapping[str, str]] = field(default_factory=dict)
+    """Why a capability cannot be used here, by its name; the console adds those that the plugin lacks."""
     refuses_servers: str = ""
     """Why no server can be added or deleted at run time; empty: it can."""
     refuses_weights: str = ""

@@ -6,6 +6,7 @@ from typing import Protocol, runtime_checkable
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin
 from console.cluster.views import BalancerView
+from console.ports.protocols.capability import capability
 
 
 @runtime_checkable
@@ -30,6 +31,7 @@ class LooksAtConfiguration(Protocol):
         ...
 
 
+@capability("drain and maint", "balancer", task="change the state of a server")
 @runtime_checkable
 class SetsAdmin(Protocol):
     """A load balancer whose pool members can be drained, put into maintenance and made ready."""
@@ -46,6 +48,7 @@ class SetsAdmin(Protocol):
         ...
 
 
+@capability("end sessions", "balancer", backend_field="refuses_ending")
 @runtime_checkable
 class EndsSessions(Protocol):
     """A load balancer that can end the sessions of one server."""
@@ -83,6 +86,7 @@ class FindsOldWorkers(Protocol):
         ...
 
 
+@capability("servers join and leave", "balancer", task="change servers", backend_field="refuses_servers")
 @runtime_checkable
 class AddsServers(Protocol):
     """A load balancer to which servers can be added, and from which they can be deleted, at run time."""
@@ -115,6 +119,7 @@ class AddsServers(Protocol):
         ...
 
 
+@capability("weights", "balancer", task="change weights", backend_field="refuses_weights")
 @runtime_checkable
 class SetsWeight(Protocol):
     """A load balancer whose servers' share of the traffic can be changed."""
@@ -137,6 +142,7 @@ class LineChange(Immutable):
     after: str | None
 
 
+@capability("persist", "balancer", task="write the configuration", backend_field="refuses_lines")
 @runtime_checkable
 class Persists(Protocol):
     """A load balancer whose configuration can be written, so that changes at run time survive a reload."""

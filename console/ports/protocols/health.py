@@ -7,6 +7,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import ProbeFailure
 from console.cluster.views import HealthView
+from console.ports.protocols.capability import capability
 
 
 @runtime_checkable
@@ -22,6 +23,7 @@ class HealthCheck(Protocol):
         ...
 
 
+@capability("sizing", "health")
 @runtime_checkable
 class TellsSizing(Protocol):
     """Has the sizing table of the application's vendor."""

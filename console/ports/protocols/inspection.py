@@ -4,6 +4,7 @@ from datetime import datetime
 from typing import Literal, Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
+from console.ports.protocols.capability import capability
 
 
 class RawDocument(Immutable, kw_only=True):
@@ -16,6 +17,7 @@ class RawDocument(Immutable, kw_only=True):
     """Why there is no text, or not all of it."""
 
 
+@capability("raw", "balancer", "replica_set", "health", "facts")
 @runtime_checkable
 class TellsRaw(Protocol):
     """A plugin that can show its raw input."""
@@ -28,6 +30,7 @@ class TellsRaw(Protocol):
         ...
 
 
+@capability("log", "service")
 @runtime_checkable
 class TellsLog(Protocol):
     """A service whose log can be read."""
@@ -57,6 +60,7 @@ class LogRecord(Immutable, kw_only=True):
     """Its most useful values, the most useful first."""
 
 
+@capability("log records", "balancer", "replica_set", "health")
 @runtime_checkable
 class ExplainsLog(Protocol):
     """A plugin that knows the log format of its program."""

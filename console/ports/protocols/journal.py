@@ -5,6 +5,7 @@ from datetime import datetime
 from typing import Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
+from console.ports.protocols.capability import capability
 
 
 class NotKept(Exception):
@@ -51,6 +52,7 @@ class JournalCopy(Protocol):
         ...
 
 
+@capability("read back", "journal")
 @runtime_checkable
 class ReadsBack(Protocol):
     """A copy by which the journal can be checked."""

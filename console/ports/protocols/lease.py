@@ -7,6 +7,7 @@ from typing import Protocol, runtime_checkable
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Approval, Hold, SetChange
 from console.cluster.views import LeaseView
+from console.ports.protocols.capability import capability
 
 
 class Claim(Immutable, kw_only=True):
@@ -101,6 +102,7 @@ class LeaseStore(Protocol):
         ...
 
 
+@capability("lease", "replica_set")
 @runtime_checkable
 class KeepsLease(Protocol):
     """A replica set that keeps the lease of its cluster."""

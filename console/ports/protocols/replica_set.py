@@ -5,6 +5,7 @@ from typing import Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.views import MemberConfig, MemberView, SpareView
+from console.ports.protocols.capability import capability
 
 
 @runtime_checkable
@@ -24,6 +25,7 @@ class ReplicaSetPort(Protocol):
         ...
 
 
+@capability("step down", "replica_set", task="step down the Primary")
 @runtime_checkable
 class StepsDown(Protocol):
     """A replica set whose Primary can be asked to step down."""
@@ -54,6 +56,7 @@ class ProbesWrites(Protocol):
         ...
 
 
+@capability("spare members", "replica_set")
 @runtime_checkable
 class LooksAtSpares(Protocol):
     """A replica set plugin that can read prepared members."""
@@ -68,6 +71,7 @@ class LooksAtSpares(Protocol):
         ...
 
 
+@capability("reconfigure", "replica_set", task="change the configuration")
 @runtime_checkable
 class Reconfigures(Protocol):
     """A replica set whose configuration can be changed: compared first, then set, at the Primary.
@@ -105,6 +109,7 @@ class Reconfigures(Protocol):
         ...
 
 
+@capability("freeze", "replica_set", task="freeze members")
 @runtime_checkable
 class Freezes(Protocol):
     """A replica set whose secondaries can be frozen: they cannot be elected for a while."""

@@ -16,13 +16,13 @@ from console.change.engine.run import Confirmation
 from console.change.model.operation import Op, Wait
 from console.change.model.plan import Plan, Step
 from console.change.model.proof import Proof
-from console.change.planning.plan_storage import ATTRIBUTES, KINDS, NotStored, decoded, encoded
+from console.change.planning.plan_storage import ATTRIBUTES, NotStored, decoded, encoded, list_tagged
 from console.change.planning.registry import ACTIONS
 from tests.change.memory_session import memory_session
 from tests.change.planning.test_prediction import PLANS
 from tests.cluster.pictures import calm
 
-OPS, PROOFS = KINDS[Op], KINDS[Proof]
+OPS, PROOFS = list_tagged(Op), list_tagged(Proof)
 EXAMPLES = [
     *PLANS,
     ("ready", "app1", {}),

@@ -35,7 +35,7 @@ def override(session: Session, plan: Plan) -> Override:
     if (reason := missing_lease(session)) and not action_named(plan.action).needs_lease:
         says = f"The lease is not available: {reason}. Make sure that no other change is running."
         return Override(says=says, words=plan.cluster, without_lease=True)
-    if change and plan.unsettles and not (change.finished and change.ago_s >= block_s):
+    if change and plan.causes_election and not (change.finished and change.ago_s >= block_s):
         state = "" if change.finished else ", and its run has not ended"
         says = f"The replica set was changed {span(change.ago_s)} ago ({change.what} by {change.by}){state}."
         return Override(says=says, words=plan.confirm_words or plan.cluster, again=True)

@@ -1,0 +1,37 @@
+"""Declares a protocol as an optional capability of plugins."""
+
+from collections.abc import Callable
+from typing import TypeVar
+
+from console.cluster.base.immutable import Immutable
+
+Provider = TypeVar("Provider")
+LACKS = "its plugin does not support it"
+
+
+class Capability(Immutable):
+    """One thing that only some plugins of a port can do."""
+
+    name: str
+    """As `plugins list` shows it; also the key in `Backend.unsupported`."""
+    ports: tuple[str, ...]
+    task: str
+    """Completes "Cannot …" in a refusal."""
+    backend_field: str
+    """The field of `Backend` in which a plugin may also give a reason; new capabilities have none."""
+
+
+CAPABILITIES: dict[type, Capability] = {}
+"""By protocol."""
+
+
+def capability(
+    name: str, *ports: str, task: str = "", backend_field: str = ""
+) -> Callable[[type[Provider]], type[Provider]]:
+    """Register the decorated protocol; see `Capability`."""
+
+    def register(protocol: type[Provider]) -> type[Provider]:
+        CAPABILITIES[protocol] = Capability(name, ports, task or name, backend_field)
+        return protocol
+
+    return register
