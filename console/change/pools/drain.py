@@ -9,7 +9,7 @@ from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.analysis.whatif import impact, without_server
 from console.cluster.base.duration import Duration
-from console.cluster.snapshot import Admin, Snapshot
+from console.cluster.snapshot import Admin, Health, Snapshot
 
 WAITING = (
     Parameter(
@@ -35,7 +35,8 @@ PARAMETERS = (*WAITING, until.PARAMETER)
 def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """Drain on all load balancers or on none, then wait until no session is left."""
     server = pool.find(snapshot, target)
-    drained = pool.drained_on(snapshot, server)
+    drained = pool.drained_on(snapshot, server, server.pools)
+    clients_return = any(entry.sticky and entry.admin is Admin.MAINT for entry in server.pools)
     waited = pool.wait_idle(snapshot, server, server.pools, float(parameters["deadline"]))
     return Plan(
         action="drain",
@@ -47,6 +48,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
             *pool.balancer_checks(snapshot, server),
             *abilities.drain_checks(snapshot, server),
             pool.capacity_check(snapshot, server),
+            *([pool.health_check(server)] if clients_return and server.health is Health.DOWN else ()),
         ),
         steps=tuple(step for step in (drained, waited) if step) if drained else (),
         impact=impact(snapshot, without_server(snapshot, target)),

@@ -119,7 +119,8 @@ def taken_out(snapshot: Snapshot, server: AppServer, deadline_s: float, *, stops
     # A sticky client can begin a request at any time before the maintenance.
     drain_suffices = len(counted) == len(server.pools) and not any(pool.sticky for pool in counted)
     steps = (
-        drained_on(snapshot, server),
+        # From maintenance, a drain would bring sticky clients back.
+        drained_on(snapshot, server, [pool for pool in server.pools if pool.admin is not Admin.MAINT]),
         wait_idle(snapshot, server, counted, deadline_s),
         maintained,
         None if drain_suffices else last_wait,
@@ -127,9 +128,9 @@ def taken_out(snapshot: Snapshot, server: AppServer, deadline_s: float, *, stops
     return tuple(step for step in steps if step)
 
 
-def drained_on(snapshot: Snapshot, server: AppServer) -> Step | None:
-    """The step that drains every backend that supports it; None if there is nothing to drain."""
-    draining = [pool for pool in server.pools if drains(snapshot, pool)]
+def drained_on(snapshot: Snapshot, server: AppServer, pools: Sequence[PoolMember]) -> Step | None:
+    """The step that drains each of these backends that supports it; None if there is nothing to drain."""
+    draining = [pool for pool in pools if drains(snapshot, pool)]
     every = (
         "every load balancer" if len(draining) == len(server.pools) else join_names(pool.balancer for pool in draining)
     )
