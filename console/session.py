@@ -227,7 +227,8 @@ class Session:
         from console.change.pools.down_balancers import adapt_stored_plan
 
         journal = self._live_cluster().journal
-        return adapt_stored_plan(interrupted.stored_plan(journal, interrupted.find(journal, run)), self.snapshot)
+        plan = interrupted.stored_plan(journal, interrupted.find(journal, run))
+        return adapt_stored_plan(plan, self.snapshot, self.reach)
 
     async def reconcile(self, run: str) -> "tuple[StepObservation, ...]":
         """Check which steps of an interrupted run are in effect, and record it. Raises PlanError or JournalError."""

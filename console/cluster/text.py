@@ -69,10 +69,10 @@ def form(number: int, one: str, many: str) -> str:
     return one if number == 1 else many
 
 
-def join_names(names: Iterable[str]) -> str:
+def join_names(names: Iterable[str], conjunction: str = "and") -> str:
     """Sorted names without duplicates: `db1, db2 and db3`."""
     *first, last = sorted(set(names)) or ["none"]
-    return f"{', '.join(first)} and {last}" if first else last
+    return f"{', '.join(first)} {conjunction} {last}" if first else last
 
 
 def grouped(values: Mapping[str, object]) -> str:

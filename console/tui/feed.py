@@ -13,6 +13,7 @@ from console.tui.terminal.internals import get_time
 if TYPE_CHECKING:
     from console.change.planning.reversal import Reversal
     from console.cluster.assessment.verdict import Verdict
+    from console.cluster.events.changes import ChangeTracker
     from console.cluster.snapshot import Snapshot
     from console.session import Session
     from console.tui.reversals import Reversals
@@ -46,8 +47,7 @@ class Feed:
         """When this state began; None if it was so when this console started."""
         self.newest: Snapshot | None = None
         """The snapshot of the verdict."""
-        self._observed: Snapshot | None = None
-        """The snapshot of the last events."""
+        self._tracker: ChangeTracker | None = None
         self._shown_s = float("-inf")
         self._session: Session | None = None
         self._reversals: Reversals | None = None
@@ -100,12 +100,11 @@ class Feed:
     def show(self, snapshot: "Snapshot") -> None:
         """Record the changes in a new snapshot, and publish it to the screens."""
         from console.cluster.assessment.verdict import Condition, verdict
-        from console.cluster.events.changes import changes
-        from console.cluster.service.visibility import bridge_gap
+        from console.cluster.events.changes import ChangeTracker
 
-        before, self._observed = self._observed, bridge_gap(self._observed, snapshot)
-        if self.noting:
-            for change in changes(before, self._observed):
+        self._tracker = self._tracker or ChangeTracker()
+        for change in self._tracker.advance(snapshot):
+            if self.noting:
                 self.events.appendleft((snapshot.at, change))
         now = verdict(snapshot)
         if self.verdict is None or now.condition is not self.verdict.condition:

@@ -6,7 +6,7 @@ from console.change.model.plan import Plan
 def refusal(made: Plan) -> str:
     """Every failed check with its value and limit. Raises AssertionError if there is none."""
     assert made.refusals, "the plan was not refused"
-    return "; ".join(f"{c.says}: {c.value} / {c.limit}" for c in made.refusals)
+    return "; ".join(f"{c.says}: {c.value} / {c.requirement}" for c in made.refusals)
 
 
 def warned(made: Plan) -> str:

@@ -100,3 +100,11 @@ def test_every_op_and_proof_has_a_fixed_name() -> None:
     own = {kind for kind in own if hasattr(kind, "apply") or hasattr(kind, "look")}
     tagged = {kind for tag, kind in (*OPERATIONS.items(), *PROOFS.items()) if tag}
     assert own == tagged, "each needs the base class Op or Proof, and a `tag` of its own"
+
+
+def test_a_stored_plan_keeps_the_hash_in_its_records(release: str, user: Path) -> None:
+    confirmed = [record for record in records(user) if record["event.kind"] == "plan.confirmed"]
+    plans = [decoded(record["detail"]["plan"]) for record in confirmed]
+    assert {plan.hash_version for plan in plans} == {1}
+    if release != "efd75af":  # its proofs had another wording
+        assert [plan.hash for plan in plans] == [record["plan.hash"] for record in confirmed]

@@ -177,7 +177,7 @@ async def test_after_a_forced_reconfiguration_a_returning_member_is_a_finding(sh
             leading = session.snapshot.replica_set.primary
             assert leading
             assert "with a majority no force is needed" in "".join(
-                check.limit for check in session.plan("force-reconfigure", "db3").refusals
+                check.fix for check in session.plan("force-reconfigure", "db3").refusals
             )
             lost = [member.name for member in session.snapshot.replica_set.members if member.name != "db3"]
             for name in lost:

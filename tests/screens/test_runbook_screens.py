@@ -176,9 +176,10 @@ def problem(session: StillSession) -> dict[str, Any]:
     run = progress(targets=TARGETS)
     here = task(run, "4/app2/1")
     differs = ("db1 was PRIMARY, is DOWN",)
-    says = f"{here.title}: the cluster has changed since the previous stage: {differs[0]}"
+    summary = "the cluster has changed since the previous stage: "
+    says = f"{here.title}: {summary}{differs[0]}"
     told = [*gone_through(run, *FIRST), (10.0, at(run, "4/app2/1", "problem", says))]
-    asks = Asks(kind="problem", task=here, says=says, differences=differs, ways=EVERY_WAY)
+    asks = Asks(kind="problem", task=here, says=says, problem=summary, differences=differs, ways=EVERY_WAY)
     return {"progress": run, "told": told, "asks": asks}
 
 

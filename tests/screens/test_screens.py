@@ -77,7 +77,11 @@ def progress(*events: Told, end: tuple[Outcome, str] | None = None) -> Steps:
         run = session.start(session.plan("drain", "app2"), Confirmation("kernel update"))
         for second, (kind, step, says, choices) in enumerate(events, 5):
             at = AT.replace(second=second)
-            run.events.append(Event(at=at, run=run.id, kind=kind, step=step, says=says, choices=choices))
+            run.events.append(
+                Event(
+                    at=at, run=run.id, kind=kind, step=step, says=says, choices=choices, question=says.partition(":")[0]
+                )
+            )
         if end is not None:
             run.outcome = end[0]
             last = Event(at=AT.replace(minute=1), run=run.id, kind=EventKind(str(end[0])), step=None, says=end[1])

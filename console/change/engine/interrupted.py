@@ -49,7 +49,7 @@ async def reconcile(cluster: LiveCluster, run: str) -> tuple[StepObservation, ..
     plan = stored_plan(cluster.journal, found)
     began_s = time.monotonic()
     snapshot = await cluster.watch.look(background=False, nodes=(plan.target,))
-    plan = adapt_stored_plan(plan, snapshot)
+    plan = adapt_stored_plan(plan, snapshot, cluster.reach)
     observations = look_again(plan, found.begun, snapshot, time.monotonic() - began_s)
     while not settled(plan, observations) and time.monotonic() - began_s < SETTLES_WITHIN_S:
         await asyncio.sleep(LOOK_EVERY_S)
@@ -105,7 +105,7 @@ async def check_rollback(run: Run, cluster: LiveCluster, lock: ClusterLock) -> i
 def _check_skipped(run: Run, cluster: LiveCluster, lock: ClusterLock) -> None:
     """Raises RunRefused unless the run skips exactly the load balancers that are down now, and that was confirmed."""
     stored = stored_plan(cluster.journal, find(cluster.journal, run.id))
-    current = adapt_stored_plan(stored, cluster.watch.snapshot())
+    current = adapt_stored_plan(stored, cluster.watch.snapshot(), cluster.reach)
     if current.hash != run.plan.hash:
         raise RunRefused(f"the cluster has changed since this plan was shown: {run.plan.difference(current)}")
     if current is not stored:

@@ -34,7 +34,7 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> No
 def check_confirmation(run: Run, lock: ClusterLock) -> None:
     """Raises RunRefused if the confirmation is not valid for this plan."""
     plan, given = run.plan, run.confirmation
-    if given.plan_hash not in (None, plan.hash):
+    if given.plan_hash is not None and not plan.has_hash(given.plan_hash):
         raise RunRefused(f"the confirmed plan {given.plan_hash} is out of date: the current plan is {plan.hash}")
     check_typed_cluster(run, lock)
     if plan.confirm_words not in (None, given.words) and not lock.degraded:

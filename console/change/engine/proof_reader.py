@@ -7,11 +7,15 @@ from console.change.model.proof import Proof, ProofResult
 from console.change.nodes.failed_start import ExitDetector
 from console.change.pools.proofs import NoSessions
 from console.change.pools.session_wait import SessionWait
+from console.cluster.snapshot import Snapshot
 from console.ports.inspection.raw import without
 
 
 class ProofReader:
     """The repeated evaluation of one proof, on data read after `began_s` only."""
+
+    snapshot: Snapshot
+    """That of the last evaluation."""
 
     def __init__(
         self, proof: Proof, cluster: LiveCluster, began_s: float, deadline_s: float, start: ExitDetector | None = None
@@ -26,6 +30,7 @@ class ProofReader:
     async def evaluate(self, *, sessions_ended: bool = False) -> ProofResult:
         """The present result; with `sessions_ended`, the operator has accepted that requests fail."""
         snapshot, since_s = self._cluster.watch.snapshot(), time.monotonic() - self._began_s
+        self.snapshot = snapshot
         if self._sessions:
             return await self._sessions.evaluate(snapshot, since_s, sessions_ended=sessions_ended)
         result = self._proof.look(snapshot, since_s)

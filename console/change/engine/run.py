@@ -57,6 +57,8 @@ class Run:
         self.ended_s: float | None = None
         """By the monotonic clock."""
         self.stopped_by: str | None = None
+        self.stopped_for_harm = False
+        """It has stopped by itself, because service got worse."""
         self.choice: str | None = None
         """The operator's answer to the newest question."""
         self._next_event = asyncio.Event()
@@ -106,7 +108,10 @@ class Run:
 
     async def tell(self, kind: EventKind, step: int | None, says: str, choices: tuple[str, ...] = ()) -> None:
         """Add an event. Followers read it in their own tasks, so none of them can delay or end the run."""
-        self.events.append(Event(at=datetime.now(UTC), run=self.id, kind=kind, step=step, says=says, choices=choices))
+        message, question = (f"{says}: {', '.join(choices)}?", says) if choices else (says, "")
+        at = datetime.now(UTC)
+        event = Event(at=at, run=self.id, kind=kind, step=step, says=message, choices=choices, question=question)
+        self.events.append(event)
         self._next_event.set()
         self._next_event = asyncio.Event()
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from math import inf
 
 from console.change.engine.run import Run
 from console.change.model.operation import Wait
@@ -29,6 +30,8 @@ class ServiceGuard:
         self._watch = watch
         self._before = Service()
         self._tolerated_until_s = 0.0
+        self._interrupted = False
+        self._recovered_at_s = inf
 
     def begin(self) -> None:
         """Remember the present answers."""
@@ -37,10 +40,19 @@ class ServiceGuard:
     def expect_interruption(self) -> None:
         """Note something that the operator has agreed to, and that clients notice for a moment."""
         self._tolerated_until_s = time.monotonic() + RECOVERY_S
+        self._interrupted, self._recovered_at_s = False, inf
 
-    def find_harm(self) -> str:
+    def find_harm(self, snapshot: Snapshot) -> str:
         """What has got worse, beyond what was announced; empty if nothing has."""
-        return "" if time.monotonic() < self._tolerated_until_s else self._compare(self._watch.snapshot())
+        harm, now_s = self._compare(snapshot), time.monotonic()
+        # The counters may show the errors of an interruption a few seconds after writes have recovered.
+        if now_s >= min(self._tolerated_until_s, self._recovered_at_s + UNCERTAIN_FOR_S):
+            return harm
+        if harm or snapshot.service.pending:
+            self._interrupted, self._recovered_at_s = self._interrupted or bool(harm), inf
+        elif self._interrupted:
+            self._recovered_at_s = min(self._recovered_at_s, now_s)
+        return ""
 
     async def find_harm_after(self, number: int, began_s: float) -> str:
         """The same after a step that began at this second of the monotonic clock, once its effect can be seen."""
@@ -53,16 +65,15 @@ class ServiceGuard:
             return ""
         waits_next = number < len(steps) and isinstance(steps[number].op, Wait)
         while True:
-            if self._run.stopped_by or waits_next or not self._must_wait(began_s):
-                return self.find_harm()
+            snapshot = self._watch.snapshot()
+            harm = self.find_harm(snapshot)
+            if harm or self._run.stopped_by or waits_next or not self._must_wait(snapshot, began_s):
+                return harm
             await asyncio.sleep(LOOK_EVERY_S)
 
-    def _must_wait(self, began_s: float) -> bool:
-        snapshot, now_s = self._watch.snapshot(), time.monotonic()
-        if self._compare(snapshot):
-            return now_s < self._tolerated_until_s
+    def _must_wait(self, snapshot: Snapshot, began_s: float) -> bool:
         needed_s = UNCERTAIN_FOR_S if snapshot.service.pending else COUNTED_AFTER_S if snapshot.load.requests_s else 0.0
-        return now_s - began_s < needed_s
+        return bool(self._compare(snapshot)) or time.monotonic() - began_s < needed_s
 
     def _compare(self, snapshot: Snapshot) -> str:
         if not snapshot.service.failing or self._run.plan.impact.grade is Grade.UNSAFE:  # a confirmed outage

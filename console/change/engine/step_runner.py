@@ -25,7 +25,7 @@ from console.change.nodes.failed_start import ExitDetector, read_last_lines
 from console.change.nodes.operations import TurnService
 from console.change.pools.proofs import NoSessions
 from console.change.pools.servers import wait_idle
-from console.cluster.snapshot import Admin
+from console.cluster.snapshot import Admin, Snapshot
 
 LOOK_EVERY_S = 0.1
 """Interval between two evaluations of a proof."""
@@ -102,6 +102,7 @@ class StepRunner:
     def _stop_for_harm(self, done: int, harm: str) -> tuple[Outcome, str]:
         """The run ends because service got worse; the operator decides, as the cause may be another one."""
         run = self._run
+        run.stopped_for_harm = not run.stopped_by
         return Outcome.PARTIAL, (
             f"service got worse after step {done} of {len(run.plan.steps)}: {harm}. No further step was started. "
             f"`watchkeeper journal undo {run.id}` rolls the run back, `resume {run.id}` completes it"
@@ -156,8 +157,9 @@ class StepRunner:
 
     async def _holds_anyway(self, proof: Proof, began_s: float) -> bool:
         """After a refusal: the replica set may have elected by itself the Primary that this step was for."""
+        reader = ProofReader(proof, self._cluster, began_s, REFUSED_S)
         while True:
-            holds = self._look(proof, began_s).holds
+            holds = (await reader.evaluate()).holds
             if holds or time.monotonic() - began_s > REFUSED_S:
                 return holds
             await asyncio.sleep(LOOK_EVERY_S)
@@ -184,13 +186,13 @@ class StepRunner:
                 if step.asks and not result.blind and result.says != reported:
                     reported = result.says
                     await self._run.tell(EventKind.DOING, number, reported)
-            if isinstance(step.op, Wait) and self._ends_wait():
+            if isinstance(step.op, Wait) and self._ends_wait(reader.snapshot):
                 return None
             await asyncio.sleep(LOOK_EVERY_S)
 
-    def _ends_wait(self) -> bool:
+    def _ends_wait(self, snapshot: Snapshot) -> bool:
         """Whether the run was stopped. Raises ServiceHarmed: clients must not fail for the rest of a long wait."""
-        if harm := self._guard.find_harm():
+        if harm := self._guard.find_harm(snapshot):
             raise ServiceHarmed(harm)
         return bool(self._run.stopped_by)
 
@@ -214,8 +216,7 @@ class StepRunner:
         if preset in step.asks:
             return preset
         run.choice = None
-        question = f"{result.says} after {step.patience_s:g} s: {', '.join(step.asks)}?"
-        await run.tell(EventKind.DOING, number, question, step.asks)
+        await run.tell(EventKind.DOING, number, f"{result.says} after {step.patience_s:g} s", step.asks)
         while run.choice is None or run.choice not in step.asks:
             result = await reader.evaluate()
             if run.stopped_by or result.holds or result.final:
@@ -291,10 +292,6 @@ class StepRunner:
         server = snapshot.app_server(self._run.plan.target)
         entries = tuple(entry for entry in server.known_pools if entry.admin is not Admin.READY) if server else ()
         return wait_idle(snapshot, server, entries, deadline_s) if server and entries else None
-
-    def _look(self, proof: Proof, began_s: float) -> ProofResult:
-        """Evaluate the proof on data read after `began_s` only."""
-        return proof.look(self._cluster.watch.snapshot(), time.monotonic() - began_s)
 
     def _not_rolled_back(self, last: int, lost: LockLost) -> str:
         """The steps that a lost lock leaves as they are, and how to continue."""

@@ -5,13 +5,14 @@ the journal, all records are read.
 """
 
 import hashlib
+import logging
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
 import msgspec
 
-from console.change.journal.database import read_rows, rows
+from console.change.journal.database import last, read_rows, rows
 from console.change.journal.files import locked, replace_text
 from console.change.journal.open_runs import OpenRuns
 from console.change.journal.record import Record, decode
@@ -24,6 +25,8 @@ VERSION = 1
 LIMIT_BYTES = 4 * 2**20
 INTERVAL_RECORDS = 100
 """The file is written again after this number of new records."""
+NOTICE_RECORDS = 20_000
+"""Reading so many records takes about a second."""
 
 
 class Checkpoint(Immutable):
@@ -42,6 +45,10 @@ def read_open_records(path: Path, *, save: bool) -> list[Record]:
     start, records = read_checkpoint(path)
     runs, newest, intact = OpenRuns(path, records), None, True
     for expected_seq, row in enumerate(rows(path, start), start + 1):
+        if expected_seq - start == NOTICE_RECORDS:  # without a handler, Python prints warnings to stderr
+            logging.getLogger(__name__).warning(
+                "Reading %d journal records to find unfinished runs", last(path) - start
+            )
         newest = decode(*row)
         # A damaged or missing record may begin a run, and may be restored from a backup.
         intact = intact and newest.seq == expected_seq and not newest.corrupt

@@ -12,7 +12,6 @@ from console.cluster.analysis.whatif import Impact, impact, with_member_added
 from console.cluster.base.duration import Duration, span
 from console.cluster.configuration import Lines
 from console.cluster.snapshot import Snapshot, SpareMember
-from console.cluster.text import meant
 from console.cluster.views import MemberConfig
 
 CHOICES = ("wait", "extend", "undo")
@@ -80,11 +79,9 @@ def _find(snapshot: Snapshot, name: str) -> SpareMember:
             raise PlanError(
                 f"{name} is already a member of the replica set; spare members: {', '.join(spares) or 'none'}"
             )
-        hint = meant(name, spares)
-        raise PlanError(
-            f"no spare member '{name}'; {hint}there are: {', '.join(spares) or 'none'}. Add a new member to the "
-            'cluster file first: [[nodes]] with name, address, roles = ["member"] and spare = true'
-        )
+        table = '[[nodes]] with name, address, roles = ["member"] and spare = true'
+        advice = f". Add a new member to the cluster file first: {table}"
+        raise PlanError.for_unknown("spare member", name, spares, advice)
     return spare
 
 

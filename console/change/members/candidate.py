@@ -86,7 +86,8 @@ def _data(spare: SpareMember) -> Check:
         says=f"previous replica set of {spare.name}",
         ok=spare.empty is True or spare.former is True,
         value=found,
-        limit="none or this one; otherwise empty its data directory and restart it",
+        limit="none or this one",
+        fix="otherwise empty its data directory and restart it",
     )
 
 
@@ -183,7 +184,8 @@ def _set_size(members: list[Member], replica_set: ReplicaSet, votes: int) -> Che
         says="size of the replica set afterwards",
         ok=len(members) < MOST_MEMBERS and voters <= MOST_VOTERS,
         value=f"{len(members) + 1} members, {voters} with a vote",
-        limit=f"at most {MOST_MEMBERS} members, {MOST_VOTERS} with a vote; use --votes 0 for more",
+        limit=f"at most {MOST_MEMBERS} members, {MOST_VOTERS} with a vote",
+        fix="use --votes 0 for more",
     )
 
 

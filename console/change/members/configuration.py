@@ -17,7 +17,7 @@ from console.cluster.analysis.write_concern import LOWER_DEFAULT, SET_DEFAULT, c
 from console.cluster.base.freshness import FRESH_S, fresh, seen
 from console.cluster.configuration import Lines, configuration, moved
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
-from console.cluster.text import count, join_names, meant
+from console.cluster.text import count, join_names
 
 RECONFIGURED_S = 30.0
 """The time limit for all reachable members to get a new configuration; usually one or two heartbeats."""
@@ -40,7 +40,7 @@ def find(snapshot: Snapshot, name: str) -> Member:
     member = snapshot.member(name)
     if member is None or not member.configured:
         there = names(snapshot)
-        raise PlanError(f"no member '{name}'; {meant(name, there)}there are: {', '.join(there) or 'none'}")
+        raise PlanError.for_unknown("member", name, there)
     return member
 
 
@@ -128,7 +128,8 @@ def write_concern_checks(replica_set: ReplicaSet, *after: Lines, forced: bool = 
             says="implicit default write concern",
             ok=False,
             value=f"would change from {changed[0]} to {changed[1]}, which MongoDB refuses{unknown}",
-            limit=f"unchanged; {fix}",
+            limit="unchanged",
+            fix=fix,
         ),
     )
 
@@ -146,7 +147,8 @@ def check_default_without(member: Member, after: ReplicaSet) -> tuple[Check, ...
             says=f"writes without {member.name}",
             ok=False,
             value=left.default_description,
-            limit=f"acknowledged; start or add a member, or lower the default first: {LOWER_DEFAULT}",
+            limit="acknowledged",
+            fix=f"start or add a member, or lower the default first: {LOWER_DEFAULT}",
             warns=not applies_writes(member) and (member.health is Health.UP or not member.may_vote or lost(member)),
         ),
     )
@@ -157,8 +159,8 @@ def check_election(after: ReplicaSet) -> tuple[Check, ...]:
     split = describe_split(after)
     if not split:
         return ()
-    limit = "an electable member reaches a majority; repair the network first"
-    return (Check(says="network between the remaining members", ok=False, value=split, limit=limit),)
+    limit, fix = "an electable member reaches a majority", "repair the network first"
+    return (Check(says="network between the remaining members", ok=False, value=split, limit=limit, fix=fix),)
 
 
 def check_backup_lock(member: Member | None) -> tuple[Check, ...]:
@@ -166,7 +168,7 @@ def check_backup_lock(member: Member | None) -> tuple[Check, ...]:
     if member is None or not member.backup_lock:
         return ()
     fix = f"wait for the end of the backup, or run `db.fsyncUnlock()` on {member.name}"
-    return (Check(says=f"backup lock on {member.name}", ok=False, value="locked", limit=f"none; {fix}"),)
+    return (Check(says=f"backup lock on {member.name}", ok=False, value="locked", limit="none", fix=fix),)
 
 
 def operator_check(replica_set: ReplicaSet) -> Check:
@@ -190,7 +192,8 @@ def configuration_right_checks(replica_set: ReplicaSet) -> tuple[Check, ...]:
             says="permission to change the configuration",
             ok=False,
             value="no",
-            limit="yes; `watchkeeper config roles --use administrator` prints the missing permissions",
+            limit="yes",
+            fix="`watchkeeper config roles --use administrator` prints the missing permissions",
         ),
     )
 

@@ -2,7 +2,7 @@
 
 from console.change.model.proof import Proof, ProofResult
 from console.cluster.analysis.candidates import LAG_LIMIT_S
-from console.cluster.base.immutable import Immutable
+from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.configuration import configuration, difference
 from console.cluster.diagnoses.progress import progress_words
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
@@ -13,7 +13,7 @@ from console.cluster.views import MemberConfig
 class ConfigurationIs(Immutable, Proof, tag="ConfigurationIs"):
     """Every reachable member has the same configuration, with these lines."""
 
-    says: str
+    says: Uncompared[str]
     lines: tuple[MemberConfig, ...]
     only: tuple[str, ...] = ()
     """Compare only the lines of these addresses; empty: all."""

@@ -92,7 +92,8 @@ def _lost_checks(snapshot: Snapshot, lost: list[Member]) -> tuple[Check, ...]:
             says="votes that answer",
             ok=votes < replica_set.majority and bool(lost),
             value=f"{votes} of {replica_set.votes}",
-            limit=f"fewer than {replica_set.majority}; with a majority no force is needed",
+            limit=f"fewer than {replica_set.majority}",
+            fix="with a majority no force is needed",
         ),
         Check(says="Primary", ok=not writable, value=join_names(writable), limit="none"),
         Check(
@@ -105,13 +106,15 @@ def _lost_checks(snapshot: Snapshot, lost: list[Member]) -> tuple[Check, ...]:
             says="lost members that other members can reach",
             ok=not elsewhere,
             value="; ".join(f"{name}, reached by {peers}" for name, peers in elsewhere.items()) or "none",
-            limit="none; otherwise only this console has lost the connection",
+            limit="none",
+            fix="otherwise only this console has lost the connection",
         ),
         Check(
             says="lost members that may still be running",
             ok=all(m.health is Health.DOWN for m in lost),
             value=join_names(m.name for m in lost if m.health is not Health.DOWN),
-            limit="none; make sure on each host that mongod is stopped",
+            limit="none",
+            fix="make sure on each host that mongod is stopped",
             warns=True,
         ),
     )

@@ -55,7 +55,8 @@ def _not_primary_check(snapshot: Snapshot, member: Member) -> Check:
         says=f"state of {member.name}",
         ok=not is_primary,
         value="PRIMARY" if is_primary else str(member.state),
-        limit=f"not PRIMARY; run `step-down {member.name}` first" if is_primary else "not PRIMARY",
+        limit="not PRIMARY",
+        fix=f"run `step-down {member.name}` first" if is_primary else "",
     )
 
 

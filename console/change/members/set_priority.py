@@ -66,13 +66,15 @@ def _checks(snapshot: Snapshot, member: Member, wanted: float) -> tuple[Check, .
             says=f"type of {member.name}",
             ok=wanted == 0 or not special,
             value=", ".join(special) or "full member with a vote",
-            limit="full member with a vote; any other must have priority 0",
+            limit="full member with a vote",
+            fix="any other must have priority 0",
         ),
         Check(
             says="priority of the Primary afterwards",
             ok=not (is_primary and wanted == 0),
             value=f"{wanted:g}" if is_primary else "unchanged",
-            limit=f"above 0; for 0 run `step-down {member.name}` first" if is_primary else "above 0",
+            limit="above 0",
+            fix=f"for 0 run `step-down {member.name}` first" if is_primary else "",
         ),
     )
 

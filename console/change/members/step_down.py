@@ -49,11 +49,12 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     target = target or (primary.name if primary else "")
     if target and snapshot.member(target) is None:
         names = ", ".join(member.name for member in replica_set.members)
-        raise PlanError(f"no member '{target}'; there are: {names or 'none'}")
+        raise PlanError(f"no member '{target}'; there are: {names or 'none'}", unknown_name=target)
     to = step_down_to.chosen(snapshot, str(parameters["to"]))
     candidates, later = step_down_to.first(electable_after_step_down(snapshot), to), without_passing_lag(snapshot)
     soon = [c.member for c in step_down_to.first(electable_after_step_down(later), to) if c.eligible]
-    successors = [c.member for c in candidates if c.eligible] or soon
+    eligible = [c.member for c in candidates if c.eligible]
+    successors = soon if to in soon and to not in eligible else eligible or soon
     steps = () if primary is None else (_step(primary, parameters, _follow(replica_set, primary, successors)),)
     made = Plan(
         action="step-down",
@@ -136,8 +137,10 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
     names = [member.name for member in rivals if member.electable and list_cut_off(replica_set, member)]
     if not names:
         return ()
-    limit = f"none; repair the network, or run `step-down --to {successor}`"
-    return (Check(says="possible successors that are cut off", ok=False, value=join_names(names), limit=limit),)
+    fix = f"repair the network, or run `step-down --to {successor}`"
+    return (
+        Check(says="possible successors that are cut off", ok=False, value=join_names(names), limit="none", fix=fix),
+    )
 
 
 def _eligible_check(candidates: list[Candidate], soon: list[str]) -> Check:
@@ -201,7 +204,7 @@ def _settings(snapshot: Snapshot, _: str, given: Mapping[str, Value]) -> Setting
     """The Primary, and which members can take over."""
     primary = snapshot.replica_set.primary
     able = [candidate.member for candidate in electable_after_step_down(snapshot) if candidate.eligible]
-    possible = f"{join_names(able).replace(' and ', ' or ')}; empty: by election" if able else "no member can take over"
+    possible = f"{join_names(able, 'or')}; empty: by election" if able else "no member can take over"
     return {"to": Setting(now="", possible=possible, shown=primary.name if primary else "none")}
 
 

@@ -117,7 +117,8 @@ def _stays_check(successor: Member, rivals: list[Member]) -> Check:
         says=f"members with a higher priority than {successor.name}",
         ok=not higher,
         value=", ".join(f"{m.name} with {m.priority:g}" for m in higher) or "none",
-        limit=f"none above {successor.priority:g}; otherwise run `set-priority {successor.name}` first",
+        limit=f"none above {successor.priority:g}",
+        fix=f"otherwise run `set-priority {successor.name}` first",
     )
 
 

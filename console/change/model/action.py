@@ -29,6 +29,8 @@ class Parameter(Immutable, kw_only=True):
     kind: type[Value]
     default: Value
     says: str
+    default_means: str = ""
+    """The meaning of a default that is not a real value, such as 0 for `unchanged`."""
     choices: tuple[str, ...] = ()
     note: str = ""
     """Beside its field in a form; empty: the choices, or `says`."""
@@ -39,6 +41,11 @@ class Parameter(Immutable, kw_only=True):
     applies: Callable[[Snapshot, str], bool] = lambda snapshot, target: True
     """Whether it applies to a target in the current state of the cluster."""
 
+    @property
+    def help(self) -> str:
+        """The description, with the meaning of the default."""
+        return f"{self.says}; {self.written(self.default)}: {self.default_means}" if self.default_means else self.says
+
     def read(self, text: Value) -> Value:
         """The value of the same type as the default. Raises PlanError with what was expected."""
         try:
@@ -47,11 +54,11 @@ class Parameter(Immutable, kw_only=True):
             if plain != value:
                 raise ValueError(text)
         except (ValueError, OverflowError):  # an infinite number
-            raise PlanError(f"--{self.name}: expected {EXPECTED[self.kind]}, got '{text}'") from None
+            raise PlanError(f"expected {EXPECTED[self.kind]}, got '{text}'", parameter=self.name) from None
         if self.choices and plain not in self.choices:
-            raise PlanError(f"--{self.name}: expected one of {', '.join(self.choices)}, got '{text}'")
+            raise PlanError(f"expected one of {', '.join(self.choices)}, got '{text}'", parameter=self.name)
         if not isinstance(plain, str) and not self._within(plain):
-            raise PlanError(f"--{self.name}: expected {self.least:g} to {self.most:g}, got {text}")
+            raise PlanError(f"expected {self.least:g} to {self.most:g}, got {text}", parameter=self.name)
         return plain
 
     def written(self, value: Value) -> str:

@@ -48,3 +48,5 @@ class Event(Immutable, kw_only=True):
     says: str
     choices: tuple[str, ...] = ()
     """The run waits for one of these answers, given with `Run.decide`."""
+    question: str = ""
+    """The message without the choices."""

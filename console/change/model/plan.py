@@ -7,6 +7,7 @@ import hashlib
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher
+from typing import Any
 
 import rfc8785
 from msgspec import field
@@ -14,13 +15,25 @@ from msgspec import field
 from console.change.model.operation import Op
 from console.change.model.proof import Proof
 from console.cluster.analysis.whatif import Grade, Impact
-from console.cluster.base.immutable import Immutable
+from console.cluster.base.immutable import Immutable, list_compared_fields
 from console.cluster.snapshot import Admin
+from console.cluster.text import meant
 from console.ports.system.error import OperatorError
 
 
 class PlanError(OperatorError):
     """No plan can be made (unknown target or parameter); the message names the nearest valid one."""
+
+    def __init__(self, problem: str, *, parameter: str = "", unknown_name: str | None = None) -> None:
+        """`parameter` is the one with an invalid value; `unknown_name` is a node that was not found."""
+        super().__init__(f"--{parameter}: {problem}" if parameter else problem)
+        self.problem, self.parameter, self.unknown_name = problem, parameter, unknown_name
+
+    @classmethod
+    def for_unknown(cls, kind: str, name: str, names: Sequence[str], advice: str = "") -> "PlanError":
+        """The error for a name that is not among `names`."""
+        choices = f"{meant(name, names)}there are: {', '.join(names) or 'none'}"
+        return cls(f"no {kind} '{name}'; {choices}{advice}", unknown_name=name)
 
 
 class Check(Immutable, kw_only=True):
@@ -30,13 +43,21 @@ class Check(Immutable, kw_only=True):
     ok: bool
     value: str
     limit: str
+    fix: str = ""
     warns: bool = False
     """A failure is only a warning."""
+    skipped_balancer: str = ""
+    """A load balancer that the plan does not change, because this check has found it down."""
+
+    @property
+    def requirement(self) -> str:
+        """The limit with its fix."""
+        return f"{self.limit}; {self.fix}" if self.fix else self.limit
 
     @property
     def expected(self) -> str:
-        """The limit; if the check has passed, without the fix that may follow a semicolon."""
-        return self.limit.partition("; ")[0] if self.ok else self.limit
+        """The limit; with its fix if the check has failed."""
+        return self.limit if self.ok else self.requirement
 
 
 class Step(Immutable, kw_only=True):
@@ -89,11 +110,13 @@ class Plan(Immutable, kw_only=True):
     steps: tuple[Step, ...] = ()
     impact: Impact
     fingerprint: tuple[tuple[str, str], ...] = ()
-    """The state that it was made from: (what, value). If the state has changed, the plan is refused."""
+    """The state that it was made from: (key, value). It is stored and hashed, so its keys must not be reworded."""
     notes: tuple[str, ...] = ()
     """Facts to know before confirming, such as what a drain does not stop."""
     hold: Holding | None = None
     """None: no hold is recorded."""
+    hash_version: int = 2
+    """1 for a plan that Watchkeeper 0.1 has stored."""
 
     @property
     def causes_election(self) -> bool:
@@ -103,15 +126,19 @@ class Plan(Immutable, kw_only=True):
     @property
     def hash(self) -> str:
         """Identity of the steps and of the state that they were made from: 16 hex digits."""
-        return _digest(
-            {
-                "action": self.action,
-                "target": self.target,
-                "parameters": dict(self.parameters),
-                "steps": [[step.does, step.command, step.proof.says, step.patience_s] for step in self.steps],
-                "fingerprint": [list(pair) for pair in self.fingerprint],
-            }
-        )
+        return self._compute_hash(self.hash_version)
+
+    def has_hash(self, digits: str) -> bool:
+        """Whether this is its hash, as this version or an earlier one prints it."""
+        return digits in (self.hash, self._compute_hash(1))
+
+    def _compute_hash(self, version: int) -> str:
+        if version == 1:  # it depends on the wording
+            steps = [[step.does, step.command, step.proof.says, step.patience_s] for step in self.steps]
+        else:
+            steps = [_list_values((step.op, step.command, step.proof, step.patience_s)) for step in self.steps]
+        request = {"action": self.action, "target": self.target, "parameters": dict(self.parameters)}
+        return _digest({**request, "steps": steps, "fingerprint": self.fingerprint})
 
     @property
     def fingerprint_hash(self) -> str:
@@ -177,7 +204,14 @@ def _changed_parts(was: Step, now: Step) -> Iterator[str]:
 
 def refusals(checks: Iterable[Check]) -> str:
     """Failed checks as one text."""
-    return "; ".join(f"{check.says}: {check.value} (expected: {check.limit})" for check in checks)
+    return "; ".join(f"{check.says}: {check.value} (expected: {check.requirement})" for check in checks)
+
+
+def _list_values(part: object) -> Any:
+    """The tags and compared values in a part of a plan, without the names of classes and fields."""
+    if isinstance(part, Immutable):
+        part = (part.__struct_config__.tag, *(getattr(part, name) for name in list_compared_fields(type(part))))
+    return [_list_values(item) for item in part] if isinstance(part, tuple) else part
 
 
 def _digest(value: object) -> str:

@@ -176,11 +176,11 @@ def _known(snapshot: Snapshot, member: Member, since_s: float) -> bool:
     return all(one is not None and one.age_s is not None and one.age_s <= since_s for one in peers)
 
 
-def size_words(size: Size) -> str:
+def size_words(size: Size, memory_suffix: str = " of memory") -> str:
     """`2 cpus, 4 GiB of memory`; empty if no value is set."""
     parts = (
         None if size.cpus is None else f"{size.cpus:g} cpu{'s' * (size.cpus != 1)}",
-        None if size.memory_bytes is None else f"{exactly(size.memory_bytes)} of memory",
+        None if size.memory_bytes is None else exactly(size.memory_bytes) + memory_suffix,
         None if size.cache_bytes is None else f"{exactly(size.cache_bytes)} of cache",
         None if size.workers is None else f"{size.workers} worker{'s' * (size.workers != 1)}",
     )

@@ -10,7 +10,7 @@ from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError, Step
 from console.change.nodes import checks as node_checks
 from console.change.nodes import service as node
-from console.change.nodes.operations import Resize
+from console.change.nodes.operations import Resize, TurnService
 from console.change.nodes.proofs import ServiceIs, SizeIs, size_words
 from console.change.nodes.size_checks import size_checks
 from console.change.pools.down_balancers import skip_down_balancers
@@ -30,13 +30,16 @@ def _has(field: str) -> Callable[[Snapshot, str], bool]:
 
 
 PARAMETERS = (
-    Parameter(name="memory", kind=ByteSize, default=0, says="Memory, such as 8GiB; 0: unchanged"),
-    Parameter(name="cpus", kind=float, default=0.0, says="Number of CPUs; 0: unchanged", least=0, most=1024),
+    Parameter(name="memory", kind=ByteSize, default=0, says="Memory, such as 8GiB", default_means="unchanged"),
+    Parameter(
+        name="cpus", kind=float, default=0.0, says="Number of CPUs", default_means="unchanged", least=0, most=1024
+    ),
     Parameter(
         name="cache",
         kind=ByteSize,
         default=0,
-        says="WiredTiger cache; 0: calculated from the memory",
+        says="WiredTiger cache",
+        default_means="calculated from the memory",
         tier="replica_set",
         applies=_has("cache_bytes"),
     ),
@@ -44,7 +47,8 @@ PARAMETERS = (
         name="workers",
         kind=int,
         default=0,
-        says="Number of workers (concurrent requests); 0: unchanged",
+        says="Number of workers (concurrent requests)",
+        default_means="unchanged",
         least=0,
         most=100_000,
         tier="app",
@@ -107,8 +111,7 @@ def _at_most(most: float | None, host: int | None, now: float, unit: Callable[[i
 def _short(wanted: Size, parameters: Mapping[str, Value]) -> str:
     """The new size for a title, without a cache that follows the memory."""
     cache = wanted.cache_bytes if parameters["cache"] or wanted.memory_bytes is None else None
-    words = size_words(replace(wanted, cache_bytes=cache))
-    return words.replace(" of memory", "") if wanted.memory_bytes is not None else words
+    return size_words(replace(wanted, cache_bytes=cache), memory_suffix="")
 
 
 def _wanted(parts: node.NodeParts, parameters: Mapping[str, Value]) -> Size:
@@ -152,7 +155,7 @@ def _steps(
     steps = node.steps(snapshot, parts, parameters, (resized,), turn=turn)
     if not turn:
         return steps
-    started = next(number for number, step in enumerate(steps) if step.does == f"start the service of {name}")
+    started = next(number for number, step in enumerate(steps) if step.op == TurnService(name, "start"))
     read = Step(
         does=f"read the new size inside {name}",
         op=Wait(),

@@ -24,7 +24,6 @@ from console.cluster.analysis.whatif import Impact, impact, without_member, with
 from console.cluster.base.duration import Duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, AppServer, Health, Member, Node, ServiceState, Snapshot
-from console.cluster.text import meant
 
 STOP_S = 60.0
 """The shortest time limit for a clean stop, in which mongod writes and closes its files."""
@@ -80,7 +79,7 @@ def find_node(snapshot: Snapshot, name: str) -> Node:
     node = snapshot.node(name)
     if node is None:
         names = [node.name for node in snapshot.nodes]
-        raise PlanError(f"no node '{name}'; {meant(name, names)}there are: {', '.join(names) or 'none'}")
+        raise PlanError.for_unknown("node", name, names)
     return node
 
 

@@ -85,8 +85,10 @@ def start_checks(snapshot: Snapshot, found: StartedNode) -> Iterator[Check]:
             yield pool.health_check(found.returns)
     if "member" in node.roles and not found.member and not node.spare and snapshot.replica_set.known:
         # Removed members still have the old configuration, and could elect a Primary of their own.
-        limit = "configured; to add it again, set `spare = true` in its [[nodes]] table"
-        yield Check(says=f"{node.name} in the replica set", ok=False, value="not configured", limit=limit)
+        fix = "to add it again, set `spare = true` in its [[nodes]] table"
+        yield Check(
+            says=f"{node.name} in the replica set", ok=False, value="not configured", limit="configured", fix=fix
+        )
     if hold := found.held:
         value = hold.describe()
         yield Check(says=f"reason why {node.name} is out of service", ok=False, value=value, limit="none", warns=True)

@@ -30,10 +30,10 @@ def encoded(plan: Plan) -> dict[str, Any]:
 
 def decoded(data: object) -> Plan:
     """Restore a plan. Raises NotStored."""
-    if data is None:
+    if not isinstance(data, Mapping):
         raise NotStored("the journal does not contain the complete plan")
     try:
-        return msgspec.convert(_with_attributes(data), Plan, dec_hook=_of_kind)
+        return msgspec.convert(_with_attributes({"hash_version": 1, **data}), Plan, dec_hook=_of_kind)
     except (msgspec.ValidationError, NotImplementedError, UnicodeEncodeError) as error:  # half a surrogate pair
         raise NotStored(f"cannot read the plan from the journal: {error}") from None
 

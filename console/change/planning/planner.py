@@ -61,7 +61,7 @@ def _name_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
         return replace(plan, notes=(*plan.notes, f"{fact} at the address of {server.name}."))
     fix = "take them out too, or give the machine one node without `port` in the cluster file"
     says = f"other nodes with the address of {server.name}"
-    check = Check(says=says, ok=False, value=fact, limit=f"none in service; {fix}", warns=True)
+    check = Check(says=says, ok=False, value=fact, limit="none in service", fix=fix, warns=True)
     return replace(plan, checks=(*plan.checks, check))
 
 

@@ -24,7 +24,8 @@ PARAMETERS = (
         name="weight",
         kind=int,
         default=0,
-        says="Final weight; 0: same as the other servers",
+        says="Final weight",
+        default_means="same as the other servers",
         least=0,
         most=256,
     ),
@@ -146,7 +147,7 @@ def _candidate(snapshot: Snapshot, name: str) -> AppServer:
     names = [spare.name for spare in snapshot.spare_servers]
     hint = meant(name, names) or meant(name, servers)
     there = f"there are: {', '.join(names)}" if names else "none has `spare = true` in the cluster file"
-    raise PlanError(f"no spare application server '{name}'; {hint}{there}")
+    raise PlanError(f"no spare application server '{name}'; {hint}{there}", unknown_name=name)
 
 
 def _entries(snapshot: Snapshot, server: AppServer, weight: int) -> tuple[Entry, ...]:

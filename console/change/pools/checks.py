@@ -3,9 +3,9 @@
 from collections.abc import Callable, Iterable
 
 from console.change.model.plan import Check
-from console.change.pools.down_balancers import find_skipped, make_warning
+from console.change.pools.down_balancers import find_skipped
 from console.cluster.analysis.serving import Entry, Where, pools_known, serves, standby
-from console.cluster.base.freshness import FRESH_S, fresh, seen
+from console.cluster.base.freshness import FRESH_S, fresh, reason_of, seen
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 
@@ -29,7 +29,10 @@ def answering_checks(snapshot: Snapshot) -> tuple[Check, ...]:
     checks, skipped = [], find_skipped(snapshot)
     for balancer in snapshot.balancers:
         if balancer.name in skipped:
-            checks.append(make_warning(balancer))
+            name, value = balancer.name, f"down, so it is not changed: {reason_of(balancer)}"
+            checks.append(
+                Check(says=f"health of {name}", ok=False, value=value, limit="up", warns=True, skipped_balancer=name)
+            )
             continue
         up = balancer.health is Health.UP and fresh(balancer.age_s)
         checks.append(
@@ -98,7 +101,8 @@ def capacity_check(snapshot: Snapshot, server: AppServer, asked: Admin = Admin.D
         ok=not unread and (least is None or least >= 1),
         warns=least == 0 and all_fail,
         value="unknown" if unread else backups or value + (f" (not counted: {join_names(old)})" if old else ""),
-        limit="at least 1" + _to_put_back(server, [pools[where] for where, serving in others.items() if not serving]),
+        limit="at least 1",
+        fix=_to_put_back(server, [pools[where] for where, serving in others.items() if not serving]),
     )
 
 
@@ -107,7 +111,7 @@ def _to_put_back(server: AppServer, pools: Iterable[list[Entry]]) -> str:
     others = [(other, entry) for pool in pools for other, entry in pool if other is not server]
     out = {other.name for other, entry in others if entry.admin is not Admin.READY and _healthy(other)}
     commands = ", ".join(f"`ready {name}`" for name in sorted(out)[:PUT_BACK])
-    return f"; put a drained server back first: {commands}" if out else ""
+    return f"put a drained server back first: {commands}" if out else ""
 
 
 def _healthy(server: AppServer) -> bool:

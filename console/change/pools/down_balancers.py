@@ -1,20 +1,23 @@
 """Pool changes while a load balancer is proved down: they skip it, and need a typed confirmation."""
 
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from typing import Any
 
 from msgspec.structs import asdict, astuple, replace
 
 from console.change.model.action import Value
 from console.change.model.operation import Wait
-from console.change.model.plan import Check, Plan, Step
+from console.change.model.plan import Plan, Step
 from console.change.pools.operations import BackendServer
 from console.change.pools.proofs import AdminIs
 from console.cluster.analysis.whatif import Grade
-from console.cluster.base.freshness import fresh, reason_of
+from console.cluster.base.freshness import fresh
 from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import Balancer, Health, Snapshot
+from console.cluster.snapshot import Health, Snapshot
 from console.cluster.text import form, join_names
+from console.ports.instances import PluginInstances
+from console.ports.protocols import Refused
 
 Planner = Callable[[Snapshot, str, Mapping[str, Value]], Plan]
 
@@ -25,12 +28,6 @@ def find_skipped(snapshot: Snapshot) -> tuple[str, ...]:
     if not any(balancer.health is Health.UP for balancer in recent):
         return ()
     return tuple(balancer.name for balancer in recent if balancer.health is Health.DOWN)
-
-
-def make_warning(balancer: Balancer) -> Check:
-    """The check of a skipped load balancer."""
-    value = f"down, so it is not changed: {reason_of(balancer)}"
-    return Check(says=f"health of {balancer.name}", ok=False, value=value, limit="up", warns=True)
 
 
 def drop_skipped_pools(snapshot: Snapshot) -> Snapshot:
@@ -47,21 +44,20 @@ def skip_down_balancers(planner: Planner) -> Planner:
 
     def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
         plan = planner(drop_skipped_pools(snapshot), target, parameters)
-        skipped = tuple(
-            b.name for b in snapshot.balancers if b.health is Health.DOWN and make_warning(b) in plan.checks
-        )
+        skipped = tuple(check.skipped_balancer for check in plan.checks if check.skipped_balancer)
         return _mark_skipped(plan, skipped) if skipped and plan.steps else plan
 
     return make_plan
 
 
-def adapt_stored_plan(plan: Plan, snapshot: Snapshot) -> Plan:
+def adapt_stored_plan(plan: Plan, snapshot: Snapshot, plugins: PluginInstances) -> Plan:
     """The plan of an interrupted run without the load balancers that have gone down since it was made."""
     used = set(_list_balancers(plan.steps))
     skipped = tuple(name for name in find_skipped(snapshot) if name in used)
     if not skipped:
         return plan
-    return _mark_skipped(replace(plan, steps=tuple(_adapt_step(step, skipped) for step in plan.steps)), skipped)
+    steps = tuple(_adapt_step(step, skipped, plugins) for step in plan.steps)
+    return _mark_skipped(replace(plan, steps=steps), skipped)
 
 
 def _mark_skipped(plan: Plan, skipped: tuple[str, ...]) -> Plan:
@@ -90,7 +86,7 @@ def _mark_step(step: Step, skipped: tuple[str, ...]) -> Step:
     return replace(step, does=f"{step.does} (without {join_names(skipped)})")
 
 
-def _adapt_step(step: Step, skipped: tuple[str, ...]) -> Step:
+def _adapt_step(step: Step, skipped: tuple[str, ...], plugins: PluginInstances) -> Step:
     def adapt(part: Any, substitute: object) -> Any:
         """An operation or a proof without its skipped places; the substitute if it has no other."""
         used = set(_list_balancers(part))
@@ -106,15 +102,18 @@ def _adapt_step(step: Step, skipped: tuple[str, ...]) -> Step:
         return replace(part, **kept)
 
     still_down = AdminIs((), down=skipped)
+    operation, command = adapt(step.op, Wait()), step.command
+    with suppress(Refused):  # the step reports it when it is sent
+        command = command if operation == step.op else operation.command(plugins)
     return replace(
         step,
-        op=adapt(step.op, Wait()),
+        op=operation,
         proof=adapt(step.proof, still_down),
         expects=adapt(step.expects, still_down),
         undo=adapt(step.undo, Wait()),
         undone=adapt(step.undone, still_down),
         ends=adapt(step.ends, None),
-        command="\n".join(line for line in step.command.splitlines() if line.partition(": ")[0] not in skipped),
+        command=command,
     )
 
 

@@ -18,7 +18,7 @@ from console.change.pools.operations import BackendServer, EndSessions, SetAdmin
 from console.change.pools.proofs import AdminIs, NoSessions, Serves
 from console.cluster.diagnoses.pools import places
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot, all_sessions
-from console.cluster.text import count, join_names, meant
+from console.cluster.text import count, join_names
 
 __all__ = [
     "answering_checks",
@@ -56,7 +56,7 @@ def find(snapshot: Snapshot, name: str) -> AppServer:
     server = snapshot.app_server(name)
     if server is None:
         names = [server.name for server in snapshot.app_servers]
-        raise PlanError(f"no application server '{name}'; {meant(name, names)}there are: {', '.join(names) or 'none'}")
+        raise PlanError.for_unknown("application server", name, names)
     return server
 
 

@@ -24,7 +24,8 @@ def seconds(text: str) -> float | None:
     except ValueError:
         read = Duration(0)
     if not 0 < read <= MOST_S:
-        raise PlanError(f"--until: expected a duration of at most 90d such as 30min, 2h or 1d, or {OPEN}, got '{text}'")
+        problem = f"expected a duration of at most 90d such as 30min, 2h or 1d, or {OPEN}, got '{text}'"
+        raise PlanError(problem, parameter="until")
     return float(read)
 
 

@@ -29,7 +29,7 @@ def plan_document(plan: Plan) -> dict[str, Any]:
                 "ok": check.ok or check.warns,
                 "warning": check.warns and not check.ok,
                 "value": check.value,
-                "limit": check.limit,
+                "limit": check.requirement,
             }
             for check in plan.checks
         ],

@@ -60,6 +60,6 @@ def _field(parameter: Parameter) -> tuple[str, str]:
     """Default and description, as in the form for one target; `0: unchanged` becomes an empty field."""
     written = parameter.written(parameter.default)
     says = parameter.note or ", ".join(parameter.choices) or parameter.says
-    if f"; {written}: " in says:
-        return _quoted(""), says.replace(f"; {written}: ", "; empty: ")
+    if parameter.default_means:
+        return _quoted(""), f"{says}; empty: {parameter.default_means}"
     return written if parameter.kind in (int, float) else _quoted(written), says

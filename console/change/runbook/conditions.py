@@ -54,8 +54,8 @@ def _one_primary(snapshot: Snapshot) -> Check:
 
 
 def _no_primary(snapshot: Snapshot) -> Check:
-    found = _one_primary(snapshot)
-    return Check(says="Primary", ok=not found.ok and found.value == "none", value=found.value, limit="none")
+    writable = any(member.writable for member in snapshot.replica_set.members)
+    return Check(says="Primary", ok=not writable, value=_one_primary(snapshot).value, limit="none")
 
 
 def _one_member_can_fail(snapshot: Snapshot) -> Check:
@@ -114,7 +114,9 @@ def _rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
     value = "yes" if now != boot_id else "no, its boot ID is unchanged"
     if not now or not boot_id:
         value = f"unknown, its boot ID {'cannot be read' if not now else 'was not read before'}"
-    return Check(says=f"host of {target} rebooted", ok=value == "yes", value=value, limit="yes")
+    return Check(
+        says=f"host of {target} rebooted", ok=bool(now and boot_id) and now != boot_id, value=value, limit="yes"
+    )
 
 
 CONDITIONS: Mapping[str, Condition] = {

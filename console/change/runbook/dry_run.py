@@ -79,14 +79,13 @@ def _mistake(task: Task, snapshot: Snapshot, planned: Planned) -> tuple[str, str
     for target in SELECTORS[on](snapshot)[:1] if on in SELECTORS else (on,):
         try:
             planned(snapshot, task.stage.action, target, parameters)
-        except PlanError as problem:
-            says = str(problem)
-            if option := next((name for name in parameters if says.startswith(f"--{name}: ")), None):
-                return f"with.{option}", says.removeprefix(f"--{option}: ")
+        except PlanError as error:
+            if error.parameter:
+                return f"with.{error.parameter}", error.problem
             known = _names(snapshot, action_named(task.stage.action).tier)
             for field, name in (("on", target), *((f"with.{name}", str(value)) for name, value in parameters.items())):
-                if name not in known and f"'{name}'" in says:
-                    return field, says
+                if name not in known and name == error.unknown_name:
+                    return field, error.problem
     return None
 
 

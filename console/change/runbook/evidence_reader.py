@@ -162,7 +162,8 @@ def _checks(plan: Mapping[str, Any]) -> Iterator[CheckLine]:
     for check in listed if isinstance(listed, list) else ():
         if isinstance(check, Mapping):
             ok, warns = check.get("ok") is True, check.get("warns") is True
-            says, value, limit = (_said(check.get(name, "")) for name in ("says", "value", "limit"))
+            says, value, limit, fix = (_said(check.get(name, "")) for name in ("says", "value", "limit", "fix"))
+            limit = f"{limit}; {fix}" if fix else limit
             yield CheckLine(says=says, value=value, limit=limit, word="ok" if ok else "no" if warns else "REFUSED")
 
 

@@ -243,7 +243,9 @@ class RunbookRun:
         ways = ways if self.progress.unwinding else (*ways, "unwind")
         if self._stage.given_up:
             return
-        asks = Asks(kind="problem", task=task, says=says, differences=problem.differences, ways=ways)
+        asks = Asks(
+            kind="problem", task=task, says=says, problem=problem.summary, differences=problem.differences, ways=ways
+        )
         answer = await self._context.operator.answer(asks)
         detail: dict[str, object] = {"way": answer.way, "reason": answer.reason}
         if problem.differences and answer.way == "skip":  # the operator has read the differences: show them once

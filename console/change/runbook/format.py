@@ -145,8 +145,7 @@ class Runbook:
             try:
                 read(value)
             except (ValueError, PlanError) as error:
-                option = f"--{at.rpartition('.')[2]}: "
-                raise found.mistake(at, str(error).removeprefix(option)) from None
+                raise found.mistake(at, error.problem if isinstance(error, PlanError) else str(error)) from None
         return found
 
     @classmethod

@@ -93,6 +93,8 @@ class Asks(Immutable, kw_only=True):
     task: Task
     says: str
     plan: Plan | None = None
+    problem: str = ""
+    """What went wrong, without the title of the task and the differences."""
     differences: tuple[str, ...] = ()
     """What has become worse since the previous stage."""
     ways: tuple[Way, ...] = YES

@@ -34,6 +34,14 @@ TYPES: Mapping[str, Callable[[Value], Value]] = {
 KINDS: Mapping[str, type] = {"integer": int, "number": float, "size": ByteSize, "duration": Duration}
 
 
+class ParameterError(RunbookError):
+    """A value is missing or invalid; a form shows only the `problem`."""
+
+    def __init__(self, option: str, problem: str) -> None:
+        super().__init__(f"{option}: {problem}")
+        self.problem = problem
+
+
 class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """One `[[parameters]]` table."""
 
@@ -63,11 +71,11 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         """The given value or the default. Raises RunbookError."""
         said = given.get(self.name, self.default)
         if said is None:
-            raise RunbookError(f"--param {self.name}=VALUE is required: {self.says or self.type}")
+            raise ParameterError(f"--param {self.name}=VALUE is required", self.says or self.type)
         try:
             return self.read(said)
         except ValueError as error:
-            raise RunbookError(f"--param {self.name}: {error}") from None
+            raise ParameterError(f"--param {self.name}", str(error)) from None
 
     def read(self, said: Value) -> Value:
         """The value in the type of this parameter. Raises ValueError with what was expected."""
@@ -90,7 +98,7 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         for name in named:
             if name not in there:
                 hint, names = meant(str(name), there), ", ".join(there) or "none"
-                raise RunbookError(f"--param {self.name}: no {what} '{name}'; {hint}there are: {names}")
+                raise ParameterError(f"--param {self.name}", f"no {what} '{name}'; {hint}there are: {names}")
 
     def fitting(self, snapshot: Snapshot) -> Value | None:
         """The first possible node; None if there is none, or if the value can be left out."""

@@ -128,7 +128,7 @@ def _any(kinds: Iterable[str], of: Iterable[str]) -> list[Schema]:
 
 def _parameters(action: Action) -> Schema:
     """Schema of `with` for stages with this action."""
-    known = {parameter.name: {"description": parameter.says} for parameter in action.parameters}
+    known = {parameter.name: {"description": parameter.help} for parameter in action.parameters}
     given = {"properties": known, "additionalProperties": False}
     other = {"not": {"required": ["action"], "properties": {"action": {"enum": [action.name]}}}}
     return {"anyOf": [other, {"properties": {"with": given}}]}

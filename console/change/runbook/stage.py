@@ -32,8 +32,8 @@ class Problem(Exception):
     """The stage cannot continue; the message gives the reason."""
 
     def __init__(self, says: str, differs: tuple[str, ...] = ()) -> None:
-        super().__init__(says)
-        self.differences = differs
+        super().__init__(says + "; ".join(differs))
+        self.summary, self.differences = says, differs
 
 
 class Stopped(Exception):
@@ -106,7 +106,7 @@ class StageRun:
                 self.accepted = False
                 return snapshot
             if time.monotonic() >= ends_s:
-                raise Problem(f"the cluster has changed since the previous stage: {'; '.join(worse)}", worse)
+                raise Problem("the cluster has changed since the previous stage: ", worse)
             await asyncio.sleep(LOOK_EVERY_S)
 
     async def _check(self, task: Task) -> Check:

@@ -31,11 +31,12 @@ from console.session import Session
 
 WATCHED_BEFORE_S = 21.0
 """How long the cluster is watched before a change, to compare with the time after it."""
+CHECK_CLUSTER = 5
 EXIT_CODES = {
     Outcome.DONE: 0,
     Outcome.REFUSED: 3,
     Outcome.FAILED: 4,
-    Outcome.UNKNOWN: 5,
+    Outcome.UNKNOWN: CHECK_CLUSTER,
     Outcome.PARTIAL: 130,
 }
 
@@ -172,8 +173,7 @@ def _executed(action: Action) -> click.Command:
             return replace(answer, plan_hash=only, without_lease=without_lease, again=again)
 
         file, parameters = settings().file(), _given(rest)
-        outcome = waited(_run(file, action, target, parameters, said, as_json, watch_after))
-        raise click.exceptions.Exit(EXIT_CODES[outcome])
+        raise click.exceptions.Exit(waited(_run(file, action, target, parameters, said, as_json, watch_after)))
 
     options = [
         *CONFIRMING,
@@ -215,7 +215,7 @@ def _command(action: Action, body: Callable[..., None], options: list[Any]) -> c
 
 def _help(parameter: Parameter) -> str:
     default = parameter.written(parameter.default)
-    text = parameter.says[:1].upper() + parameter.says[1:]
+    text = parameter.help[:1].upper() + parameter.help[1:]
     return f"{text} (default: {default})." if default else f"{text}."
 
 
@@ -237,7 +237,7 @@ async def _run(
     said: Callable[[Plan], Awaitable[Confirmation]],
     as_json: bool,
     watch_after_s: float,
-) -> Outcome:
+) -> int:
     async with open_session(file, read_only=settings().read_only) as session:
         await session.look(target)
         for left in session.unfinished():
@@ -248,13 +248,13 @@ async def _run(
             echo(f"watching {session.cluster} for {WATCHED_BEFORE_S:g} s before the change", err=True)
             await asyncio.sleep(WATCHED_BEFORE_S)
         started = session.start(plan, confirmation)
-        outcome = await followed(started, as_json)
+        exit_code = await followed(started, as_json)
         if watch_after_s and session.aftercare() is not None:
             await _compared(session, started, as_json, watch_after_s)
         for copy in await session.copy_now():
             if copy.behind or copy.forked:
                 echo(clean(copy.says, limit=1000), err=True)
-        return outcome
+        return exit_code
 
 
 async def _compared(session: Session, started: Run, as_json: bool, watch_after_s: float) -> None:
@@ -274,14 +274,12 @@ async def _compared(session: Session, started: Run, as_json: bool, watch_after_s
             print_aftercare(found)
 
 
-async def followed(started: Run, as_json: bool) -> Outcome:
-    """Print every event of a run until it ends; a signal stops it after the current step."""
+async def followed(started: Run, as_json: bool) -> int:
+    """Print every event of a run, and return its exit code; a signal stops it after the current step."""
     with stopped_by_signals(started.stop):
         async for event in started.follow():
             await _tell(event, started, as_json)
-    outcome = await started.finished()
-    # A run that stopped because service got worse was not interrupted: its exit code asks to look at the cluster.
-    return Outcome.UNKNOWN if outcome is Outcome.PARTIAL and not started.stopped_by else outcome
+    return CHECK_CLUSTER if started.stopped_for_harm else EXIT_CODES[await started.finished()]
 
 
 async def _tell(event: Event, started: Run, as_json: bool) -> None:

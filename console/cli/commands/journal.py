@@ -24,7 +24,7 @@ from console.change.journal import (
 )
 from console.change.model.plan import Plan, PlanError
 from console.change.runbook.progress import progress
-from console.cli.commands.change import CONFIRMING, EXIT_CODES, OVERRIDING, a_reason, agreed, followed
+from console.cli.commands.change import CONFIRMING, OVERRIDING, a_reason, agreed, followed
 from console.cli.commands.runbook_run import WAYS
 from console.cli.commands.status import open_session, waited
 from console.cli.common.echo import echo, echo_encoded, echo_json
@@ -184,7 +184,7 @@ async def _go(verb: str, run: str, said: Callable[[Plan], Awaitable[Confirmation
             await _say_sights(session, run)
         confirmation = await said(session.interrupted_plan(run))
         started = (session.resume if verb == "resume" else session.undo)(run, confirmation)
-        return EXIT_CODES[await followed(started, as_json)]
+        return await followed(started, as_json)
 
 
 journal.add_command(_recovery("resume", "Resume an interrupted run after its last completed step."))

@@ -22,9 +22,8 @@ from console.cli.common.settings import Settings
 from console.cli.common.signals import Leaves, Signals
 from console.cli.output import tables
 from console.cluster.base.times import format_time
-from console.cluster.events.changes import changes
+from console.cluster.events.changes import ChangeTracker
 from console.cluster.events.grouping import together
-from console.cluster.service.visibility import bridge_gap
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.session import Session
@@ -118,15 +117,13 @@ class Prompt:
     async def _narrate(self, here: Here) -> None:
         """Print one line for each change, as it happens."""
         session = here.session
-        before = session.snapshot
+        tracker = ChangeTracker(session.snapshot)
         async with aclosing(session.follow()) as snapshots:
             async for snapshot in snapshots:
-                after = bridge_gap(before, snapshot)
-                found = changes(before, after)
-                here.events.extend((after.at, change) for change in found)
-                for event in together(after.at, found):
-                    self._interject(here, event_line(after.at, event))
-                before = after
+                found = tracker.advance(snapshot)
+                here.events.extend((snapshot.at, change) for change in found)
+                for event in together(snapshot.at, found):
+                    self._interject(here, event_line(snapshot.at, event))
                 self._warn(here)
 
     def _warn(self, here: Here) -> None:

@@ -13,7 +13,7 @@ from console.change.engine.cluster_lock import owner
 from console.change.journal import JournalError, recent
 from console.change.journal.history import done
 from console.cli.command_list import VERBS as COMMAND_LINE
-from console.cli.commands.change import EXIT_CODES, followed
+from console.cli.commands.change import followed
 from console.cli.commands.timeline import incident_lines
 from console.cli.commands.topology import topology_document, topology_lines
 from console.cli.common.echo import echo
@@ -134,7 +134,7 @@ def _follow(here: Here, words: list[str]) -> int:
 
     if here.session.run is None:
         raise Mistake("No change was started in this console")
-    return EXIT_CODES[waited(followed(here.session.run, False))]
+    return waited(followed(here.session.run, False))
 
 
 def _whoami(here: Here, words: list[str]) -> None:

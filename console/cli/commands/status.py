@@ -17,8 +17,7 @@ from console.cluster.base.times import format_clock
 from console.cluster.diagnoses.finding import in_order
 from console.cluster.diagnoses.own_state import unread
 from console.cluster.diagnoses.requirements import check as requirements
-from console.cluster.events.changes import Change, changes
-from console.cluster.service.visibility import bridge_gap
+from console.cluster.events.changes import Change, ChangeTracker
 from console.cluster.snapshot import Severity, Snapshot
 from console.ports.config.clusterfile import ClusterFile
 from console.session import Session
@@ -133,16 +132,14 @@ async def look(file: ClusterFile, *nodes: str, faults: bool = False) -> Snapshot
 
 async def changing(session: Session, seconds: float | None) -> AsyncIterator[tuple[datetime, Change]]:
     """Each change as it is observed, for so many seconds or without end."""
-    before = await session.look()
+    tracker = ChangeTracker(await session.look())
     long = f" for {seconds:g} s" if seconds else ""
     echo(f"watching {session.cluster}{long}", err=True)
     with suppress(TimeoutError):
         async with asyncio.timeout(seconds), aclosing(session.follow()) as snapshots:
             async for snapshot in snapshots:
-                after = bridge_gap(before, snapshot)
-                for change in changes(before, after):
-                    yield after.at, change
-                before = after
+                for change in tracker.advance(snapshot):
+                    yield snapshot.at, change
 
 
 def _start_write_probe(session: Session) -> None:

@@ -183,7 +183,9 @@ def _newly_exposed(before: Snapshot, after: Snapshot, tiers: tuple[str, ...]) ->
         for tier in tiers:
             if not _outlasts(after, tier, domain) and _outlasts(before, tier, domain):
                 stops.setdefault(tier, []).append(domain)
-    return tuple(f"the loss of {_either(domains)} would then stop {STOPS[tier]}" for tier, domains in stops.items())
+    return tuple(
+        f"the loss of {join_names(domains, 'or')} would then stop {STOPS[tier]}" for tier, domains in stops.items()
+    )
 
 
 def _outlasts(snapshot: Snapshot, tier: str, domain: str) -> bool:
@@ -255,10 +257,6 @@ def _away(before: Snapshot, after: Snapshot, absence_s: float) -> dict[str, Pred
 def _oplog_says(name: str, covers: Predicate, absence_s: float) -> str:
     word = "covers" if covers.ok else "is too short: it covers"
     return f"the oplog {word} {covers.value} (expected: {covers.limit}); {name} will be down for {span(absence_s)}"
-
-
-def _either(names: list[str]) -> str:
-    return join_names(names).replace(" and ", " or ")
 
 
 def _more(spare: int) -> str:

@@ -9,8 +9,6 @@ from console.cluster.service.visibility import is_disturbed
 from console.cluster.snapshot import Admin, AppServer, Balancer, Finding, Health, Member, Result, Severity, Snapshot
 from console.cluster.text import count
 
-ALL_UP = "all nodes are up"
-
 
 class Condition(StrEnum):
     """The state of the whole cluster, as the screens name it."""
@@ -36,6 +34,8 @@ class Verdict(Immutable):
 
     condition: Condition
     says: str
+    noteworthy: bool = True
+    """False if the reason only says that all nodes are up."""
 
 
 def verdict(snapshot: Snapshot) -> Verdict:
@@ -109,8 +109,9 @@ def _without_finding(snapshot: Snapshot) -> Verdict:
         return Verdict(Condition.READING, f"reading {what} for the first time")
     if missing := next((one for one in needed if one.health is not Health.UP), None):
         return Verdict(Condition.DEGRADED, f"{missing.name} is {missing.health}")
-    says = ALL_UP
+    says = "all nodes are up"
     if out:
         says = f"{len(out)} of {count(len(servers), 'application server')} out of service by plan"
     warnings = sum(found.severity is not Severity.INFO for found in snapshot.findings)
-    return Verdict(Condition.HEALTHY, f"{says}, {count(warnings, 'warning')}" if warnings else says)
+    says = f"{says}, {count(warnings, 'warning')}" if warnings else says
+    return Verdict(Condition.HEALTHY, says, noteworthy=bool(out or warnings))

@@ -47,6 +47,7 @@ def types(kind: type[Immutable]) -> dict[str, Any]:
     return {name: its.__origin__ if _is_uncompared(its) else its for name, its in _annotations(kind).items()}
 
 
+@cache
 def list_compared_fields(kind: type[Immutable]) -> list[str]:
     """The names of the fields that are not `Uncompared`."""
     return [name for name, annotation in _annotations(kind).items() if not _is_uncompared(annotation)]

@@ -1,16 +1,14 @@
 """Findings on the addresses that clients use."""
 
 from collections.abc import Iterator
-from datetime import timedelta
 
 from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
 from console.cluster.service.requests import is_blocked, list_failing_addresses, list_failing_probes
 from console.cluster.snapshot import Finding, ProbeFailure, Result, Snapshot
+from console.cluster.snapshot.service import RENEW_WITHIN
 
 SECTION = "Requests"
-RENEW_WITHIN = timedelta(days=14)
-"""Automatic renewal usually begins 30 days before the end, so it has failed by then."""
 RENEW = "renew the certificate, and reload the load balancers"
 
 

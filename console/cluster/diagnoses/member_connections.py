@@ -1,15 +1,14 @@
 """Findings on what keeps new clients from connecting to a member: its connection limit and its certificate."""
 
 from collections.abc import Iterator
-from datetime import timedelta
 
 from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
 from console.cluster.service.writes import may_be_primary, refuses_connections
 from console.cluster.snapshot import Finding, Snapshot
+from console.cluster.snapshot.service import RENEW_WITHIN
 
 SECTION = "Members"
-EXPIRES_WITHIN = timedelta(days=14)
 FREE_CONNECTIONS = (
     "Restart the client that holds too many (`ss -tn` on the host lists them), or raise `net.maxIncomingConnections` "
     "and the limit of open files, and restart mongod."
@@ -80,7 +79,7 @@ def certificate_expiring(snapshot: Snapshot) -> Iterator[Finding]:
     """Its TLS certificate expires within 14 days."""
     for member in snapshot.replica_set.members:
         expiry = member.certificate_expires_at
-        if expiry and not member.certificate_expired and expiry - snapshot.at < EXPIRES_WITHIN:
+        if expiry and not member.certificate_expired and expiry - snapshot.at < RENEW_WITHIN:
             message = (
                 f"The certificate of {member.name} expires at {format_time(expiry, 'minutes')}: "
                 "then new connections fail. "

@@ -12,7 +12,7 @@ from console.cluster.diagnoses.steps import (
 )
 from console.cluster.service.writes import needs_majority, refuses_connections, stalled_s
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
-from console.cluster.text import grouped, join_names
+from console.cluster.text import form, grouped, join_names
 
 SECTION = "Members"
 _SERVING = (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
@@ -68,8 +68,9 @@ def member_unreachable(snapshot: Snapshot) -> Iterator[Finding]:
         if member.certificate_expired or refuses_connections(snapshot.replica_set, member):
             continue  # the network is not the cause
         if member.health is not Health.UP and (seen := seen_up_by(snapshot, member)):
-            still = grouped({name: f"still see it as {state}" for name, state in seen.items()})
-            says = f"{member.name} is unreachable from here{_because(member)}; {_verb(still, len(seen))}."
+            verb = form(len(seen), "sees", "see")
+            still = grouped({name: f"still {verb} it as {state}" for name, state in seen.items()})
+            says = f"{member.name} is unreachable from here{_because(member)}; {still}."
             yield warning(member.name, says)
 
 
@@ -181,9 +182,5 @@ def _because(member: Member) -> str:
 
 
 def _seen(member: Member) -> str:
-    states = {name: f"see it as {view.state}" for name, view in member.seen_by}
-    return f"; {_verb(grouped(states), len(states))}" if states else ""
-
-
-def _verb(text: str, count: int) -> str:
-    return text.replace(" see it", " sees it") if count == 1 else text
+    states = {name: f"{form(len(member.seen_by), 'sees', 'see')} it as {view.state}" for name, view in member.seen_by}
+    return f"; {grouped(states)}" if states else ""

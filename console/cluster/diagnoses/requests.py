@@ -9,10 +9,10 @@ from console.cluster.diagnoses.pools import places
 from console.cluster.diagnoses.steps import add_spare_server, offer_action, restore_server, start_subject
 from console.cluster.service.requests import fails_clients, loses_clients
 from console.cluster.snapshot import Admin, Balancer, Fault, Finding, Health, PoolMember, Route, Snapshot, Traffic
+from console.cluster.snapshot.service import NEARLY_FULL_SHARE
 from console.cluster.text import count, form, join_names
 
 SECTION = "Requests"
-NEARLY_FULL_SHARE = 0.8
 RAISE_LIMIT = "Raise the limit of connections (`maxconn` of the frontend and in `global`), or find who holds them."
 
 

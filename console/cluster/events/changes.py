@@ -8,6 +8,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.events.kinds import SERVING
 from console.cluster.merging.elections import gap_words
+from console.cluster.service.visibility import is_disturbed
 from console.cluster.snapshot import (
     AppServer,
     Balancer,
@@ -43,6 +44,21 @@ class Change(Immutable, kw_only=True):
     """Of a new Primary: seconds without one before, where that was seen."""
     by: str = ""
     """Of a planned stop: the action that stops the node, and who runs it."""
+
+
+class ChangeTracker:
+    """Finds the changes in a series of snapshots."""
+
+    def __init__(self, first: Snapshot | None = None) -> None:
+        self._last = first
+
+    def advance(self, snapshot: Snapshot) -> tuple[Change, ...]:
+        """The changes since the last snapshot; while this console is disturbed, nodes keep their last state."""
+        before, self._last = self._last, snapshot
+        if before and not snapshot.service.failing and is_disturbed(snapshot):
+            findings = {(finding.code, finding.subject): finding for finding in (*before.findings, *snapshot.findings)}
+            self._last = replace(before, findings=tuple(findings.values()))
+        return changes(before, self._last)
 
 
 def changes(before: Snapshot | None, after: Snapshot) -> tuple[Change, ...]:

@@ -49,13 +49,13 @@ def writes(entries: Sequence[Entry]) -> str:
         elif entry.gap_s is not None:
             if entry.gap_s > 0:
                 stood.append(
-                    f"{entry.gap_s:.1f} s (from the last report of the old Primary to the first of the new one)"
+                    f"for {entry.gap_s:.1f} s (from the last report of the old Primary to the first of the new one)"
                 )
             since = None
         elif since is not None:
             lasted_s = (entry.at - since.at).total_seconds()
-            stood.append(f"about {lasted_s:.1f} s (between two snapshots of this console)")
+            stood.append(f"for about {lasted_s:.1f} s (between two snapshots of this console)")
             since = None
     if since is not None:
         stood.append(f"from t+{(since.at - entries[0].at).total_seconds():.1f} s on, no end seen")
-    return f"writes stopped for {', then for '.join(stood)}".replace("for from", "from") if stood else ""
+    return f"writes stopped {', then '.join(stood)}" if stood else ""

@@ -1,7 +1,5 @@
 """Whether missing answers are a problem of this console, and not of the cluster."""
 
-from msgspec.structs import replace
-
 from console.cluster.analysis.primary import refused_login
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, ProbeFailure, Snapshot
 
@@ -12,14 +10,6 @@ def is_disturbed(snapshot: Snapshot) -> bool:
         return snapshot.console.suspended_s > 0
     parts = (part for tier in _list_tiers(snapshot) for part in tier)
     return any(map(is_silent, parts)) or any(probe.failure is ProbeFailure.UNREACHED for probe in snapshot.probes)
-
-
-def bridge_gap(before: Snapshot | None, after: Snapshot) -> Snapshot:
-    """The snapshot to make events from: while this console is disturbed, nodes keep their last observed state."""
-    if before is None or after.service.failing or not is_disturbed(after):
-        return after
-    findings = {(finding.code, finding.subject): finding for finding in (*before.findings, *after.findings)}
-    return replace(before, at=after.at, findings=tuple(findings.values()))
 
 
 def is_cut_off(snapshot: Snapshot) -> bool:

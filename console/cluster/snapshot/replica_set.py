@@ -3,6 +3,7 @@
 from datetime import date, datetime
 
 from console.cluster.base.immutable import Immutable, Uncompared
+from console.cluster.snapshot.service import NEARLY_FULL_SHARE
 from console.cluster.snapshot.states import Health, MemberState
 
 
@@ -29,10 +30,6 @@ class SyncProgress(Immutable, kw_only=True):
     remaining_s: float | None = None
 
 
-NEARLY_USED = 0.8
-"""The share of the connection limit from which there is a warning."""
-
-
 class Connections(Immutable, kw_only=True):
     """The incoming connections of a member; their number changes all the time, so only its level is compared."""
 
@@ -44,7 +41,7 @@ class Connections(Immutable, kw_only=True):
     @classmethod
     def of(cls, used: int, limit: int, *, rejects: bool = False) -> "Connections":
         """With its level; a client needs two connections, one of them to monitor the member."""
-        nearly_used = used >= NEARLY_USED * limit
+        nearly_used = used >= NEARLY_FULL_SHARE * limit
         return cls(
             used=used, limit=limit, nearly_used=nearly_used, used_up=nearly_used and (rejects or limit - used < 2)
         )

@@ -1,8 +1,14 @@
 """What clients get: whether requests and writes succeed."""
 
+from datetime import timedelta
 from enum import StrEnum
 
 from console.cluster.base.immutable import Immutable, Uncompared
+
+NEARLY_FULL_SHARE = 0.8
+"""The share of a connection limit from which there is a warning."""
+RENEW_WITHIN = timedelta(days=14)
+"""The automatic renewal of a certificate usually begins 30 days before its end, so it has failed by then."""
 
 
 class Result(StrEnum):

@@ -21,7 +21,7 @@ from console.ports.watch import names
 from console.ports.watch.attention import Attention, BalancerChecks
 from console.ports.watch.pace import strip_measurements
 from console.ports.watch.source import Source, make_probe_source, sources
-from console.ports.watch.starvation import TICK_S, Pulse, Starvation
+from console.ports.watch.starvation import TICK_S, Pulse
 
 PUBLISH_EVERY_S = 0.05
 """Changes within this time are published together."""
@@ -66,7 +66,6 @@ class Watch:
         self._news = 0
         """Counts the changes that are published at once."""
         self._states: dict[tuple[type[View], str], object] = {}
-        self._starvation = Starvation()
         self._answered_s: dict[tuple[type[View], str], float] = {}
         """When each source last gave a valid answer, by the monotonic clock."""
         self._heard_s: dict[str, float] = {}
@@ -314,7 +313,7 @@ class Watch:
 
     def _our_own_fault(self, view: View) -> bool:
         """Whether the view only reports a deadline that this machine was too busy to keep."""
-        starved, now_s, key = self._starvation.now(), time.monotonic(), source_of(view)
+        starved, now_s, key = self._pulse.misses_deadlines(), time.monotonic(), source_of(view)
         before_s = self._answered_s.setdefault(key, now_s)
         if starved and unanswered(view) and now_s - before_s < self._board.layout.stale_after_s:
             return True

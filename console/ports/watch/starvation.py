@@ -7,9 +7,9 @@ from pathlib import Path
 
 from console.cluster.snapshot import ConsoleState
 
-OVER_S = 3.0
+RECENT_TICKS = 3
 MOST_S = 0.3
-"""A process that waits longer than this for a CPU, within OVER_S, misses deadlines."""
+"""A process that waits longer than this for a CPU, within RECENT_TICKS, misses deadlines."""
 SCHEDSTAT = Path("/proc/self/schedstat")
 """Linux: nanoseconds on a CPU, nanoseconds spent waiting for one, and a count."""
 TICK_S = 1.0
@@ -20,27 +20,20 @@ STARVED_FOR_S, REREAD_S = 10.0, 3.0
 """How long each state lasts: until the reads that it disturbed have been repeated."""
 
 
-class Starvation:
-    """Measures how long this process has recently waited for a CPU."""
-
-    def __init__(self) -> None:
-        self._waits: deque[tuple[float, float]] = deque()
-
-    def now(self) -> bool:
-        """Whether it waits too long now; False if the kernel does not measure it."""
-        now_s, waited_s = time.monotonic(), _waited_s()
-        self._waits.append((now_s, waited_s))
-        while now_s - self._waits[0][0] > OVER_S and len(self._waits) > 1:
-            self._waits.popleft()
-        return waited_s - self._waits[0][1] > MOST_S
-
-
 class Pulse:
     """Finds out why ticks are late."""
 
     def __init__(self) -> None:
         self._last = _read_clocks()
         self._starved_until_s = self._suspended_until_s = self._gap_s = 0.0
+        self._waits: deque[float] = deque(maxlen=RECENT_TICKS)
+
+    def misses_deadlines(self) -> bool:
+        """Whether it has recently waited too long for a CPU; the start, before the first call, does not count."""
+        waited_s = _waited_s()
+        if not self._waits:
+            self._waits.append(waited_s)
+        return waited_s - self._waits[0] > MOST_S
 
     def tick(self) -> ConsoleState:
         """The present state; call it at least every TICK_S."""
@@ -48,6 +41,8 @@ class Pulse:
         if now_s - self._last[0] >= TICK_S:
             before, self._last = self._last, _read_clocks()
             passed_s, waited_s, worked_s = (now - then for now, then in zip(self._last, before, strict=True))
+            if self._waits:
+                self._waits.append(self._last[1])
             if waited_s > max(STARVED_SHARE * passed_s, STARVED_TIMES * worked_s):
                 self._starved_until_s = now_s + STARVED_FOR_S
             if passed_s - TICK_S - waited_s - worked_s >= SUSPENDED_S:

@@ -2,7 +2,7 @@
 
 from textual.content import Content
 
-from console.cluster.assessment.verdict import ALL_UP, Condition
+from console.cluster.assessment.verdict import Condition
 from console.cluster.snapshot import Answer, Result, Service, Tolerates
 from console.cluster.text import count
 from console.tui.feed import Feed
@@ -70,7 +70,7 @@ def verdict_line(feed: Feed, width: int) -> Content:
     losses = [Cell(text, QUIET) for text in _describe_losses(feed.newest.tolerates)]
     choices = [[*detailed, Cell(reason), losses[0]]]
     if condition is Condition.HEALTHY:
-        choices += [[*brief, Cell(reason), loss] for loss in losses if reason != ALL_UP]
+        choices += [[*brief, Cell(reason), loss] for loss in losses if feed.verdict.noteworthy]
         choices += [[*answers, loss] for loss in losses for answers in (detailed, brief)]
     else:
         room = width - _join(brief).cell_length - 3

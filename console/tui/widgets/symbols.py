@@ -33,10 +33,10 @@ EVENT = {
     EventKind.UNKNOWN: Cell("? unknown", UNKNOWN),
 }
 OUTCOME = {
-    Outcome.REFUSED: Cell("■ REFUSED: nothing was changed", DOWN),
+    Outcome.REFUSED: Cell("■ REFUSED", DOWN),
     Outcome.DONE: Cell("● DONE", UP),
-    Outcome.FAILED: Cell("○ FAILED: all changes were rolled back", WARN),
-    Outcome.UNKNOWN: Cell("? UNKNOWN: check the state of the cluster first", UNKNOWN),
+    Outcome.FAILED: Cell("○ FAILED", WARN),
+    Outcome.UNKNOWN: Cell("? UNKNOWN", UNKNOWN),
     Outcome.PARTIAL: Cell("▲ STOPPED between two steps", WARN),
 }
 

@@ -216,7 +216,7 @@ async def test_only_a_plan_that_was_confirmed_itself_must_be_exactly_the_same(
 ) -> None:
     async with memory_session(tmp_path) as (session, _):
         drain = session.plan("drain", "app2")
-        other = replace(drain, steps=(replace(drain.steps[0], does="drain app2 in another order"), *drain.steps[1:]))
+        other = replace(drain, steps=(replace(drain.steps[0], command="drain app2 in another order"), *drain.steps[1:]))
         run = session.start(other, replace(YES, plan_hash=other.hash if confirmed else None))
         assert await finished(run) is outcome, last(run)
         assert run.plan.hash == (other if confirmed else drain).hash

@@ -23,7 +23,7 @@ def plan(snapshot: Snapshot, target: str = "") -> Plan:
 
 def refusal(made: Plan) -> str:
     assert made.refusals, "it was not refused"
-    return "; ".join(f"{c.says}: {c.value} / {c.limit}" for c in made.refusals)
+    return "; ".join(f"{c.says}: {c.value} / {c.requirement}" for c in made.refusals)
 
 
 def both(snapshot: Snapshot, **changes: Any) -> Snapshot:

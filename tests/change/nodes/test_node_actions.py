@@ -34,7 +34,7 @@ def plan(snapshot: Snapshot, action: str, target: str, **given: Any) -> Plan:
 
 def refusal(made: Plan) -> str:
     assert made.refusals, "it was not refused"
-    return "; ".join(f"{c.says}: {c.value} / {c.limit}" for c in made.refusals)
+    return "; ".join(f"{c.says}: {c.value} / {c.requirement}" for c in made.refusals)
 
 
 def kinds(made: Plan) -> list[type]:

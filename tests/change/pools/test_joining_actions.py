@@ -38,7 +38,7 @@ def added(snapshot: Snapshot | None = None, target: str = "app4", **given: Any) 
 
 def refusal(made: Plan) -> str:
     assert made.refusals, "it was not refused"
-    return "; ".join(f"{c.says}: {c.value} / {c.limit}" for c in made.refusals)
+    return "; ".join(f"{c.says}: {c.value} / {c.requirement}" for c in made.refusals)
 
 
 def without(snapshot: Snapshot, name: str, **where: str) -> Snapshot:

@@ -22,7 +22,7 @@ def plan(snapshot: Snapshot, action: str = "drain", target: str = "app2", **give
 
 def refusal(made: Plan) -> str:
     assert made.refusals, "it was not refused"
-    return "; ".join(f"{c.says}: {c.value} / {c.limit}" for c in made.refusals)
+    return "; ".join(f"{c.says}: {c.value} / {c.requirement}" for c in made.refusals)
 
 
 def test_a_drain_covers_every_backend_in_one_step_and_then_waits() -> None:
@@ -280,6 +280,6 @@ def test_ready_ends_the_hold() -> None:
 
 
 def test_a_passed_check_shows_no_fix() -> None:
-    check = Check(says="Primary", ok=True, value="none", limit="none; run `step-down db1` first")
+    check = Check(says="Primary", ok=True, value="none", limit="none", fix="run `step-down db1` first")
     assert check.expected == "none"
-    assert replace(check, ok=False).expected == check.limit
+    assert replace(check, ok=False).expected == check.requirement == "none; run `step-down db1` first"

@@ -12,9 +12,8 @@ from console.cluster.analysis.whatif import Grade
 from console.cluster.assessment.next_step import next_step
 from console.cluster.assessment.topology import domains
 from console.cluster.assessment.verdict import verdict
-from console.cluster.events.changes import changes
+from console.cluster.events.changes import ChangeTracker
 from console.cluster.merging.observation_store import judged
-from console.cluster.service.visibility import bridge_gap
 from console.cluster.snapshot import (
     BalancerFacts,
     ConsoleState,
@@ -135,7 +134,7 @@ def test_a_disturbed_console_does_not_blame_the_cluster(state: dict[str, Any], c
     snapshot = with_console(with_probes(unknown(), SILENT), **state)
     assert [finding.code for finding in snapshot.findings] == [code]
     assert (verdict(snapshot).condition, snapshot.service.failing) == ("UNKNOWN", False)
-    assert [change.after for change in changes(calm(), bridge_gap(calm(), snapshot))] == [code]
+    assert [change.after for change in ChangeTracker(calm()).advance(snapshot)] == [code]
 
 
 @pytest.mark.parametrize(("sticky", "action"), [(False, "drain"), (True, "maint")])

@@ -73,7 +73,7 @@ def unseen() -> MemberView:
 async def test_a_missed_deadline_is_ignored_if_this_machine_was_too_busy(
     starved: bool, health: Health, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("console.ports.watch.starvation.Starvation.now", lambda _: starved)
+    monkeypatch.setattr("console.ports.watch.starvation.Pulse.misses_deadlines", lambda _: starved)
     plugins = PluginInstances(balancers={}, hosts={}, replica_set=Silent())
     async with Watch(plugins, ObservationStore(Layout(cluster="small")), WatchTable()) as watch:
         assert (await watch.look()).replica_set.members[0].health is Health.UP

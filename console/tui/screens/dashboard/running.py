@@ -37,7 +37,7 @@ def running_lines(feed: Feed, guide: RunbookDriver, width: int) -> list[Content]
         lines.append(paragraph((Cell(f" ► {lease.owner}  ", CHANGING),), lease.says, width))
     elif run is not None and not guide.going:
         result = OUTCOME[run.outcome or Outcome.UNKNOWN]
-        cells = [Cell(f" {result.text.partition(':')[0]}  ", result.style), Cell(run.plan.title)]
+        cells = [Cell(f" {result.text}  ", result.style), Cell(run.plan.title)]
         if way := feed.reversal:
             cells += [Cell("   b ", KEY), Cell(f"{way.action} {way.target}")]
         lines.append(line(*cells))

@@ -37,7 +37,7 @@ class ParameterFields(Vertical):
         for parameter in self._action.asked_of(self._session.snapshot, self._target):
             if parameter.name not in self._settings:
                 shown = parameter.written(self._given.get(parameter.name, parameter.default))
-                says = (parameter.note,) if parameter.note else parameter.choices or (parameter.says,)
+                says = (parameter.note,) if parameter.note else parameter.choices or (parameter.help,)
                 typed = TextField(shown, name=parameter.name, compact=True)
                 yield from field(parameter.name, typed, says, below_settings=bool(self._settings))
 

@@ -12,7 +12,7 @@ from console.change.engine.run import Run
 from console.change.model.events import Event, Outcome
 from console.change.model.plan import Plan
 from console.cluster.base.times import format_clock
-from console.tui.commands import Command, bindings
+from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.keymap import keymap_of
 from console.tui.screens.dashboard.text import titled
@@ -24,6 +24,11 @@ from console.tui.widgets.symbols import EVENT, OUTCOME
 
 WAITING = Cell("· waiting", QUIET)
 ROLL_BACK_OR_RESUME = " ► to roll it back or resume it: Esc, then u"
+CONSEQUENCES = {
+    Outcome.REFUSED: ": nothing was changed",
+    Outcome.FAILED: ": all changes were rolled back",
+    Outcome.UNKNOWN: ": check the state of the cluster first",
+}
 SURE = {
     "end-sessions": ("End the remaining sessions now? Their users are disconnected.", "End sessions"),
     "undo": ("Roll back this change now?", "Roll back"),
@@ -112,25 +117,22 @@ class RunScreen(Screen[None]):
             says = self._run.events[-1].says if self._run.events else ""
             return [
                 heading("RESULT", width),
-                line(Cell(f" {word.text}", word.style)),
+                line(Cell(f" {word.text}{CONSEQUENCES.get(self._run.outcome, '')}", word.style)),
                 paragraph((Cell("   "),), says, width),
                 *([line(Cell(ROLL_BACK_OR_RESUME, CHANGING))] if self._run.outcome is Outcome.PARTIAL else []),
             ]
         if not self._choices:
             says = "running: Esc closes this screen, R on the dashboard reopens it"
             return [paragraph((Cell(" ► ", CHANGING),), says, width, CHANGING)]
-        asks = self._run.events[-1].says.partition(":")[0]
+        asks = self._run.events[-1].question
         return [
             paragraph((Cell(" INPUT NEEDED ", LOUD), Cell(" ")), asks, width, STRONG),
             *(
                 paragraph((Cell(f"   {keys}  ", KEY), Cell(f"{command.title:<14}", STRONG)), command.help, width)
                 for keys, command in keymap_of(self.app).listed("progress")
-                if self._choice(command) in self._choices
+                if any(command.action.endswith(f"decide({choice!r})") for choice in self._choices)
             ),
         ]
-
-    def _choice(self, command: Command) -> str:
-        return command.action.partition("('")[2].rstrip("')")
 
 
 def step_lines(plan: Plan, events: Sequence[Event], width: int) -> list[Content]:

@@ -253,8 +253,8 @@ class PlanScreen(Form[Run | None]):
         try:
             self._read = self._now = self._parameters.plan()
             self._mistake = ""
-        except PlanError as error:
-            self._mistake = str(error).removeprefix("--")  # a form has fields, not options
+        except PlanError as error:  # a form has fields, not options
+            self._mistake = f"{error.parameter}: {error.problem}" if error.parameter else error.problem
 
     def _expire(self) -> None:
         self._expired = True

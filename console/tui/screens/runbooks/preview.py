@@ -12,7 +12,7 @@ from textual.widgets import Button, Input
 from console.change.model.action import Value
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.dry_run import DryStage, dry_run
-from console.change.runbook.parameters import ParameterTable
+from console.change.runbook.parameters import ParameterError, ParameterTable
 from console.change.runbook.progress import Progress
 from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
@@ -200,8 +200,8 @@ class RunbookPreviewScreen(Form[None]):
         """What is wrong with the value of a field; empty when it is valid."""
         try:
             parameter.check_name(parameter.value(self._given), self._feed.session.snapshot)
-        except RunbookError as error:
-            return str(error).partition(": ")[2]
+        except ParameterError as error:
+            return error.problem
         return ""
 
     async def _go_dry(self) -> None:

@@ -179,10 +179,8 @@ def _word(key: str, progress: Progress, now: Now | None) -> Cell:
 
 def _summary(keys: Iterable[str], progress: Progress, now: Now | None) -> Cell:
     """The state of all stages of one target: the first that is not done."""
-    words = [_word(key, progress, now) for key in keys]
-    if all(word.text.startswith(ENDED["done"].text) for word in words):
-        return ENDED["done"]
-    return next(word for word in words if not word.text.startswith(ENDED["done"].text))
+    open_keys = (key for key in keys if progress.ended.get(key) != "done")
+    return next((_word(key, progress, now) for key in open_keys), ENDED["done"])
 
 
 def _of_all(stage: StageTable, key: str, targets: Sequence[str] | None, progress: Progress, now: Now | None) -> Cell:

@@ -112,8 +112,7 @@ def _asked(asks: Asks, known: Iterable[str], width: int) -> list[Content]:
     if asks.plan is not None:
         return [Content(""), *plan_page(asks.plan, width)]
     if asks.kind == "problem":
-        says = asks.says.removeprefix(f"{asks.task.title}: ").removesuffix("; ".join(asks.differences))
-        lines = [Content(""), paragraph((Cell("  ■ ", DOWN),), says, width, STRONG)]
+        lines = [Content(""), paragraph((Cell("  ■ ", DOWN),), asks.problem, width, STRONG)]
         return [*lines, *(paragraph((Cell("    · ", WARN),), says, width) for says in asks.differences)]
     lead = Cell("  QUESTION" if asks.kind == "question" else "  MANUAL STEP", WARN)
     facts = (paragraph((Cell("  · ", QUIET),), says, width) for says in known)
@@ -203,7 +202,7 @@ def _confirm(asks: Asks, outdated: str, width: int) -> Content:
 def _runs(guide: RunbookDriver, width: int) -> Content:
     moment = guide.moments[0][1] if guide.moments else None
     if guide.run_asks and moment is not None and moment.event is not None:
-        asks = moment.event.says.partition(":")[0]
+        asks = moment.event.question
         return paragraph((Cell(" INPUT NEEDED ", LOUD), Cell(" ")), f"{asks}: press R to choose", width, STRONG)
     if moment is not None and moment.kind == "approval":
         return paragraph((Cell(" ► ", CHANGING),), moment.says, width)

@@ -1,0 +1,64 @@
+"""The hash of a plan identifies what it does, whatever its wording."""
+
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from console.change.engine.run import Confirmation
+from console.change.model.events import Outcome
+from console.change.model.operation import Wait
+from console.change.pools.proofs import AdminIs
+from tests.change.memory_session import memory_session
+
+RELEASED_HASHES = [
+    ("drain", "app2", {}, "94e7565f7e7e1127"),
+    ("set-weight", "app2", {"weight": 5}, "c1b150c22b86a163"),
+    ("add-server", "app4", {}, "1909c8d240a81618"),
+    ("stop", "db2", {}, "b3db163bd4e97e21"),
+    ("resize", "db2", {"memory": "6GiB"}, "a91da13851fd11fa"),
+    ("step-down", "db1", {}, "29ebee137bf2a453"),
+    ("freeze", "db2", {}, "400b0fda69f6dded"),
+    ("set-priority", "db2", {"priority": 0.5}, "85df4d144939f36c"),
+    ("remove-member", "db3", {}, "def83de4676ec32b"),
+    ("add-secondary", "db4", {}, "da40f1942f00eee5"),
+]
+"""Computed by release d64401a for the cluster in memory."""
+
+
+async def test_a_hash_of_the_release_confirms_its_plan_and_no_other(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        for action, target, parameters, digits in RELEASED_HASHES:
+            await session.look(target)
+            assert session.plan(action, target, parameters).has_hash(digits), action
+        confirmation = Confirmation("a test", plan_hash=RELEASED_HASHES[0][-1])
+        assert await session.start(session.plan("drain", "app1"), confirmation).finished() is Outcome.REFUSED
+        assert await session.start(session.plan("drain", "app2"), confirmation).finished() is Outcome.DONE
+
+
+async def test_rewording_keeps_the_hash(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        drain, priority = session.plan("drain", "app2"), session.plan("set-priority", "db2", {"priority": 0.5})
+    before = drain.hash
+    monkeypatch.setattr(AdminIs, "says", "reworded")
+    assert drain.hash == before
+    [step] = priority.steps
+    reworded = replace(step, does="reworded", proof=replace(step.proof, says="reworded"))
+    assert replace(priority, title="Reworded", steps=(reworded,)).hash == priority.hash
+
+
+async def test_each_change_of_what_is_done_changes_the_hash(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        plan = session.plan("set-weight", "app2", {"weight": 5})
+    [step] = plan.steps
+    steps = [
+        step,
+        replace(step, op=Wait()),
+        replace(step, op=step.undo),
+        replace(step, proof=step.undone),
+        replace(step, command="other"),
+        replace(step, patience_s=0.125),
+    ]
+    plans = [replace(plan, steps=(changed,)) for changed in steps]
+    plans += [replace(plan, fingerprint=()), replace(plan, parameters={}), replace(plan, target="app1")]
+    assert len({changed.hash for changed in plans}) == len(plans)
