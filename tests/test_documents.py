@@ -62,12 +62,6 @@ def test_every_link_leads_somewhere(path: Path) -> None:
         assert not anchor or anchor in anchors(target), link
 
 
-def test_every_approved_screen_is_in_the_gallery() -> None:
-    assert {f"../screenshots/{path.name}" for path in (ROOT / "screenshots").glob("*.svg")} <= set(
-        re.findall(r"\((\.\./screenshots/[^)]*)\)", page("screens"))
-    )
-
-
 def test_every_action_is_described_with_its_options() -> None:
     text = page("actions")
     for action in ACTIONS:

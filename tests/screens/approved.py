@@ -1,18 +1,19 @@
-"""Approved screens: one run of the console, seen at one size after the other as a terminal that is resized shows it.
+"""Compares screens with the files in `screenshots/`: one size as a picture, the others as text.
 
-A run for each picture would cost most of a minute more, and would not see that a resized screen draws itself anew.
+One console is resized from size to size: that is faster than one for each, and shows that it draws itself anew.
+With APPROVE=1 the files are written instead; with PICTURES=DIR a picture of every size is also written to DIR.
 """
 
+import os
+import re
 import time
-import warnings
-from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from difflib import unified_diff
 from pathlib import Path
-from typing import Any
+from xml.etree import ElementTree
 
-from pytest_textual_snapshot import SVGImageExtension, normalize_svg  # type: ignore[import-untyped]
-from syrupy.assertion import SnapshotAssertion
+from rich.cells import cell_len
 from textual.geometry import Size
 from textual.pilot import Pilot
 
@@ -20,59 +21,105 @@ from console.tui.app import Console
 from tests.tui.fakes import connected
 
 SCREENSHOTS = Path(__file__).resolve().parents[2] / "screenshots"
-SIZES = ("60x20", "80x24", "120x40")
+APPROVE = os.environ.get("APPROVE") == "1"
+PICTURES = Path(os.environ["PICTURES"]).absolute() if os.environ.get("PICTURES") else None
+
+PICTURE_SIZE = "120x40"
+SIZES = ("60x20", "80x24", PICTURE_SIZE)
 """The smallest first: it is seen as it opens, the others as it is resized."""
-PATIENCE_S = 15.0
+OTHER_THEMES = ("watchkeeper-light", "high-contrast", "colour-blind-safe")
+WIDE_DASHBOARDS = ("calm", "primary-lost", "draining", "unknown", "empty", "large", "crowd")
+OTHER_SIZES = {
+    **{f"dashboard-{state}": (*SIZES, "160x45") for state in WIDE_DASHBOARDS},
+    **{f"dashboard-{theme}": (PICTURE_SIZE,) for theme in OTHER_THEMES},
+    "dashboard-tour": SIZES[1:],
+    "topology": ("60x20", "80x24", "100x30", PICTURE_SIZE),
+    "too-small": ("20x5",),
+}
+SCREEN_NAME = re.compile(r"^(too-small|runbook-list|runbook-reading|\w+)-?")
+"""The name of a case is that of its screen, then that of its state."""
+
+TIMEOUT_S = 15.0
 """How long a screen may take on a busy machine until it looks as approved."""
-NEW_S = 1.0
-"""How long a screen may take to settle when new pictures are written."""
+SETTLE_S = 1.0
+"""How long a screen must stay the same before it is approved."""
+CELL_WIDTH = 12.2
+"""In the SVG that Rich writes."""
 
 Before = Callable[[Pilot[int]], Awaitable[None]]
 
 
-class Approved(SVGImageExtension):  # type: ignore[misc]
-    """One file for each picture, by the name that the README uses."""
+def list_files(name: str) -> dict[str, Path]:
+    """The approved files of a case by size, relative to `screenshots/`."""
+    _, screen, state = SCREEN_NAME.split(name)
+    return {
+        size: Path(screen, f"{state or 'default'}-{size}.{'svg' if size == PICTURE_SIZE else 'txt'}")
+        for size in OTHER_SIZES.get(name, SIZES)
+    }
 
-    @classmethod
-    def dirname(cls, **_: Any) -> str:
-        return str(SCREENSHOTS)
 
-    @classmethod
-    def get_snapshot_name(cls, *, test_location: Any, index: int | str = 0) -> str:
-        return index if isinstance(index, str) else str(test_location.snapshot_name).partition("[")[2].rstrip("]")
-
-    @classmethod
-    def write_snapshot(cls, **what: Any) -> None:
-        with warnings.catch_warnings(action="ignore"):  # about names that do not begin with the test's
-            super().write_snapshot(**what)
+def extract_text(svg: str) -> str:
+    """The characters of a screenshot, each in its line and column."""
+    lines = [""]
+    for element in ElementTree.fromstring(svg).iterfind(".//{*}text[@clip-path]"):
+        if element.text == "\n":
+            lines.append("")
+        else:
+            column = round(float(element.attrib["x"]) / CELL_WIDTH)
+            lines[-1] += " " * (column - cell_len(lines[-1])) + (element.text or "").replace("\xa0", " ")
+    return "\n".join(line.rstrip() for line in lines).rstrip() + "\n"
 
 
 @dataclass
 class Gallery:
-    """Compares what a console shows with the approved pictures."""
+    """Compares what a console shows with the approved files."""
 
-    snapshot: SnapshotAssertion
     folder: Path
-    """Where pictures are put that are otherwise."""
+    """Where pictures of screens that differ are written."""
 
-    async def __call__(self, app: Console, name: str, before: Before | None, sizes: Sequence[str] = SIZES) -> None:
-        """The console, connected and brought to a state, at every size; None: before it is connected."""
-        otherwise = []
-        async with app.run_test(size=_size(sizes[0]), notifications=True) as pilot:
+    async def __call__(self, app: Console, name: str, before: Before | None) -> None:
+        """Compare the console at every size, connected and brought to a state; None: before it is connected."""
+        files, differences = list_files(name), []
+        async with app.run_test(size=_parse_size(next(iter(files))), notifications=True) as pilot:
             if before is not None:
                 await connected(pilot)
                 await before(pilot)
-            for size in sizes:
-                await _resize(pilot, _size(size))
-                picture = f"{name}-{size}"
-                svg = await _seen(pilot, picture, NEW_S if self.snapshot.session.update_snapshots else PATIENCE_S)
-                if self.snapshot(name=picture) != svg:
-                    (self.folder / f"{picture}.svg").write_text(svg)
-                    otherwise.append(picture)
-        assert not otherwise, f"not as approved: {', '.join(otherwise)}; the current screens are in {self.folder}"
+            for size, file in files.items():
+                await _resize(pilot, _parse_size(size))
+                differences.append(await self._compare(pilot, file))
+        assert not any(differences), "".join(differences)
+
+    async def _compare(self, pilot: Pilot[int], file: Path) -> str:
+        """How the screen differs from its file; empty as soon as it does not."""
+        path = SCREENSHOTS / file
+        approved = path.read_text("utf-8") if path.exists() else ""
+        started_s = changed_s = time.monotonic()
+        current = None
+        while current != approved and time.monotonic() - started_s < TIMEOUT_S:
+            await pilot.pause(0.03)
+            svg = re.sub(r"\bterminal-\d+-", "terminal-", pilot.app.export_screenshot(simplify=True))
+            previous, current = current, svg if file.suffix == ".svg" else extract_text(svg)
+            if current != previous:
+                changed_s = time.monotonic()
+            elif APPROVE and time.monotonic() - changed_s > SETTLE_S:
+                approved = current
+                _write(path, approved)
+        picture = (PICTURES or self.folder) / file.with_suffix(".svg")
+        if PICTURES or current != approved:
+            _write(picture, svg)
+        if current == approved:
+            return ""
+        expected = extract_text(approved) if approved and file.suffix == ".svg" else approved
+        lines = unified_diff(expected.splitlines(), extract_text(svg).splitlines(), "approved", "current", lineterm="")
+        return "\n".join([f"{file} is not as approved; see {picture}", *(list(lines) or ["only styles differ"]), ""])
 
 
-def _size(text: str) -> Size:
+def _write(path: Path, text: str) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text, "utf-8")
+
+
+def _parse_size(text: str) -> Size:
     return Size(*map(int, text.split("x")))
 
 
@@ -81,16 +128,3 @@ async def _resize(pilot: Pilot[int], size: Size) -> None:
         await pilot.resize_terminal(*size)
     while pilot.app.screen.size != size:
         await pilot.pause(0.03)
-
-
-async def _seen(pilot: Pilot[int], picture: str, patience_s: float) -> str:
-    """As approved as soon as it is so; else as it is when the patience is over."""
-    approved = ""
-    with suppress(FileNotFoundError):
-        approved = normalize_svg((SCREENSHOTS / f"{picture}.svg").read_text("utf-8"))
-    until = time.monotonic() + patience_s
-    while True:
-        await pilot.pause(0.03)
-        svg: str = normalize_svg(pilot.app.export_screenshot(title=pilot.app.title, simplify=True))
-        if svg == approved or time.monotonic() > until:
-            return svg

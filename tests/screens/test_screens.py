@@ -1,6 +1,6 @@
 """Every screen is as approved, at the sizes that terminals have."""
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
@@ -39,12 +39,11 @@ from tests.cluster.pictures import (
     with_spare_server,
     with_spares,
 )
-from tests.screens.approved import SIZES, Gallery
+from tests.screens.approved import OTHER_THEMES, Gallery
 from tests.tui.fakes import StillSession, checking, console_on, never_connected
 from tests.tui.records import FixedJournal, SlowJournal, UnreadableJournal, interrupted, journal, left_drained
 from tests.tui.samples import samples
 
-OTHER_THEMES = ("watchkeeper-light", "high-contrast", "colour-blind-safe")
 Steps = Callable[[Pilot[int], StillSession], Awaitable[None]]
 
 
@@ -227,17 +226,14 @@ UNDONE: tuple[Told, ...] = (
     (EventKind.UNDOING, 1, "roll back: drain app2 on every load balancer", ()),
     (EventKind.UNDONE, 1, "ready on lb1 and lb2, 4 of 4 places", ()),
 )
-DASHBOARD_SIZES = (*SIZES, "160x45")
-DASHBOARDS: dict[str, State] = {
-    "calm": (calm(), keys()),
-    "primary-lost": (primary_lost(), events(calm())),
-    "draining": (draining(), events(calm())),
-    "unknown": (unknown(), keys()),
-    "empty": (empty(), keys()),
-    "large": (large(150), keys()),
-    "crowd": (crowd(), keys()),
-}
-STATES: dict[str, State] = {
+SCREENS: dict[str, State] = {
+    "dashboard-calm": (calm(), keys()),
+    "dashboard-primary-lost": (primary_lost(), events(calm())),
+    "dashboard-draining": (draining(), events(calm())),
+    "dashboard-unknown": (unknown(), keys()),
+    "dashboard-empty": (empty(), keys()),
+    "dashboard-large": (large(150), keys()),
+    "dashboard-crowd": (crowd(), keys()),
     "dashboard-spares": (with_spares(draining()), keys()),
     "dashboard-failing": (failing("app1", "app3"), events(calm())),
     "dashboard-closed": (with_frontend(calm(), "lb1", "lb2", closed=True), events(calm())),
@@ -273,7 +269,7 @@ STATES: dict[str, State] = {
     "menu-read-only": (calm(), keys("down", "a")),
     "menu-marked": (calm(), marked_menu),
     "menu-balancer": (calm(), keys("shift+tab", "a")),
-    "marked-together": (calm(), together),
+    "runbook-reading-marked": (calm(), together),
     "findings": (primary_lost(), keys("f")),
     "findings-mended": (ALONE, keys("f")),
     "findings-filter": (unknown(), keys("f", "slash", *"db3", "enter")),
@@ -305,14 +301,11 @@ STATES: dict[str, State] = {
     "palette": (calm(), palette),
     "quit-while-running": (calm(), leave_while_running),
     "quit-with-changes": (draining(), leave_with_changes),
+    **{f"dashboard-{name}": (primary_lost(), theme(name)) for name in OTHER_THEMES},
+    "dashboard-tour": (calm(), a_tour),
+    "too-small": (calm(), keys()),
 }
-SCREENS: dict[str, tuple[State, Sequence[str]]] = {
-    **{f"dashboard-{name}": (how, DASHBOARD_SIZES) for name, how in DASHBOARDS.items()},
-    **{name: (how, SIZES) for name, how in STATES.items()},
-    **{f"dashboard-{name}": ((primary_lost(), theme(name)), ("120x40",)) for name in OTHER_THEMES},
-    "dashboard-tour": ((calm(), a_tour), SIZES[1:]),
-    "too-small": ((calm(), keys()), ("20x5",)),
-}
+CONNECTING = ("dashboard", "topology")
 
 
 def _kept(name: str, snapshot: Snapshot) -> Journal:
@@ -332,7 +325,7 @@ def _kept(name: str, snapshot: Snapshot) -> Journal:
 async def test_a_screen_is_as_approved(
     name: str, as_approved: Gallery, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    (snapshot, steps), sizes = SCREENS[name]
+    snapshot, steps = SCREENS[name]
     kept = _kept(name, snapshot)
     session = StillSession(snapshot, kept, READ_ONLY if name.endswith("read-only") else "")
     if name.startswith("dashboard-") and snapshot.looked_at:
@@ -341,13 +334,13 @@ async def test_a_screen_is_as_approved(
         "console.tui.screens.journal.verify", lambda _: VerificationResult(9, "5be2f00d00112233", (CHANGED,))
     )
     try:
-        await as_approved(console_on(session, tmp_path), name, lambda pilot: steps(pilot, session), sizes)
+        await as_approved(console_on(session, tmp_path), name, lambda pilot: steps(pilot, session))
     finally:
         if isinstance(kept, SlowJournal):
             kept.may_answer.set()
 
 
-@pytest.mark.parametrize("opens", ["dashboard", "topology"])
+@pytest.mark.parametrize("opens", CONNECTING)
 async def test_a_screen_before_the_first_picture_is_as_approved(
     opens: str, as_approved: Gallery, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -8,7 +8,7 @@ from textual.pilot import Pilot
 from console.cluster.snapshot import Health, Snapshot
 from console.tui.screens.topology.screen import TopologyScreen
 from tests.cluster.pictures import begun, calm, empty, large, primary_lost, unknown, with_pools, with_server
-from tests.screens.approved import SIZES, Gallery
+from tests.screens.approved import Gallery
 from tests.tui.fakes import StillSession, console_on
 from tests.tui.records import journal
 
@@ -41,5 +41,4 @@ async def test_the_topology_is_as_approved(name: str, as_approved: Gallery, tmp_
             await pilot.pause()
         await pilot.press(*keys)
 
-    sizes = ("60x20", "80x24", "100x30", "120x40") if name == "topology" else SIZES
-    await as_approved(console_on(StillSession(snapshot, journal()), tmp_path), name, before, sizes)
+    await as_approved(console_on(StillSession(snapshot, journal()), tmp_path), name, before)

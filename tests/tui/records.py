@@ -109,6 +109,9 @@ class SlowJournal(FixedJournal):
         self.may_answer.wait(60)
         return iter(())
 
+    def read_open_records(self) -> list[Record]:
+        return []  # the start of the console waits for these
+
 
 def journal() -> FixedJournal:
     """Nine records, of which one is corrupt, and one unfinished run."""
