@@ -42,11 +42,11 @@ def download_mongodb(folder: Path) -> None:
     packages = [line.split() for line in MONGODB_LOCK.read_text().splitlines() if not line.startswith("#")]
     channel_url = (os.environ.get("WATCHKEEPER_CONDA_MIRROR") or Channel("conda-forge").base_url).rstrip("/")
     total_bytes = sum(int(size) for _, size, _ in packages)
-    with click.progressbar(length=total_bytes, label=f"{total_bytes / 1e6:.0f} MB", file=sys.stderr) as progress:
+    with click.progressbar(length=total_bytes, label=f"MongoDB, {total_bytes / 1e6:.0f} MB", file=sys.stderr) as bar:
         for name, size, checksum in packages:
             with (folder / name).open("w+b") as archive:
                 for chunk in _read_url(f"{channel_url}/linux-64/{name}"):
-                    progress.update(archive.write(chunk))
+                    bar.update(archive.write(chunk))
                     if archive.tell() > int(size):
                         break
                 archive.seek(0)
@@ -76,14 +76,14 @@ def download_haproxy(folder: Path) -> None:
     apt_dir = folder / "apt"
     for name in ("archives", "lists"):
         (apt_dir / name / "partial").mkdir(parents=True)
-    apt = ["apt-get", "-qq", f"-oDir::Cache={apt_dir}", "-oDebug::NoLocking=1", "-oAcquire::Retries=0"]
-    download = ["install", "--download-only", "--reinstall", "--no-install-recommends", "haproxy"]
+    # With its own package lists: those of the system may be missing or outdated, and only root can update them.
+    apt = ["apt-get", "-qq", f"-oDir::Cache={apt_dir}", f"-oDir::State::Lists={apt_dir}/lists", "-oDebug::NoLocking=1"]
     try:
-        run_command(*apt, *download)
-    except LabError:  # the system's package lists may be missing or outdated, and only root can update them
-        apt.append(f"-oDir::State::Lists={apt_dir}/lists")
-        run_command(*apt, "update", "-oAPT::Update::Error-Mode=any")
-        run_command(*apt, *download)
+        run_command(*apt, "update", "-oAPT::Update::Error-Mode=any", "-oAcquire::Retries=1")
+    except LabError:
+        if not any(apt_dir.glob("lists/*Packages*")):  # otherwise only some of the repositories failed
+            raise
+    run_command(*apt, "install", "--download-only", "--reinstall", "--no-install-recommends", "haproxy")
     for package in apt_dir.glob("archives/*.deb"):
         run_command("dpkg-deb", "--extract", package, folder / "root")
     shutil.rmtree(apt_dir)

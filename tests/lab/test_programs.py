@@ -223,6 +223,13 @@ def test_haproxy_is_downloaded_without_package_lists() -> None:
     assert run_program(programs.haproxy()) == "apt"
 
 
+@pytest.mark.usefixtures("debian_package")
+def test_another_repository_that_fails_does_not_prevent_the_download(tmp_path: Path) -> None:
+    with (tmp_path / "etc/apt/sources.list").open("a") as sources:
+        sources.write(f"deb [trusted=yes] copy:{tmp_path}/missing ./\n")
+    assert run_program(programs.haproxy()) == "apt"
+
+
 def test_a_changed_debian_package_is_refused(debian_package: Path, cache: Path) -> None:
     debian_package.write_bytes(debian_package.read_bytes()[::-1])
     with pytest.raises(LabError, match="Cannot download haproxy: Hash Sum mismatch"):
