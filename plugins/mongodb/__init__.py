@@ -194,7 +194,7 @@ class MongoDB(Reconfiguring):
             self._any_answered,
             settings.status_every_s,
         )
-        watch.allowed = self._allowed
+        watch.allowed, watch.watches = self._allowed, self._watches.values()
         self._watches[address] = watch
         self._publish(watch.view)
         self._tasks.append(asyncio.get_running_loop().create_task(watch.poll()))

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextlib import suppress
 
 from bson.errors import BSONError
@@ -57,6 +57,8 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
         """Whether any member has answered: then the TLS options, which are the same for all, are right."""
         self.allowed: Allowed | None = None
         """The changes that the operator's user may make; ignored for a member without access control."""
+        self.watches: Collection[MemberWatch] = ()
+        """Those of all members, including this one."""
         self._publish = publish
         self._calls = Calls()
         self._pace = Pace(status_every_s, status_every_s * CALM_TIMES)
@@ -80,7 +82,18 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
     def writable_term(self) -> int | None:
         """Its term while it is a Primary that answers, and is not known to be locked."""
         hello, locked = self._hello or {}, self._measuring.results.member.backup_lock
-        return term(hello) if writable(hello) and not (self._unreachable or self._untold or locked) else None
+        usable = not (self._unreachable or self._untold or locked or self.is_foreign)
+        return term(hello) if writable(hello) and usable else None
+
+    @property
+    def is_foreign(self) -> bool:
+        """Whether more members have another replica set ID; in a tie, the larger configuration decides."""
+        others = (watch for watch in self.watches if watch.set_id and watch.set_id != self.set_id)
+        return bool(self.set_id and self._status) and any(watch._rank_set() > self._rank_set() for watch in others)
+
+    def _rank_set(self) -> tuple[int, int]:
+        processes = {process_id(watch._hello or {}) for watch in self.watches if watch.set_id == self.set_id}
+        return len(processes), len((self._config or {}).get("members", ()))
 
     @property
     def write_probe(self) -> WriteProbe | None:
@@ -129,6 +142,9 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
         )
         if self._unreachable:
             return self._with_cause(unseen(self.address, *self._unreachable, facts))
+        if self.is_foreign:
+            reason = f"it belongs to another replica set (replicaSetId {self.set_id}): check its address and its data"
+            return unseen(self.address, Health.UNKNOWN, reason)
         view = member_view(facts)
         return with_problem(view, self._untold) if self._untold else view
 

@@ -109,7 +109,7 @@ class Spares:
 
     async def _former(self, address: str) -> bool | None:
         """Whether it was removed from this replica set: only then the login works, and the replica set ID matches."""
-        ours = next((watch.set_id for watch in self._watches.values() if watch.set_id), None)
+        ours = next((watch.set_id for watch in self._watches.values() if watch.set_id and not watch.is_foreign), None)
         client = self._connect(address, True)
         try:
             config = await client["local"]["system.replset"].find_one() or {}

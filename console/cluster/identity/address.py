@@ -21,6 +21,13 @@ def split(address: str) -> tuple[str, int | None]:
     return address.strip("[]"), None
 
 
+def join_address(host: str, port: int | None) -> str:
+    """The reverse of `split`."""
+    if port is None:
+        return host
+    return f"[{host.strip('[]')}]:{port}" if ":" in host else f"{host}:{port}"
+
+
 @lru_cache(maxsize=CACHED)
 def canonical(host: str) -> str:
     """Lower case, without brackets and trailing dot; an IP address in its shortest form."""

@@ -8,6 +8,7 @@ from msgspec.structs import asdict, replace
 from console.cluster.base.freshness import NOT_LOOKED_AT
 from console.cluster.base.immutable import Immutable
 from console.cluster.identity import Nodes, Roster, roster
+from console.cluster.identity.address import join_address
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.observed import Known, Observed, known
 from console.cluster.snapshot import (
@@ -162,7 +163,7 @@ def _others(nodes: Nodes, members: Roster, witnesses: Sequence[_Witness], *, rea
             found.append(_outside(witness, nodes.at(witness.view.address), configured=_in_a_set(witness, read)))
     for node in nodes:
         if node.name not in shown:
-            address = node.address if node.port is None else f"{node.address}:{node.port}"
+            address = join_address(node.address, node.port)
             reason = members.unclear.get(node.name, NOT_LOOKED_AT)
             found.append(
                 Member(name=node.name, address=address, domain=node.domain, reason=reason, configured=not read)

@@ -6,6 +6,7 @@ from itertools import chain
 from msgspec.structs import replace
 
 from console.cluster.identity import Pools
+from console.cluster.identity.address import join_address
 from console.cluster.layout import BalancerLine, Layout, NodeLine
 from console.cluster.observed import Known, Observed, known
 from console.cluster.service.meter import UNMEASURED
@@ -133,7 +134,7 @@ def _app_server(
     now = known(seen, view.health, view.reason, now_s, stale_after_s)
     return AppServer(
         name=name,
-        address=node.address if node.port is None else f"{node.address}:{node.port}",
+        address=join_address(node.address, node.port),
         domain=node.domain,
         health=now.health,
         reason=now.reason,

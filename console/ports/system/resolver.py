@@ -9,6 +9,8 @@ import threading
 from contextlib import suppress
 from typing import Any
 
+from console.cluster.identity.address import is_ip
+
 Addresses = list[tuple[Any, ...]]
 
 
@@ -60,8 +62,9 @@ class Resolver:
 
 async def open_connection(host: str, port: int, **options: Any) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
     """As `asyncio.open_connection`; also with several addresses, the error shows whether one of them refused."""
+    delay_s = None if is_ip(host) else 0.25  # a silent address of a name must not use up the deadline (RFC 8305)
     try:
-        return await asyncio.open_connection(host, port, **options)
+        return await asyncio.open_connection(host, port, happy_eyeballs_delay=delay_s, **options)
     except OSError as error:
         numbers = [int(number) for number in re.findall(r"\[Errno (\d+)\]", str(error))]
         if error.errno is not None or not numbers:

@@ -75,3 +75,27 @@ async def test_a_key_that_is_not_let_in_is_told_with_its_user_and_file(network: 
     says = await refusal(network.shells(username="other").on("db1"))
     assert says.startswith("db1 refused user other with ")
     assert says.endswith("/client_key, no key in the SSH agent; install your public key there: ssh-copy-id db1")
+
+
+async def test_without_a_known_hosts_file_no_host_is_trusted(network: Network) -> None:
+    server = await network.server()
+    network.alias("db1", server.port)
+    network.known_hosts.unlink()
+    assert server.key.get_fingerprint() in await refusal(network.shells().on("db1"))
+    assert server.logins == []
+
+
+async def test_a_host_that_comes_back_with_another_key_gets_no_command(network: Network) -> None:
+    server = await network.server()
+    network.know(server)
+    network.alias("db1", server.port)
+    shell = network.shells().on("db1")
+    assert (await shell.run(["true"])).status == 0
+    await server.stop()
+    server.key, server.logins = asyncssh.generate_private_key("ssh-ed25519"), []
+    await server.start(network.client_key, server.port)
+    await refusal(shell)  # this may still report the lost connection
+    message = await refusal(shell)
+    assert "CHANGED" in message
+    assert server.key.get_fingerprint() in message
+    assert server.logins == []
