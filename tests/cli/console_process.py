@@ -30,6 +30,7 @@ class ConsoleProcess:
     folder: Path
     before: str = ""
     environment: dict[str, str] = field(default_factory=dict)
+    cluster_text: str = cluster_file(NAME)
 
     @property
     def state(self) -> Path:
@@ -39,7 +40,7 @@ class ConsoleProcess:
     def start(self, *words: str, through: tuple[str, ...] = ()) -> subprocess.Popen[str]:
         """Start a command, by another program if one is given."""
         cluster = self.folder / "cluster.toml"
-        cluster.write_text(cluster_file(NAME))
+        cluster.write_text(self.cluster_text)
         program = (sys.executable, "-c", PROGRAM.format(before=self.before), str(self.folder / "sent"))
         return subprocess.Popen(
             [*through, *program, *words, "--cluster", str(cluster), "--state-dir", str(self.state)],
