@@ -1,17 +1,26 @@
-"""Files at the limits in docs/limits.md are read, and those just above them are refused."""
+"""Input at the limits in docs/limits.md is read within a memory limit, and input just above them is refused or cut."""
 
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
+from console.change.journal.body import encode
 from console.change.runbook.format import Runbook
+from console.cluster.text import parse_digits
+from console.ports.inspection.raw import bounded
 from console.ports.plugins import bundled
+from console.ports.protocols import RawDocument
 from console.ports.secrets import resolve
+from console.ports.toml.textfile import TextError, parsed
 from console.tui.keymap import Keymap
 from console.tui.themes import read_theme
 from plugins.ssh import known_hosts, reader
-from tests.faults.limited import cluster
+from plugins.ssh.library import asyncssh
+from plugins.ssh.revoked import revoked
+from tests.faults.limited import cluster, make_keys
+from tests.faults.limited import key as find_key_problem
+from tests.faults.memory_limit import limit_memory  # noqa: F401 - a fixture for every test
 
 RUNBOOK = min((Path(__file__).parents[2] / "console" / "runbooks").glob("*.toml"))
 THEME = min(bundled("themes").glob("*.toml"))
@@ -30,6 +39,7 @@ FILES: dict[str, tuple[int, str, Callable[[Path], object]]] = {
     "password": (64, "", lambda path: resolve({"file": str(path)})),
     "ssh_config": (1024, "", lambda path: reader.read("lb1", path)),
     "known_hosts": (16384, "", lambda path: known_hosts.read([path], "lb1", 22, "")),
+    "revoked_keys": (16384, "", lambda path: revoked([path], [])),
 }
 
 
@@ -43,3 +53,95 @@ def test_a_file_is_read_up_to_its_limit(tmp_path: Path, name: str) -> None:
     path.write_bytes(text.encode().ljust(limit_kib * 1024 + 1, b"#"))
     with pytest.raises(Exception, match=f"larger than {limit_kib} KiB"):
         read(path)
+
+
+def test_the_memory_limit_is_in_effect() -> None:
+    with pytest.raises(MemoryError):
+        bytes(2**30)
+
+
+@pytest.mark.parametrize("name", [name for name in FILES if name.endswith(".toml")])
+@pytest.mark.parametrize("part", [".a", ' . "a"', ".'#'"])
+@pytest.mark.parametrize("form", ["a{} = 1", "[a{}]", "a = {{ a{} = 1 }}"])
+def test_a_dotted_key_is_refused_in_every_toml_file(tmp_path: Path, name: str, part: str, form: str) -> None:
+    """The parser would need more than the memory limit for the first of these keys."""
+    (tmp_path / name).write_text(form.format(part * (32_000 // len(part))))
+    with pytest.raises(Exception, match="line 1: tables and lists are nested more than 20 deep"):
+        FILES[name][2](tmp_path / name)
+
+
+@pytest.mark.parametrize("name", ["cluster.toml", "theme.toml", "keys.toml"])
+@pytest.mark.parametrize(("count", "dots", "message"), [(500, 998, "than 20 deep"), (22_000, 18, "than 100,000")])
+def test_a_megabyte_of_dotted_keys_is_refused(tmp_path: Path, name: str, count: int, dots: int, message: str) -> None:
+    (tmp_path / name).write_text(make_keys(count, dots))
+    with pytest.raises(Exception, match=message):
+        FILES[name][2](tmp_path / name)
+
+
+@pytest.mark.parametrize(
+    "nest",
+    [
+        lambda depth: f"a{'.a' * depth} = 1",
+        lambda depth: f"[{'.'.join('a' * depth)}]",
+        lambda depth: f"a = {'[' * depth}{']' * depth}",
+        lambda depth: f"a = {'{a = ' * depth}1{'}' * depth}",
+    ],
+    ids=["key", "header", "list", "table"],
+)
+def test_toml_has_up_to_20_levels_including_the_file(nest: Callable[[int], str]) -> None:
+    assert "a" in parsed(nest(19))
+    with pytest.raises(TextError, match="more than 20 deep"):
+        parsed(nest(20))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [f"a = [{'{},' * 99_999}]\n", pytest.param(make_keys(6250, 16), marks=pytest.mark.slow)],
+    ids=["brackets", "dots"],
+)
+def test_toml_has_up_to_100_000_brackets_and_dots(text: str) -> None:
+    assert parsed(text)
+    with pytest.raises(TextError, match="more than 100,000"):
+        parsed(f"{text}[b]")
+
+
+@pytest.mark.parametrize("start", ["1", "0x", "1."])
+def test_a_number_that_fills_the_cluster_file_is_refused(start: str) -> None:
+    with pytest.raises(TextError):
+        parsed(f"a = {start}".ljust(4 * 2**20, "1"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["known_hosts", "revoked_keys"])
+def test_millions_of_short_lines_fit_the_memory_limit(tmp_path: Path, name: str) -> None:
+    key = asyncssh.generate_private_key("ssh-ed25519").convert_to_public()
+    host = b"lb1 " if name == "known_hosts" else b""
+    (tmp_path / name).write_bytes(b"##\n" * 5_590_000 + host + key.export_public_key())
+    result = FILES[name][2](tmp_path / name)
+    assert list(result.keys if host else result) == [key]
+
+
+async def test_an_ssh_key_is_used_up_to_its_limit(tmp_path: Path) -> None:
+    path, content = tmp_path / "key", asyncssh.generate_private_key("ssh-ed25519").export_private_key()
+    path.touch(0o600)
+    path.write_bytes(content.ljust(64 * 1024))
+    assert await find_key_problem(path) == ""
+    path.write_bytes(content.ljust(64 * 1024 + 1))
+    assert "larger than 64 KiB" in await find_key_problem(path)
+
+
+def test_a_journal_record_is_complete_up_to_its_limit() -> None:
+    text = "x" * (64 * 1024 - len(encode({"detail": ""})))
+    assert text.encode() in encode({"detail": text})
+    assert f"({len(text) + 1} characters, sha256 ".encode() in encode({"detail": f"{text}x"})
+
+
+@pytest.mark.parametrize("text", ["a\n" * 5000, "a" * 256 * 1024], ids=["lines", "characters"])
+def test_raw_output_is_complete_up_to_its_limit(text: str) -> None:
+    assert bounded(RawDocument(title="status", text=text)).text == text
+    longer = bounded(RawDocument(title="status", text=f"{text}b"))
+    assert (longer.text, longer.problem.startswith("cut after")) == (text.strip(), True)
+
+
+def test_a_number_has_up_to_18_digits() -> None:
+    assert (parse_digits("9" * 18), parse_digits(str(10**18))) == (10**18 - 1, None)

@@ -10,7 +10,6 @@ import pytest
 from aiohttp import ClientResponse, ClientSession, ClientWebSocketResponse, CookieJar, WSMsgType, WSServerHandshakeError
 from aiohttp.test_utils import TestServer, unused_port
 
-from console.web import server as serving
 from console.web.authentication import Authenticator
 from console.web.server import COOKIE, ServerAddress, WebConsole
 
@@ -254,15 +253,16 @@ async def test_a_long_text_can_be_pasted() -> None:
         await tab.close()
 
 
-async def test_more_consoles_than_there_may_be_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(serving, "SESSIONS_MOST", 1)
+async def test_more_consoles_than_there_may_be_are_refused() -> None:
     async with site() as there:
         await there.log_in()
-        tab = await there.tab()
-        await told(tab, "size")
+        tabs = [await there.tab() for _ in range(4)]
+        for tab in tabs:
+            await told(tab, "size")
         with pytest.raises(WSServerHandshakeError, match="503"):
             await there.tab()
-        await tab.close()
+        for tab in tabs:
+            await tab.close()
 
 
 async def test_the_end_of_the_server_ends_every_console() -> None:

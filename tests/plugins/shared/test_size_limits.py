@@ -2,24 +2,33 @@
 
 import asyncio
 import subprocess
+from contextlib import suppress
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import replace
 
 from console.cluster.snapshot import Admin, Health
 from console.contract import within
-from console.ports.config.files import RemoteFiles
+from console.ports.config.files import LocalFiles, RemoteFiles
+from console.ports.inspection import logs
 from console.ports.plugins import Context
 from console.ports.protocols import Refused, Shell, Shells
 from console.ports.protocols.written import Unread
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.output import TRUNCATED
 from plugins._shared.host.textfile import TextFile
+from plugins._shared.http.api import Api, Where
+from plugins._shared.http.settings import Unfit
+from plugins.command import CommandService
 from plugins.haproxy.config import read_config
-from plugins.haproxy.runtime import Runtime
+from plugins.haproxy.runtime import NotAnswered, Runtime
 from plugins.nginx import Nginx
 from tests.contract.nginx_process import installed, nginx_process, nodes_at
+from tests.faults.memory_limit import limit_memory  # noqa: F401 - a fixture for every test
+from tests.plugins.health.test_passwork import WELL, passwork
+from tests.plugins.support.http_server import answer, serving
 from tests.plugins.support.ssh_server import Network
 
 LIMIT_BYTES = 4 * 2**20
@@ -76,7 +85,7 @@ async def test_a_file_is_edited_up_to_the_limit(shell: Shell, largest_file: Path
 
 
 async def test_init_reads_a_file_up_to_the_limit(shell: Shell, largest_file: Path) -> None:
-    files = RemoteFiles("lb1", "127.0.0.1", shell)
+    files = LocalFiles() if isinstance(shell, LocalShell) else RemoteFiles("lb1", "127.0.0.1", shell)
     assert len(await files.read(str(largest_file))) == LIMIT_BYTES
     add_comments(largest_file, 1)
     with pytest.raises(Unread, match="larger than 4096 KiB"):
@@ -112,3 +121,47 @@ async def test_nginx_is_read_and_changed_up_to_the_limit(host: str, shells: Shel
         view = await nginx.look()
         assert view.health is Health.UNKNOWN
         assert "larger than 4096 KiB" in view.reason
+
+
+async def test_haproxy_answers_up_to_the_limit(host: str, shells: Shells, short_dir: Path) -> None:
+    async def send_bytes(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with suppress(OSError):
+            writer.write(b"x" * int(await reader.readline()))
+            writer.close()
+            await writer.wait_closed()
+
+    path = short_dir / f"limit-{host}.sock"
+    runtime = Runtime(f"{'unix://' if host == 'local' else 'ssh://lb1'}{path}", shells, 60)
+    async with await asyncio.start_unix_server(send_bytes, path):
+        assert len(await runtime.ask(str(8 * 2**20), runtime.deadline())) == 8 * 2**20
+        with pytest.raises(NotAnswered, match="larger than 8 MiB"):
+            await runtime.ask(str(8 * 2**20 + 1), runtime.deadline())
+
+
+async def test_an_api_answers_up_to_the_limit() -> None:
+    async def read(size_bytes: int) -> object:
+        async with serving(answer(b"[1]".rjust(size_bytes))) as port:
+            api = Api(Where(url=f"http://127.0.0.1:{port}", deadline_s=60))
+            try:
+                return await api.get("nodes")
+            except Unfit as problem:
+                return str(problem)
+            finally:
+                await api.close()
+
+    assert await read(8 * 2**20) == [1]
+    assert "more than 8192 KiB" in await read(8 * 2**20 + 1)
+
+
+async def test_a_health_check_answers_up_to_the_limit() -> None:
+    assert (await passwork(answer(WELL.rjust(64 * 1024)), deadline_s=60)).health is Health.UP
+    assert (await passwork(answer(WELL.rjust(64 * 1024 + 1)), deadline_s=60)).reason == "more than 64 KiB"
+
+
+@pytest.mark.parametrize("lines", [1000, 1001])
+async def test_a_log_has_up_to_1000_lines_over_ssh(shells: Shells, lines: int) -> None:
+    settings = CommandService.Settings(state=["true"], logs=["seq", "2000"])
+    service = CommandService(settings, Context(name="lb1", shells=shells, hosts={"lb1": "lb1"}))
+    plugins = SimpleNamespace(service=lambda _: service, replica_set=None, balancers={}, check=lambda _: None)
+    log = await logs.read(plugins, "lb1", lines)
+    assert log.lines == tuple(map(str, range(1001, 2001)))
