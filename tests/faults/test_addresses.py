@@ -10,7 +10,7 @@ import pytest
 from console.cluster.identity.address import canonical, split
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
-from console.ports.system.resolver import connect
+from console.ports.system.resolver import open_connection
 
 
 @pytest.mark.parametrize(("host", "long_form"), [("::1", "0:0::0001"), ("fe80::1%eth0", "FE80:0::1%eth0")])
@@ -39,7 +39,7 @@ async def test_a_name_is_reached_by_ipv4_while_ipv6_is_dead(monkeypatch: pytest.
             stack.enter_context(socket.create_connection(dead.getsockname()[:2]))
         working = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
         monkeypatch.setattr(asyncio.get_running_loop(), "getaddrinfo", resolve_both)
-        _, writer = await asyncio.wait_for(connect("app1", 80), 60)
+        _, writer = await asyncio.wait_for(open_connection("app1", 80), 60)
         assert writer.get_extra_info("peername") == working.getsockname()
         writer.close()
         await writer.wait_closed()
