@@ -5,6 +5,7 @@ import logging
 import re
 from base64 import b64decode
 from collections.abc import Iterable, Iterator
+from io import BytesIO
 from pathlib import Path
 
 from console.api import Immutable, read_limited
@@ -69,11 +70,11 @@ def _entries(file: Path, wanted: tuple[str, ...]) -> Iterator[tuple[str, str, as
     if not file.is_file():
         return
     try:
-        lines = read_limited(file, LIMIT_BYTES).decode("utf-8", "replace").split("\n")
+        lines = BytesIO(read_limited(file, LIMIT_BYTES))
     except ValueError as problem:
         raise ValueError(f"{file}: {problem}") from None
     for number, line in enumerate(lines, 1):
-        words = line.split()
+        words = line.decode("utf-8", "replace").split(maxsplit=4)
         if not words or words[0].startswith("#"):
             continue
         marker = words.pop(0) if words[0].startswith("@") else ""

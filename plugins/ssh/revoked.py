@@ -2,6 +2,7 @@
 
 import subprocess
 from collections.abc import Iterable, Sequence
+from io import BytesIO, TextIOWrapper
 from pathlib import Path
 
 from console.api import copy_safe_environment, read_limited
@@ -26,7 +27,7 @@ def revoked(lists: Iterable[Path], trusted: Sequence[asyncssh.SSHKey]) -> list[a
             if content.startswith(BINARY):
                 found += [key for key in trusted if _listed(path, key)]
             else:
-                lines = (line.strip() for line in content.decode("utf-8", "replace").splitlines())
+                lines = (line.strip() for line in TextIOWrapper(BytesIO(content), "utf-8", "replace"))
                 found += [asyncssh.import_public_key(line) for line in lines if line and not line.startswith("#")]
         except (OSError, ValueError, subprocess.SubprocessError) as problem:
             raise ValueError(f"cannot read RevokedHostKeys {path}, so no host key is trusted: {problem}") from None

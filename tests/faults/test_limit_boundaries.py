@@ -107,8 +107,20 @@ def test_toml_has_up_to_100_000_brackets_and_dots(text: str) -> None:
 
 @pytest.mark.parametrize("start", ["1", "0x", "1."])
 def test_a_number_that_fills_the_cluster_file_is_refused(start: str) -> None:
-    with pytest.raises(TextError):
+    with pytest.raises(TextError, match="more than 10,000 characters"):
         parsed(f"a = {start}".ljust(4 * 2**20, "1"))
+
+
+def test_a_key_has_up_to_10_000_characters() -> None:
+    assert parsed(f"{'k' * 10_000} = 1")
+    with pytest.raises(TextError, match="more than 10,000 characters"):
+        parsed(f"{'k' * 10_001} = 1")
+
+
+def test_a_wrong_encoding_is_reported_in_the_longest_line(tmp_path: Path) -> None:
+    (tmp_path / "shop.toml").write_bytes(b'name = "'.ljust(4 * 2**20 - 1, b"x") + b"\xe4")
+    with pytest.raises(Exception, match="line 1: not UTF-8"):
+        cluster(tmp_path / "shop.toml")
 
 
 @pytest.mark.slow

@@ -15,6 +15,8 @@ STRUCTURE_LIMIT = 100_000
 """Opening brackets and dots in a file: each may begin a table, for which the parser needs about 1 KiB."""
 DEEP_KEY = re.compile(rf"\.(?:[\w \t-]+\.){{{NESTING_LIMIT - 1}}}")
 """The parser's time and memory for a dotted key grow with the square of its parts."""
+LONG_WORD = re.compile(r"\b\w{10001}")
+"""The parser needs far more memory for a number than its digits do."""
 ESCAPE = re.compile(r'\\[\\"]')
 STRING_OR_COMMENT = re.compile(r"""(?s)"{3}.*?(?:"{3,5}|\Z)|'{3}.*?(?:'{3,5}|\Z)|"[^"\n]*"?|'[^'\n]*'?|#[^\n]*""")
 """In a text without ESCAPE."""
@@ -26,8 +28,8 @@ MARKS = (
     (codecs.BOM_UTF16_BE, "utf-16-be"),
 )
 """Byte-order marks; those of UTF-32 begin like those of UTF-16."""
-QUOTED = re.compile(r""""(?:\\.|[^"\\])*(?:"|$)|'[^']*(?:'|$)""")
-"""A quoted text, also without its end."""
+QUOTED = re.compile(r""""[^"]*"?|'[^']*'?""")
+"""A quoted text without ESCAPE, also without its end."""
 NO_BREAK = "\u00a0\u2007\u202f"
 """Spaces that look like any other."""
 REPLACED = {
@@ -91,6 +93,8 @@ def _check_structure(text: str) -> None:
     if key := DEEP_KEY.search(structure):
         line = structure.count("\n", 0, key.start()) + 1
         raise TextError(f"line {line}: {TOO_DEEP}")
+    if LONG_WORD.search(structure):
+        raise TextError("a number or key has more than 10,000 characters: shorten it")
     if sum(map(structure.count, "[{.")) > STRUCTURE_LIMIT:
         raise TextError(
             f"more than {STRUCTURE_LIMIT:,} opening brackets and dots outside of quotes: "
@@ -102,7 +106,7 @@ def _decoded(number: int, line: bytes, comments: str) -> str:
     try:
         return line.decode("utf-8")
     except UnicodeDecodeError as error:
-        before = QUOTED.sub("", line[: error.start].decode("utf-8"))
+        before = QUOTED.sub("", ESCAPE.sub("_", line[: error.start].decode("utf-8")))
         if comments and comments in before:
             return line.decode("latin-1")
         raise TextError(f"line {number}: not UTF-8; save the file as UTF-8") from None

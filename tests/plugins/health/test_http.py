@@ -2,6 +2,7 @@
 
 import asyncio
 import ipaddress
+import re
 import socket
 import ssl
 from collections.abc import AsyncIterator
@@ -215,3 +216,11 @@ async def test_plain_http_looks_at_status_and_text(status: str, settings: HTTP.S
 def test_a_path_without_its_slash_is_told_at_the_start() -> None:
     with pytest.raises(ValueError, match="begin with '/'"):
         HTTP.Settings(path="health")
+
+
+def test_no_code_can_turn_off_the_check_of_certificates() -> None:
+    root = Path(__file__).parents[3]
+    sources = [*root.glob("console/**/*.py"), *root.glob("plugins/**/*.py")]
+    switch = re.compile("CERT_NONE|check_hostname|verify_mode|_create_unverified|verify=False")
+    assert sources
+    assert [path for path in sources if switch.search(path.read_text())] == []

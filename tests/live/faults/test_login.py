@@ -1,0 +1,31 @@
+"""A real replica set refuses the login of the operator, or that user has too few privileges."""
+
+from pathlib import Path
+
+import pytest
+
+from console.ports.config.clusterfile import ClusterFile
+from console.ports.plugins import Plugins, bundled
+from console.session import Session
+from tests.live.faults.cluster import read_until
+from tests.live.test_members import refusal
+from tests.plugins.support.mongod_set import KEY, MONITOR, OPERATOR, mongod_set
+
+pytestmark = [pytest.mark.live, pytest.mark.slow]
+
+
+async def test_a_wrong_password_or_a_missing_role_refuses_the_plan(tmp_path: Path) -> None:
+    users = {"monitor": (KEY, MONITOR), "mistyped": ("another", OPERATOR), "operator": (KEY, OPERATOR)}
+    login = f'password = {{ file = "{tmp_path}/key" }}\nusername = '
+    with mongod_set(tmp_path, key=True) as members, members.client(members.ports[0]) as client:
+        for user, (password, roles) in users.items():
+            client.admin.command("createUser", user, pwd=password, roles=roles)
+            text = (
+                f'name = "shop"\n[replica_set]\nplugin = "mongodb"\nuri = "{members.uri()}"\n{login}"monitor"\n'
+                f'[replica_set.operator]\n{login}"{user}"\n'
+            )
+            file = ClusterFile.decode(text, Path("shop.toml"), Plugins((bundled("plugins"),)))
+            async with Session.open(file, tmp_path / "state") as session:
+                await read_until(session, lambda now: now.replica_set.operable is not None)
+                plan = session.plan("set-priority", members.addresses[0], {"priority": 2})
+            assert ("permission to change the replica set: no" in refusal(plan)) == (user != "operator")
