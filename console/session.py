@@ -271,6 +271,8 @@ class Session:
         """Add what only this machine knows: dead runs, and findings about journal copies and the cluster file."""
         if snapshot.lease and not snapshot.lease.ours and self._died(snapshot.lease.run):
             snapshot = replace(snapshot, lease=None)  # the next change takes it over at once
+        if snapshot.expired_lease and (self.lease_store is None or self._died(snapshot.expired_lease.run)):
+            snapshot = replace(snapshot, expired_lease=None)
         found = [finding for state in self.copies for finding in state.findings]
         if self._file_changed:
             found += cluster_file_changed(self.cluster, self.file.path)

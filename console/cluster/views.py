@@ -191,6 +191,8 @@ class LeaseView(Immutable, kw_only=True):
     bars: tuple[Bar, ...] = ()
     approvals: tuple[Approval, ...] = ()
     set_change: SetChange | None = None
+    expired: Lease | None = None
+    """The last lease, if it has expired without a release."""
 
 
 class NamesView(Immutable, kw_only=True):

@@ -50,14 +50,15 @@ class MemoryLease:
         except api.Refused as problem:
             return api.LeaseView(health=api.Health.UNKNOWN, reason=str(problem))
         lease, holds = None, tuple(self._kept.holds[name] for name in sorted(self._kept.holds))
-        if holder := state.holder:
+        if holder := self._kept.state.holder:
             about = {"owner": holder.owner, "run": holder.run, "says": holder.says, "reason": holder.reason}
             ours = state.rid == self._own_rid
             lease = api.Lease(**about, fence=state.fence, ours=ours, left_s=state.left_s)
         bars = tuple(api.Bar(address=address, until=until) for address, until in sorted(self._kept.bars.items()))
         return api.LeaseView(
             health=api.Health.UP,
-            lease=lease,
+            lease=lease if state.holder else None,
+            expired=None if state.holder else lease,
             holds=holds,
             bars=bars,
             approvals=tuple(self._kept.approvals.values()),

@@ -87,10 +87,12 @@ class MongoLease:
                 found: dict[str, list[Document]] = {name: [] for name in ("lease", *BESIDE)}
                 async for one in await leases.aggregate(EVERYTHING):
                     found[one["of"]].append(one["document"])
-                state = state_of(next(iter(found["lease"]), {}))
+                document = next(iter(found["lease"]), {})
+                state, lease = state_of(document), lease_of(document, self._own_rid)
                 return LeaseView(
                     health=Health.UP,
-                    lease=lease_of(state, self._own_rid),
+                    lease=lease if state.holder else None,
+                    expired=None if state.holder else lease,
                     holds=tuple(map(hold_of, found["holds"])),
                     bars=tuple(map(bar_of, found["bars"])),
                     approvals=tuple(map(approval_of, found["approvals"])),

@@ -58,9 +58,10 @@ def _set_change(document: Mapping[str, Any] | None, at: datetime | None) -> SetC
     return SetChange(**document, ago_s=max(0.0, (at - document["at"]).total_seconds()))
 
 
-def lease_of(state: LeaseState, own_rid: str) -> Lease | None:
-    """The lease as shown to operators."""
-    if (holder := state.holder) is None:
+def lease_of(document: Mapping[str, Any], own_rid: str) -> Lease | None:
+    """The lease as shown to operators, also if it has expired."""
+    state = state_of(document)
+    if (holder := _holder(document)) is None:
         return None
     return Lease(
         owner=holder.owner,

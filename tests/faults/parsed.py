@@ -31,7 +31,7 @@ from plugins._shared.http.settings import Unfit
 from plugins.haproxy.answers import ParseError
 from plugins.haproxy.discovery import WrittenConfig as WrittenHAProxy
 from plugins.mongodb import uri
-from plugins.mongodb.lease_documents import approval_of, bar_of, hold_of, lease_of, state_of
+from plugins.mongodb.lease_documents import approval_of, bar_of, hold_of, lease_of
 from plugins.mongodb.log import log_record
 from plugins.nginx.discovery import WrittenConfig as WrittenNginx
 from plugins.nginx.upstreams import ParseError as NginxError
@@ -256,7 +256,7 @@ PARSERS: tuple[Parser, ...] = (
     Parser(
         name="replica set lease",
         inputs=documents([samples.LEASE], BSON_VALUES),
-        parse=lambda document: lease_of(state_of(document), ""),
+        parse=lambda document: lease_of(document, ""),
         refuses=MALFORMED,
     ),
     *(

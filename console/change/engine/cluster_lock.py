@@ -9,6 +9,7 @@ from console.change.journal.host_lock import HostLock, HostLockTaken
 from console.change.journal.record import writer
 from console.change.model.events import EventKind, sentences
 from console.change.model.plan import refusals
+from console.change.planning.planner import make_takeover_check
 from console.change.planning.registry import action_named
 from console.ports.protocols import Holder, Refused, Unclear
 
@@ -68,7 +69,7 @@ class ClusterLock:
         except (Refused, Unclear) as problem:
             await self._continue_without_lease(f"Could not acquire the lease: {problem}")
         else:
-            await self._report_takeover(self._lease)
+            await self._report_takeover(self._lease, self._host_lock)
             if run.plan.causes_election:
                 await self._check_last_set_change(self._lease)
 
@@ -110,8 +111,8 @@ class ClusterLock:
         await journal.append("lease.degraded", run=run.id, reason=reason, detail={"says": problem})
         await run.tell(EventKind.DOING, None, sentences(problem, "Continuing without it, as confirmed"))
 
-    async def _report_takeover(self, lease: HeldLease) -> None:
-        """Report a lease that its previous holder did not release."""
+    async def _report_takeover(self, lease: HeldLease, host_lock: HostLock) -> None:
+        """Report a lease that its previous holder did not release. Raises RunRefused if a person has not seen it."""
         before, journal = lease.state.before, self._cluster.journal
         if before is None or before.run == self._run.id:
             return
@@ -119,6 +120,9 @@ class ClusterLock:
         if interrupted := next((left.says for left in journal.unfinished() if left.run == before.run), ""):
             message = f"{message}; {interrupted}"
         await journal.append("lease.taken_over", run=self._run.id, detail={"says": message, **self.details})
+        was_shown = before.run in host_lock.dead or make_takeover_check(before) in self._run.plan.checks
+        if self._run.confirmation.interactive and not was_shown:
+            raise RunRefused(f"another change did not finish: {holder_says(before)}. Check it, then confirm again")
         await self._run.tell(EventKind.DOING, None, f"lease {message}")
 
     async def _check_last_set_change(self, lease: HeldLease) -> None:

@@ -40,6 +40,7 @@ class HeldLease:
         self._rid = state.rid
         self._ttl_s = ttl_s
         self._until_s = self._end_s(asked_s, state)
+        self._asked_s = asked_s
         self._words = words
         self._gone = ""
         self._ending = asyncio.Event()
@@ -123,6 +124,9 @@ class HeldLease:
     async def _renew(self, changes_set: str = "") -> bool:
         """Renew it; return whether everything was written, which a lost answer leaves open."""
         asked_s = time.monotonic()
+        if asked_s - self._asked_s > self._ttl_s:  # even if no other run took it, the checks of the plan are outdated
+            self._gone = "the loss of the lease: it expired while this console was suspended or blocked"
+        self._asked_s = asked_s
         state = await self._store.renew(self._rid, ttl_s=self._ttl_s, says=self._words(), changes_set=changes_set)
         if state.rid != self._rid:
             self._gone = f"the loss of the lease: {_holder(state)}"

@@ -32,6 +32,8 @@ class Confirmation(Immutable):
     """Run even if the lease cannot be acquired; the cluster's name must be typed then."""
     again: bool = False
     """Run although the replica set has just been changed."""
+    interactive: bool = False
+    """Given by a person, who must have seen the unfinished change before its lease is taken over."""
 
 
 class RunRefused(Exception):

@@ -44,6 +44,7 @@ class StepRunner:
     def __init__(self, run: Run, cluster: LiveCluster, lock: ClusterLock) -> None:
         self._run = run
         self._cluster = cluster
+        self._lock = lock
         self._sender = Sender(run, cluster, lock)
         self._guard = ServiceGuard(run, cluster.watch)
         self._ended = 0
@@ -198,6 +199,8 @@ class StepRunner:
 
     async def _at_deadline(self, number: int, step: Step, result: ProofResult, reader: ProofReader) -> float | None:
         """New deadline by the monotonic clock; None: no deadline; 0: give up."""
+        if isinstance(step.op, Wait):
+            await self._lock.check(number)  # the time may have passed while this console was suspended
         choice = await self._choice(number, step, result, reader) if step.asks else "undo"
         if choice == "wait":
             return None

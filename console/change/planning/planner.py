@@ -8,10 +8,10 @@ from console.change.model.action import Value
 from console.change.model.plan import Check, Plan, PlanError
 from console.change.planning.registry import TARGETLESS, action_named
 from console.cluster.identity import find_neighbours
-from console.cluster.snapshot import Snapshot
-from console.cluster.text import count, form, join_names
+from console.cluster.snapshot import Lease, Snapshot
+from console.cluster.text import clean, count, form, join_names
 from console.ports.instances import PluginInstances
-from console.ports.protocols import Refused
+from console.ports.protocols import Holder, Refused
 
 ELECTIONS_MOST = 2
 """Elections in the last minute above which no further election is caused."""
@@ -72,9 +72,15 @@ def _hold_notes(snapshot: Snapshot, plan: Plan) -> Iterator[str]:
             yield f"{hold.target} is out of service: {hold.describe()}"
 
 
+def make_takeover_check(holder: Lease | Holder) -> Check:
+    """The warning that a plan takes over the expired lease of an unfinished change."""
+    value = f"{clean(holder.says)} by {holder.owner} (run {holder.run}); its expired lease will be taken over"
+    return Check(says="unfinished changes of other consoles", ok=False, value=value, limit="none", warns=True)
+
+
 def _common_checks(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """Checks for every plan: no other change is running, the target is known, and the replica set is stable."""
-    checks = []
+    checks = [make_takeover_check(snapshot.expired_lease)] if snapshot.expired_lease else []
     if (lease := snapshot.lease) and not lease.ours:
         value = f"{lease.says} by {lease.owner} (run {lease.run}, {snapshot.lease_says})"
         checks.append(Check(says="other running changes", ok=False, value=value, limit="none", warns=True))

@@ -12,6 +12,7 @@ class Kept(Immutable, kw_only=True):
     """The lease, why it cannot be read, holds, barred members, approvals and the latest change of the set."""
 
     lease: Lease | None = None
+    expired: Lease | None = None
     reason: str = ""
     holds: tuple[Hold, ...] = ()
     bars: tuple[Bar, ...] = ()
@@ -31,6 +32,7 @@ def lease_of(observed: Observed[LeaseView] | None, now_s: float, stale_after_s: 
     return Kept(
         lease=lease if lease and lease.left_s > 0 and now.health is Health.UP else None,
         reason="" if now.health is Health.UP else now.reason,
+        expired=view.expired,
         holds=view.holds,
         bars=view.bars,
         approvals=view.approvals,

@@ -182,6 +182,7 @@ def merge(
             probes=tuple(_merge_probe(probe, now_s, layout.stale_after_s) for _, probe in sorted(seen(Probe).items())),
             console=console or ConsoleState(),
             lease=kept.lease,
+            expired_lease=kept.expired,
             lease_reason=kept.reason,
             holds=kept.holds,
             bars=tuple(bar for bar in kept.bars if bar.until > at),

@@ -148,6 +148,8 @@ class Snapshot(Immutable, kw_only=True):
     spare_members: tuple[SpareMember, ...] = ()
     lease: Lease | None = None
     """None if it is free, or unknown: see `lease_reason`."""
+    expired_lease: Lease | None = None
+    """Not released by its holder, whose change may be unfinished."""
     lease_reason: str = ""
     """Why the lease cannot be read; empty if it can."""
     holds: tuple[Hold, ...] = ()

@@ -351,3 +351,44 @@ async def test_a_journal_keeps_the_fence_and_the_whole_plan(tmp_path: Path) -> N
         [confirmed] = [record for record in journal.records() if record.kind == "plan.confirmed"]
         assert confirmed.detail["fence"] == 1
         assert [step["op"]["is"] for step in confirmed.detail["plan"]["steps"]] == ["SetAdmin", "Wait"]
+
+
+@pytest.mark.parametrize("was_shown", [True, False])
+async def test_a_person_takes_over_only_after_seeing_the_unfinished_change(tmp_path: Path, was_shown: bool) -> None:
+    confirmation = Confirmation("a test", interactive=True)
+    async with memory_session(tmp_path) as (session, world):
+        plan = session.plan("drain", "app2")
+        world.kept.take_away("bob@two")
+        world.kept.pass_time(61)
+        if was_shown:
+            await session.look()
+            plan = session.plan("drain", "app2")
+            [warning] = [check for check in plan.checks if not check.ok]
+            assert warning.value.startswith("Drain app1 by bob@two")
+        else:
+            run = session.start(plan, confirmation)
+            assert await finished(run) is Outcome.REFUSED
+            assert re.search("did not finish: lease held by bob@two .*: Drain app1", last(run))
+            assert world.commands == []
+        assert await finished(session.start(plan, confirmation)) is Outcome.DONE
+        assert kinds(session).count("lease.taken_over") == 1
+        assert (await session.look()).expired_lease is None
+
+
+@pytest.mark.parametrize("without_lease", [False, True])
+async def test_capacity_is_checked_again_after_another_console_has_drained(tmp_path: Path, without_lease: bool) -> None:
+    async with (
+        memory_session(tmp_path / "ann") as (ann, world),
+        memory_session(tmp_path / "bob", name=ann.cluster) as (bob, _),
+    ):
+        world.kill("app3")
+        world.kept.refuses = "the replica set has no Primary" if without_lease else ""
+        await asyncio.gather(ann.look(), bob.look())
+        first, second = ann.plan("drain", "app1"), bob.plan("drain", "app2")
+        assert not second.refusals
+        for session, plan, outcome in ((ann, first, Outcome.DONE), (bob, second, Outcome.REFUSED)):
+            words = session.cluster if without_lease else plan.target
+            run = session.start(plan, Confirmation("a test", words, without_lease=without_lease))
+            assert await finished(run) is outcome
+        assert "other servers in service in every backend of app2: 0" in last(run)
+        assert world.admins("app2") == {Admin.READY}
