@@ -8,6 +8,7 @@ from pathlib import Path
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Finding, Severity, Snapshot
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
+from console.ports.secrets import describe_error
 from console.session import Session
 
 PACE_S = 10.0
@@ -93,7 +94,7 @@ class Fleet:
             except TimeoutError:
                 problem = f"not read within {DEADLINE_S:g} s"
             except Exception as error:  # noqa: BLE001 - an error in one cluster must not hide the others
-                problem = f"{type(error).__name__}: {error}"
+                problem = describe_error(error)
         return Look(name=name, path=path, snapshot=snapshot, problem=problem, at=datetime.now(UTC))
 
 

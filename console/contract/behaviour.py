@@ -11,6 +11,7 @@ from msgspec import field
 from console.cluster.base.immutable import Immutable
 from console.ports.interface import WrongResult
 from console.ports.protocols import RawDocument, Refused, TellsRaw
+from console.ports.secrets import describe_error
 
 LOOK_EVERY_S = 0.05
 PATIENCE_S = 20.0
@@ -124,7 +125,7 @@ async def _tried(behaviour: Behaviour[Subject], subject: Subject) -> Outcome:
 
 
 def _said(error: Exception) -> str:
-    return str(error) if isinstance(error, Broken | WrongResult) else f"{type(error).__name__}: {error}"
+    return str(error) if isinstance(error, Broken | WrongResult) else describe_error(error)
 
 
 def expect(holds: object, says: str) -> None:

@@ -11,6 +11,8 @@ KINDS = ("env", "file", "keyring")
 """Where a secret can be stored."""
 _VARIABLES: set[str] = set()
 """The environment variables from which secrets were read."""
+_VALUES: set[str] = set()
+"""Every secret of this process, also as `repr` quotes it."""
 
 
 class Secret:
@@ -20,6 +22,7 @@ class Secret:
 
     def __init__(self, value: str) -> None:
         self._value = value
+        _VALUES.update((value, repr(value)[1:-1]))
 
     def reveal(self) -> str:
         """The value itself, only to be sent."""
@@ -27,6 +30,19 @@ class Secret:
 
     def __repr__(self) -> str:
         return "***"
+
+
+def hide_secrets(message: str) -> str:
+    """The message with `***` for every secret; the longest first, because one may contain another."""
+    for secret in sorted(_VALUES, key=len, reverse=True):
+        if secret and secret in message:
+            message = message.replace(secret, "***")
+    return message
+
+
+def describe_error(error: BaseException | None) -> str:
+    """The type and message of an unexpected error, without secrets."""
+    return f"{type(error).__name__}: {hide_secrets(str(error))}"
 
 
 def resolve(reference: object) -> Secret:

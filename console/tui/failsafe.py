@@ -15,6 +15,7 @@ from textual.widget import Widget
 from textual.worker import WorkerFailed, get_current_worker
 
 from console.cluster.text import clean
+from console.ports.secrets import describe_error, hide_secrets
 from console.tui.terminal.app import TerminalApp
 from console.tui.terminal.internals import active_message_pump
 
@@ -66,12 +67,12 @@ class FailSafeApp(TerminalApp):
             return
         source = get_current_worker().node if isinstance(error, WorkerFailed) else active_message_pump.get(None)
         if self._exit or (isinstance(source, DOMNode) and _closed(source)):
-            LOG.debug("ignored after the end of its screen", exc_info=error)
+            LOG.debug("ignored after the end of its screen: %s", crash_line(error))
             return
         line = crash_line(error)
         if line not in self._reported:
             self._reported.add(line)
-            LOG.error(line, exc_info=error)
+            LOG.error("%s\n%s", line, hide_secrets("".join(traceback.format_exception(error))))
             self.tell(
                 f"{line}. The console and any running change continue. Details: {FILE} in the state directory", "error"
             )
@@ -94,7 +95,7 @@ def crash_line(error: BaseException | None) -> str:
         error = error.error
     frames = traceback.extract_tb(error.__traceback__) if error else []
     where = f" at {Path(frames[-1].filename).name}:{frames[-1].lineno}" if frames else ""
-    return f"internal error{where}: {type(error).__name__}: {clean(str(error))}"
+    return f"internal error{where}: {clean(describe_error(error))}"
 
 
 def _closed(node: DOMNode) -> bool:

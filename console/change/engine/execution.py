@@ -15,6 +15,7 @@ from console.change.journal import JournalError
 from console.change.model.events import Outcome, sentences
 from console.change.model.plan import PlanError
 from console.change.planning.plan_storage import encoded
+from console.ports.secrets import describe_error
 
 
 class Mode(StrEnum):
@@ -91,7 +92,7 @@ async def _record_end(run: Run, cluster: LiveCluster, outcome: Outcome, message:
 
 def _outcome_of(error: BaseException, started: bool, changed: bool) -> tuple[Outcome, str]:
     """The outcome of a run that an error has ended."""
-    reason = str(error) if isinstance(error, JournalError) else f"internal error: {type(error).__name__}: {error}"
+    reason = str(error) if isinstance(error, JournalError) else f"internal error: {describe_error(error)}"
     if isinstance(error, asyncio.CancelledError):
         reason = "interrupted by the end of the console"
     if changed:

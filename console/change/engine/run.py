@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 from console.change.model.events import Event, EventKind, Outcome
 from console.change.model.plan import Plan
 from console.cluster.base.immutable import Immutable
+from console.ports.secrets import describe_error
 
 LAST_KIND = {
     Outcome.REFUSED: EventKind.REFUSED,
@@ -122,7 +123,7 @@ class Run:
         try:
             outcome, message = await execute(self)
         except Exception as error:  # noqa: BLE001 - the operator must see that a bug ended the run
-            message = f"stopped by an internal error: {type(error).__name__}: {error}"
+            message = f"stopped by an internal error: {describe_error(error)}"
         finally:
             self.outcome, self.ended_s = outcome, time.monotonic()
             await self.tell(LAST_KIND[outcome], None, message)

@@ -10,6 +10,7 @@ from console.change.model.operation import Op
 from console.cluster.base.immutable import Immutable
 from console.ports.inspection.raw import without
 from console.ports.protocols import Refused, Unclear
+from console.ports.secrets import describe_error, hide_secrets
 
 OP_DEADLINE_S = 30.0
 """Deadline for the answer to one operation, unless its step allows more."""
@@ -60,8 +61,9 @@ class Sender:
         except Refused as refusal:  # it may quote a log
             return Answer(accepted=False, refused=True, says=without(self._cluster.secrets, str(refusal)))
         except (Unclear, TimeoutError) as lost:
-            return Answer(accepted=False, refused=False, says=str(lost) or f"no answer within {deadline_s:g} s")
+            message = hide_secrets(str(lost)) or f"no answer within {deadline_s:g} s"
+            return Answer(accepted=False, refused=False, says=message)
         except Exception as error:  # noqa: BLE001 - a plugin can fail after it has sent the command
-            message = f"internal error: {type(error).__name__}: {error}"
+            message = f"internal error: {describe_error(error)}"
             return Answer(accepted=False, refused=False, says=message)
         return Answer(accepted=True, refused=False, says="ok")

@@ -26,6 +26,7 @@ from console.cluster.diagnoses.own_state import journal_copy_behind, journal_for
 from console.cluster.snapshot import Finding
 from console.cluster.text import parse_digits
 from console.ports.protocols import CopiedRecord, Forked, JournalCopy, NotKept
+from console.ports.secrets import describe_error
 
 DEADLINE_S = 5.0
 """Timeout for one batch."""
@@ -133,7 +134,7 @@ class Copier(msgspec.Struct):
             except Forked as fork:
                 return replace(state, problem=str(fork), forked=True)
             except Exception as broken:  # noqa: BLE001 - a plugin may raise anything
-                return replace(state, problem=f"plugin error: {type(broken).__name__}: {broken}")
+                return replace(state, problem=f"plugin error: {describe_error(broken)}")
             state = CopyState(name=name, seq=last.seq, behind=max(0, state.behind - len(batch)))
         return state
 

@@ -11,6 +11,7 @@ from console.cluster.snapshot import Admin, PoolMember, Snapshot
 from console.cluster.text import clean, count, join_names
 from console.ports.instances import PluginInstances
 from console.ports.protocols import FindsOldWorkers, OldWorkers
+from console.ports.secrets import describe_error
 
 GRACE_S = 30.0
 """How long sessions that cannot be seen get to end."""
@@ -75,7 +76,7 @@ class SessionWait:
         except TimeoutError:
             found = OldWorkers(problem=f"no answer within {READ_WITHIN_S:g} s")
         except Exception as error:  # noqa: BLE001 - a plugin may raise anything
-            found = OldWorkers(problem=f"its plugin failed: {type(error).__name__}: {error}")
+            found = OldWorkers(problem=f"its plugin failed: {describe_error(error)}")
         before = self._workers.get(name)
         if not (found.problem and before and before.process_ids):  # a failed read does not show that they have ended
             self._workers[name] = found

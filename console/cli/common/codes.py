@@ -33,12 +33,17 @@ def code_of(verb: Callable[[], int | None]) -> int:
     except BrokenPipeError:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # stdout is closed: avoid another error at exit
         return 0
-    except Exception as crash:
+    except Exception as crash:  # noqa: BLE001 - Python's own report may show secrets
+        from traceback import format_exc
+
+        from console.ports.secrets import describe_error, hide_secrets
+
         if os.environ.get("WATCHKEEPER_TRACEBACK"):
-            raise
+            echo(hide_secrets(format_exc()), err=True)
+            return 1
         if getattr(crash, "errno", None) in (errno.EMFILE, errno.ENFILE):
             echo("Error: Too many open files. Raise the limit: `ulimit -n 1024`", err=True)
             return 1
-        echo(f"Unexpected error: {type(crash).__name__}: {crash}", err=True)
+        echo(f"Unexpected error: {describe_error(crash)}", err=True)
         echo("This is a bug. Set WATCHKEEPER_TRACEBACK=1 to see the traceback", err=True)
         return 1

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
 from console.ports.connections.fix_hints import mend
+from console.ports.secrets import describe_error
 
 DEADLINE_S = 10.0
 """The longest that a connection may take."""
@@ -94,7 +95,7 @@ async def _ended(row: Row, attempt: Attempt, deadline_s: float) -> Row:
         verdict, says = TrialResult.FAILED, f"no answer within {deadline_s:g} s"
         mends = mend(says, LOOK_AT_IT)
     except Exception as broken:  # noqa: BLE001 - a plugin may raise anything; the other rows must continue
-        verdict, says = TrialResult.FAILED, f"its plugin failed: {type(broken).__name__}: {broken}"
+        verdict, says = TrialResult.FAILED, f"its plugin failed: {describe_error(broken)}"
         mends = "Run `watchkeeper plugins` to see where the plugin is installed"
     took_s = time.monotonic() - began_s
     return replace(row, verdict=verdict, says=clean(says, limit=1000), mend=clean(mends, limit=400), took_s=took_s)

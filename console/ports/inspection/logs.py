@@ -9,6 +9,7 @@ from console.cluster.text import meant
 from console.ports.inspection.raw import without
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ExplainsLog, LogRecord, Refused, ShellError, TellsLog
+from console.ports.secrets import describe_error
 
 LINES = 200
 """Lines read by default."""
@@ -55,7 +56,7 @@ async def read(reach: PluginInstances, node: str, lines: int = LINES, *, hide: C
     except TimeoutError:
         return Log(node=node, at=at, command=command, problem=f"no answer within {DEADLINE_S:g} s")
     except Exception as broken:  # noqa: BLE001 - a plugin may raise anything
-        why = f"its plugin failed: {type(broken).__name__}: {broken}"
+        why = f"its plugin failed: {describe_error(broken)}"
         return Log(node=node, at=at, command=command, problem=why)
     kept = without(hide, text)[-CHARACTERS_LIMIT:].splitlines()[-lines:]
     return Log(node=node, at=at, command=command, lines=tuple(kept), records=tuple(_explained(reach, node, kept)))

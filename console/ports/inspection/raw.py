@@ -13,6 +13,7 @@ from console.cluster.layout import Layout
 from console.cluster.text import meant
 from console.ports.instances import PluginInstances
 from console.ports.protocols import RawDocument, TellsRaw
+from console.ports.secrets import describe_error
 from console.ports.system.error import OperatorError
 from console.ports.system.query_secrets import mask_query
 
@@ -103,7 +104,7 @@ async def _read(what: str, port: object, node: str) -> tuple[RawDocument, ...]:
     except TimeoutError:
         why = f"no answer within {DEADLINE_S:g} s"
     except Exception as broken:  # noqa: BLE001 - a plugin may raise anything
-        why = f"its plugin failed: {type(broken).__name__}: {broken}"
+        why = f"its plugin failed: {describe_error(broken)}"
     return (RawDocument(title=f"{what} of {node}", problem=why),)
 
 

@@ -28,6 +28,7 @@ from console.ports.protocols import (
     Shells,
     SizePort,
 )
+from console.ports.secrets import describe_error, hide_secrets
 from console.ports.watch.pace import Pace
 
 CALM_TIMES, CALM_TIMES_BACKGROUND = 2.0, 3.0
@@ -103,7 +104,9 @@ class Source:
             except WrongResult as wrong:
                 view = self._broken(str(wrong))
             except Exception as broken:  # noqa: BLE001 - a plugin may raise anything; it must not end the watch
-                view = self._broken(f"its plugin failed: {type(broken).__name__}: {broken}")
+                view = self._broken(f"its plugin failed: {describe_error(broken)}")
+            if (reason := getattr(view, "reason", "")) and (hidden := hide_secrets(reason)) != reason:
+                view = replace(view, reason=hidden)  # it may quote an answer
             self.looked_at_s = began_s
             yield view, began_s
             await self._wait(lambda: interval_s(self))
