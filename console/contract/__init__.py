@@ -3,29 +3,3 @@
 The tests run them, and `watchkeeper plugins test NAME` runs them with the settings of a cluster file. A behaviour is a
 sentence with a check; it declares which capabilities it needs and whether it changes anything.
 """
-
-from console.contract.behaviour import (
-    Behaviour,
-    BehaviourResult,
-    Broken,
-    Outcome,
-    Suite,
-    expect,
-    outcomes,
-    refused,
-    run,
-    within,
-)
-
-__all__ = [
-    "Behaviour",
-    "BehaviourResult",
-    "Broken",
-    "Outcome",
-    "Suite",
-    "expect",
-    "outcomes",
-    "refused",
-    "run",
-    "within",
-]

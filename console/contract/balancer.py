@@ -1,19 +1,11 @@
 """The behaviours of every load balancer plugin."""
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Callable, Mapping
 
 from console.cluster.snapshot import Admin, Health, PoolMember
 from console.contract.balancer_subject import BalancerSubject, Place
-from console.contract.behaviour import Inconclusive, Suite, expect, raw_documents, refused, within
-from console.ports.protocols import (
-    AddsServers,
-    EndsSessions,
-    LineChange,
-    Persists,
-    SetsAdmin,
-    SetsWeight,
-    TellsRaw,
-)
+from console.contract.behaviour import Inconclusive, Suite, expect, expect_raw_output, refused, within
+from console.ports.protocols import AddsServers, EndsSessions, LineChange, Persists, SetsAdmin, SetsWeight, TellsRaw
 
 HOSTILE = ("{0}; disable frontend app", "{0}\nset server app/app1 state maint", "{0} {0}", "")
 """Names that could be executed as a second command if they are not checked."""
@@ -58,8 +50,7 @@ async def stickiness_is_reported_for_every_backend(subject: BalancerSubject) -> 
 @BALANCER.behaviour(needs=(TellsRaw,))
 async def reading_raw_output_changes_nothing(subject: BalancerSubject) -> None:
     before = await subject.places()
-    documents = await raw_documents(subject.port, subject.name)
-    expect(any(one.text for one in documents), f"expected output, got {[one.problem for one in documents]}")
+    await expect_raw_output(subject.port, subject.name)
     await _unchanged(subject, before)
 
 
@@ -77,9 +68,7 @@ async def an_administrative_state_can_be_set_repeatedly_and_is_reported(subject:
 
 
 @BALANCER.behaviour(needs=(SetsAdmin,), changes=True)
-async def a_drained_server_gets_no_new_traffic_and_is_health_checked(
-    subject: BalancerSubject,
-) -> None:
+async def a_drained_server_gets_no_new_traffic_and_is_health_checked(subject: BalancerSubject) -> None:
     pool, before = await subject.pool(), await subject.places()
     drained = subject.able.set_admin(subject.backend, subject.server, Admin.DRAIN)
     if pool.refuses_drain:
@@ -135,9 +124,7 @@ async def every_backend_reports_how_to_add_servers(subject: BalancerSubject) -> 
 
 
 @BALANCER.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.takes_servers)
-async def an_added_server_is_in_maintenance(
-    subject: BalancerSubject,
-) -> None:
+async def an_added_server_is_in_maintenance(subject: BalancerSubject) -> None:
     pool, added = await subject.pool(), await _added(subject)
     expect(added.admin is Admin.MAINT, f"expected maintenance, got {added.admin}")
     expect(added.weight == WEIGHT, f"expected weight {WEIGHT}, got {added.weight}")
@@ -149,9 +136,7 @@ async def an_added_server_is_in_maintenance(
 
 
 @BALANCER.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.takes_servers)
-async def an_added_server_gets_traffic_when_it_is_ready_and_healthy(
-    subject: BalancerSubject,
-) -> None:
+async def an_added_server_gets_traffic_when_it_is_ready_and_healthy(subject: BalancerSubject) -> None:
     pool, _ = await subject.pool(), await _added(subject)
     if pool.checks:
         await subject.able.enable_check(subject.backend, subject.new)
@@ -189,9 +174,7 @@ async def only_a_server_in_maintenance_can_be_deleted(subject: BalancerSubject) 
 
 
 @BALANCER.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.takes_servers)
-async def a_deleted_server_can_be_added_again_unchanged(
-    subject: BalancerSubject,
-) -> None:
+async def a_deleted_server_can_be_added_again_unchanged(subject: BalancerSubject) -> None:
     backend = subject.elsewhere or subject.backend
     before = await subject.at(backend)
     await subject.able.set_admin(backend, subject.server, Admin.MAINT)
@@ -205,11 +188,9 @@ async def a_deleted_server_can_be_added_again_unchanged(
     if before.checked:
         await subject.able.enable_check(backend, subject.server)
     await subject.able.set_admin(backend, subject.server, Admin.READY)
-
-    async def look() -> PoolMember:
-        return await subject.at(backend)
-
-    after = await within(look, lambda server: server.check is before.check, "the same health check as before")
+    after = await within(
+        lambda: subject.at(backend), lambda server: server.check is before.check, "the same health check as before"
+    )
     for name in ("admin", "address", "weight", "options", "checked", "dynamic"):
         was, now = getattr(before, name), getattr(after, name)
         expect(now == was, f"expected {name} to be {was!r} again, got {now!r}")
@@ -304,8 +285,4 @@ async def _added(subject: BalancerSubject) -> PoolMember:
 
 async def _seen(subject: BalancerSubject, wanted: Callable[[PoolMember], bool], says: str) -> PoolMember:
     """Wait until the new server is as expected."""
-
-    def look() -> Awaitable[PoolMember]:
-        return subject.at(server=subject.new)
-
-    return await within(look, wanted, says)
+    return await within(lambda: subject.at(server=subject.new), wanted, says)

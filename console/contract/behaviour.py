@@ -10,7 +10,7 @@ from msgspec import field
 
 from console.cluster.base.immutable import Immutable
 from console.ports.interface import WrongResult
-from console.ports.protocols import RawDocument, Refused, TellsRaw
+from console.ports.protocols import Refused, TellsRaw
 from console.ports.secrets import describe_error
 
 LOOK_EVERY_S = 0.05
@@ -19,7 +19,7 @@ PATIENCE_S = 20.0
 
 Subject = TypeVar("Subject", bound="Restores")
 Value = TypeVar("Value")
-BOUND = 16 * 1024 * 1024
+RAW_LIMIT = 16 * 1024 * 1024
 """The maximum length of one document in characters."""
 
 
@@ -37,11 +37,9 @@ class Restores(Protocol):
     @property
     def port(self) -> Any:
         """The plugin instance."""
-        ...
 
     async def restore(self) -> None:
         """Restore what a test has changed; idempotent."""
-        ...
 
 
 class BehaviourResult(StrEnum):
@@ -163,14 +161,12 @@ async def outcomes(suite: Suite[Subject], subject: Subject, *, change: bool) -> 
         yield await run(behaviour, subject, change=change)
 
 
-async def raw_documents(port: object, node: str) -> tuple[RawDocument, ...]:
-    """The raw documents. Raises Broken if one has no title, or neither text nor a reason for its absence."""
-    expect(isinstance(port, TellsRaw), "expected a plugin with raw output")
+async def expect_raw_output(port: object, node: str) -> None:
+    """Raises Broken without any output, and if a document has no title, or neither text nor a reason for that."""
     assert isinstance(port, TellsRaw)
     documents = await port.raw(node)
-    expect(documents, "expected at least one document")
     for one in documents:
         expect(one.title.strip(), "expected a title")
         expect(one.text or one.problem, f"{one.title}: expected output, or the reason why it is missing")
-        expect(len(one.text) <= BOUND, f"{one.title}: expected a truncated text, got {len(one.text)} characters")
-    return documents
+        expect(len(one.text) <= RAW_LIMIT, f"{one.title}: expected a truncated text, got {len(one.text)} characters")
+    expect(any(one.text for one in documents), f"expected output, got {[one.problem for one in documents]}")

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health
-from console.contract.behaviour import Suite, expect, raw_documents
+from console.contract.behaviour import Suite, expect, expect_raw_output
 from console.ports.protocols import Completed, HostFacts, Shell, ShellError, Shells, TellsRaw
 
 
@@ -118,5 +118,4 @@ async def an_unreachable_host_is_unknown_with_the_reason(subject: FactsSubject) 
 
 @FACTS.behaviour(needs=(TellsRaw,))
 async def a_host_returns_its_raw_output(subject: FactsSubject) -> None:
-    documents = await raw_documents(subject.port, subject.node)
-    expect(any(one.text for one in documents), f"expected output, got {[one.problem for one in documents]}")
+    await expect_raw_output(subject.port, subject.node)

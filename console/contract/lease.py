@@ -102,9 +102,7 @@ async def a_released_lease_is_free(subject: LeaseSubject) -> None:
 
 
 @LEASE.behaviour(changes=True)
-async def the_lease_expires_by_the_clock_of_the_replica_set(
-    subject: LeaseSubject,
-) -> None:
+async def the_lease_expires_by_the_clock_of_the_replica_set(subject: LeaseSubject) -> None:
     one, two = subject.port, subject.other
     fence = (await one.acquire(claim("r1", ttl_s=0.4))).fence
     await asyncio.sleep(0.6)

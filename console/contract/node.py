@@ -130,10 +130,7 @@ async def the_size_can_be_changed_and_changed_back(subject: SizeSubject) -> None
 
 @SIZE.behaviour(changes=True)
 async def other_values_are_not_changed(subject: SizeSubject) -> None:
-    for name in Size.__struct_fields__:
-        value = getattr(subject.other, name)
-        if value is None:
-            continue
+    for name, value in subject.other.known.items():
         await subject.become(Size(**{name: value}))
         view = await subject.seen(Size(**{name: value}))
         for other in Size.__struct_fields__:

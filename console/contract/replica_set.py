@@ -10,7 +10,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import difference
 from console.cluster.snapshot import Health, MemberState
 from console.cluster.views import MemberConfig, MemberView
-from console.contract.behaviour import Suite, expect, raw_documents, refused, within
+from console.contract.behaviour import Suite, expect, expect_raw_output, refused, within
 from console.ports.protocols import ExplainsLog, Freezes, Reconfigures, ReplicaSetPort, StepsDown, TellsRaw
 
 FOLLOWED_WITHIN_S = 10.0
@@ -121,9 +121,7 @@ async def a_secondary_cannot_be_stepped_down(subject: ReplicaSetSubject) -> None
 
 
 @REPLICA_SET.behaviour(needs=(StepsDown,), changes=True)
-async def a_step_down_elects_the_first_secondary_as_new_sync_source(
-    subject: ReplicaSetSubject,
-) -> None:
+async def a_step_down_elects_the_first_secondary_as_new_sync_source(subject: ReplicaSetSubject) -> None:
     before = await subject.primary()
     heir, *others = [line.address for line in before.config if line.address != before.address]
     follow = [(heir, before.address), *((other, heir) for other in others)]
@@ -153,9 +151,7 @@ async def a_reconfiguration_reaches_every_member_and_can_be_reversed(subject: Re
 
 
 @REPLICA_SET.behaviour(needs=(Reconfigures,), changes=True)
-async def a_reconfiguration_from_an_unexpected_state_is_refused(
-    subject: ReplicaSetSubject,
-) -> None:
+async def a_reconfiguration_from_an_unexpected_state_is_refused(subject: ReplicaSetSubject) -> None:
     leading = await subject.primary()
     expected = await subject.with_priority(3.0)
     asked = subject.able.reconfigure(expected, await subject.with_priority(4.0))
@@ -241,6 +237,5 @@ async def only_lines_of_its_own_log_are_explained(subject: ReplicaSetSubject) ->
 @REPLICA_SET.behaviour(needs=(TellsRaw,))
 async def reading_raw_output_changes_nothing(subject: ReplicaSetSubject) -> None:
     before = await subject.configuration()
-    documents = await raw_documents(subject.port, (await subject.primary()).address)
-    expect(any(one.text for one in documents), f"expected output, got {[one.problem for one in documents]}")
+    await expect_raw_output(subject.port, (await subject.primary()).address)
     await subject.expect_unchanged(before)

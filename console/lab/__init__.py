@@ -2,7 +2,7 @@
 
 from console.lab.error import LabError
 from console.lab.faults import close, fail, heal, kill, lock, partition, pause, resume
-from console.lab.green import await_green
+from console.lab.health import await_green
 from console.lab.lifecycle import down, up
 from console.lab.report import reset_gap, traffic_report
 from console.lab.status import LabStatus, NodeStatus, status

@@ -1,12 +1,15 @@
-"""Sends requests to the hosts process of a lab: one JSON line each way over its unix socket."""
+"""Sends requests to the unix sockets of a lab's hosts process and load balancers."""
 
 import json
 import socket
+from typing import Literal
 
 from console.lab.error import LabError
-from console.lab.layout import Layout
+from console.lab.layout import Layout, Node
 
 ANSWER_PATIENCE_S = 5.0
+FRONTENDS = ("app-front", "web-front")
+TIMEOUT_S = 5.0
 
 
 def ask(layout: Layout, do: str, node: str = "", pid: int = 0) -> list[str]:
@@ -28,3 +31,26 @@ def ask(layout: Layout, do: str, node: str = "", pid: int = 0) -> list[str]:
             f"The network of lab {layout.name!r} does not answer at {layout.socket('hosts')} ({error}). "
             "Restart the lab with `watchkeeper lab down` and `watchkeeper lab up`"
         ) from error
+
+
+def send(layout: Layout, node: Node, command: str) -> str:
+    """Return the answer to one command. Raises OSError."""
+    with socket.socket(socket.AF_UNIX) as admin:
+        admin.settimeout(TIMEOUT_S)
+        admin.connect(str(layout.socket(node.name)))
+        admin.sendall(f"{command}\n".encode())
+        with admin.makefile() as answer:
+            return answer.read()
+
+
+def set_frontends(layout: Layout, node: Node, verb: Literal["enable", "disable"]) -> None:
+    """Enable or disable every frontend.
+
+    Raises:
+        LabError: the load balancer does not answer.
+    """
+    try:
+        for frontend in FRONTENDS:
+            send(layout, node, f"{verb} frontend {frontend}")
+    except OSError as error:
+        raise LabError(f"Cannot {verb} the frontends of {node.name}: {error}. See `watchkeeper lab status`") from error

@@ -4,7 +4,7 @@ import signal
 import time
 from pathlib import Path
 
-from console.lab import balancer, control, nodes, processes, replica_set
+from console.lab import control, nodes, processes, replica_set
 from console.lab.error import LabError
 from console.lab.layout import Node, Role, directory, of_role
 from console.lab.record import Record
@@ -90,7 +90,7 @@ def close(name: str, state_dir: Path, node: str) -> None:
         _require_role(found, "balancer", "a load balancer")
         _must_live(record, found)
         record.layout.fault_file(found).touch()
-        balancer.set_frontends(record.layout, found, "disable")
+        control.set_frontends(record.layout, found, "disable")
 
 
 def heal(name: str, state_dir: Path, node: str) -> None:
@@ -116,7 +116,7 @@ def _end_fault(record: Record, node: Node) -> None:
     if node.role == "member":
         replica_set.set_backup_lock(record.layout, node, locked=False)
     elif node.role == "balancer":
-        balancer.set_frontends(record.layout, node, "enable")
+        control.set_frontends(record.layout, node, "enable")
     fault_file.unlink()
 
 

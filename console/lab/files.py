@@ -7,7 +7,7 @@ import secrets
 
 from console.cluster.snapshot import Size
 from console.lab import processes
-from console.lab.balancer import FRONTENDS
+from console.lab.control import FRONTENDS
 from console.lab.layout import NODES, Layout, Node, of_role
 from console.lab.record import write_private
 

@@ -4,7 +4,7 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
-from console.lab import control, files, green, ledger, nodes, processes, replica_set
+from console.lab import control, files, health, ledger, nodes, processes, replica_set
 from console.lab import size as sizes
 from console.lab.error import LabError
 from console.lab.layout import NODES, SPARES, Layout, of_role
@@ -44,7 +44,7 @@ def start(record: Record, *, say: Say, traffic: bool, owned: bool) -> None:
     # The load balancers start last, so that their history does not begin with DOWN servers.
     for node in of_role("balancer"):
         nodes.begin(record, node)
-    starting.until("all application servers are UP on both load balancers", lambda: green.pools_up(layout))
+    starting.until("all application servers are UP on both load balancers", lambda: health.pools_up(layout))
     starting.report("application servers are UP on both load balancers")
     if traffic:
         starting.spawn("traffic", processes.python("traffic", layout.dir))

@@ -8,27 +8,17 @@ import msgspec
 from console.api import BalancerView, Context, Health, LineChange, OldWorkers, Permission, RawDocument, Use
 from plugins._shared.host.local import LocalShell
 
-from .answers import (
-    ParseError,
-    Process,
-    Row,
-    States,
-    complete,
-    parse_info,
-    parse_stat,
-    parse_states,
-    split_answers,
-)
+from .answers import ParseError, Process, Row, States, complete, parse_info, parse_stat, parse_states, split_answers
 from .commands import ServerCommands
 from .config import read_config
 from .discovery import WrittenConfig
 from .facts import BackendFacts
 from .joining import joined
-from .permissions import socket_permission
 from .persisting import Written
 from .raw import documents
 from .runtime import NotAnswered, NotReached, Runtime
 from .servers import pool_members
+from .sockets import socket_permission
 from .stopped import StopDetector
 from .traffic import read_facts
 from .workers import read_old_workers

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from console.api import ShellError, decode_text, read_limited
+from console.api import CONFIG_LIMIT_BYTES, ShellError, decode_text, read_limited
 from plugins._shared.host.output import TRUNCATED, allow_output
 
 from .facts import BackendFacts
@@ -12,15 +12,13 @@ from .proxies import Proxy
 from .runtime import Runtime
 from .sections import SECTIONS, Line, lines_of
 
-FILE_LIMIT_BYTES = 4 * 1024 * 1024
-
 
 async def read_config(path: str, runtime: Runtime, deadline_s: float) -> Mapping[str, BackendFacts] | None:
     """The settings by backend; None if the file cannot be read, which is not a fault of the load balancer."""
     try:
         async with asyncio.timeout(deadline_s):
             if runtime.shell:
-                with allow_output(FILE_LIMIT_BYTES):
+                with allow_output(CONFIG_LIMIT_BYTES):
                     done = await runtime.shell.run(["cat", "--", path], timeout_s=deadline_s)
                 complete = done.status == 0 and TRUNCATED not in done.stdout
                 return parse_config(done.stdout) if complete else None
@@ -66,4 +64,4 @@ def backends_of(lines: Iterable[Line]) -> dict[str, BackendFacts]:
 
 
 def _read(path: Path) -> str:
-    return decode_text(read_limited(path, FILE_LIMIT_BYTES))
+    return decode_text(read_limited(path, CONFIG_LIMIT_BYTES))

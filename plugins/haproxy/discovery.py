@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from console import api
 
 from .checks import check_of, split
-from .config import FILE_LIMIT_BYTES, backends_of
+from .config import backends_of
 from .facts import BackendFacts
 from .sections import SECTIONS, Line, lines_of
 from .sockets import Socket, best_socket
@@ -66,8 +66,10 @@ class WrittenConfig:
                 parts.append(part)
                 text = await files.read(part)
                 size += len(text)
-                if size > FILE_LIMIT_BYTES:
-                    raise ValueError(f"the files in {path} are larger than {FILE_LIMIT_BYTES // 1024} KiB together")
+                if size > api.CONFIG_LIMIT_BYTES:
+                    raise ValueError(
+                        f"the files in {path} are larger than {api.CONFIG_LIMIT_BYTES // 1024} KiB together"
+                    )
                 lines += _accepted(part, lines_of(text, variables))
         if not any(line.words[0] in SECTIONS for line in lines):
             where = api.join_names(paths)
@@ -163,7 +165,7 @@ def _server(found: Found, line: Line, backend: str) -> None:
         )
     elif where.startswith(UNIX):
         found.note(f"{name} in {backend} uses a Unix socket, {where}: add a [[nodes]] table for it")
-    elif "@" in where and not where.startswith(("ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@")):
+    elif "@" in where and not where.startswith(TCP):
         found.note(f"skipped {name} in {backend}: {where} is not the address of a host")
     elif host in ANYWHERE:
         found.note(f"skipped {name} in {backend}: it forwards to the address to which the client connected")

@@ -30,70 +30,43 @@ def pool_members(
     likes = {backend: model(servers, config.get(backend)) for backend, servers in by_backend.items()}
 
     def member(position: int, row: Row) -> PoolMember:
-        backend = row["pxname"]
-        checking, _, checked = (row.get("tracked") or f"{backend}/{row['svname']}").partition("/")
+        backend, server = row["pxname"], row["svname"]
+        state, facts, tracker = states.get((backend, server)), config.get(backend), trackers.get(f"{backend}/{server}")
+        check_backend, _, check_server = (row.get("tracked") or f"{backend}/{server}").partition("/")
         # Clients do not stick to a server without a cookie value, whatever the backend sets.
         by_cookie = backend in with_cookie and bool(row.get("cookie"))
-        return _member(
-            balancer,
-            row,
-            states.get((backend, row["svname"])),
+        status = row["status"].upper()
+        admin = admin_of(state.admin_bits) if state else _admin_by_status(status)
+        checked = _is_checked(row, state, status)
+        return PoolMember(
+            balancer=balancer,
+            backend=backend,
+            server=server,
+            admin=admin,
+            check=check_of(status, row.get("check_status", ""), checked=checked),
+            check_says=_check_says(row),
+            # The configured weight, because slow start lowers the effective one.
+            weight=number(row, "uweight" if row.get("uweight") else "weight") or 0,
+            sessions=number(row, "scur") or 0,
+            queue=number(row, "qcur") or 0,
+            address=address_of(row, state, facts.addresses.get(server, "") if facts else ""),
             sticky=by_cookie or config.get(backend, unknown).sticks,
-            check_reads_body=config.get(checking, unknown).reads_body(checked),
-            facts=config.get(backend),
-            options=options_of(row, config.get(backend), likes[backend], version),
+            checked=checked,
+            check_reads_body=config.get(check_backend, unknown).reads_body(check_server) if checked else None,
+            limit=number(row, "slim"),
+            **read_counters(row),
+            dynamic=server not in facts.servers if facts else None,
+            written_weight=facts.written_weight(server) if facts else None,
+            options=options_of(row, facts, likes[backend], version),
+            refuses_deletion=f"{tracker} tracks its health check (`track`)" if tracker else "",
+            backup=(number(row, "bck") or 0) > 0,
             position=position,
-            tracker=trackers.get(f"{backend}/{row['svname']}", ""),
+            stopping=status.startswith("NOLB"),
+            agent=state.agent if state else bool(row.get("agent_status")) or None,
+            changed_s=number(row, "lastchg"),
         )
 
     return tuple(member(n, row) for servers in by_backend.values() for n, row in enumerate(servers))
-
-
-def _member(
-    balancer: str,
-    row: Row,
-    state: ServerState | None,
-    *,
-    sticky: bool,
-    check_reads_body: bool | None,
-    facts: BackendFacts | None,
-    options: str,
-    position: int,
-    tracker: str,
-) -> PoolMember:
-    def count(column: str) -> int:
-        return number(row, column) or 0
-
-    status = row["status"].upper()
-    admin = admin_of(state.admin_bits) if state else _admin_by_status(status)
-    checked = _is_checked(row, state, status)
-    return PoolMember(
-        balancer=balancer,
-        backend=row["pxname"],
-        server=row["svname"],
-        admin=admin,
-        check=check_of(status, row.get("check_status", ""), checked=checked),
-        check_says=_check_says(row),
-        # The configured weight, because slow start lowers the effective one.
-        weight=count("uweight" if row.get("uweight") else "weight"),
-        sessions=count("scur"),
-        queue=count("qcur"),
-        address=address_of(row, state, facts.addresses.get(row["svname"], "") if facts else ""),
-        sticky=sticky,
-        checked=checked,
-        check_reads_body=check_reads_body if checked else None,
-        limit=number(row, "slim"),
-        **read_counters(row),
-        dynamic=row["svname"] not in facts.servers if facts else None,
-        written_weight=facts.written_weight(row["svname"]) if facts else None,
-        options=options,
-        refuses_deletion=f"{tracker} tracks its health check (`track`)" if tracker else "",
-        backup=count("bck") > 0,
-        position=position,
-        stopping=status.startswith("NOLB"),
-        agent=state.agent if state else bool(row.get("agent_status")) or None,
-        changed_s=number(row, "lastchg"),
-    )
 
 
 def admin_of(bits: int) -> Admin:

@@ -1,11 +1,12 @@
-"""Finds the stats socket in haproxy.cfg that this console can use, and its address."""
+"""The `stats socket` lines of haproxy.cfg: which one this console can use, and which one it needs."""
 
-import ipaddress
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
-from console.api import Files, Immutable, join_names
+from console.api import Files, Immutable, Permission, Use, join_names
+
+from .runtime import Runtime
 
 SOCKET = "/run/haproxy/admin.sock"
 """The path in Debian's package."""
@@ -14,6 +15,11 @@ EVERYWHERE = ("*", "", "0.0.0.0", "[::]", "::")
 """Addresses that mean all interfaces."""
 UNUSABLE = ("abns@", "abnsz@", "fd@", "sockpair@")
 VARIABLE = re.compile(r"\$\{?\w+\}?")
+LEVELS = {Use.READ_ONLY: "user", Use.OPERATOR: "admin", Use.ADMINISTRATOR: "admin"}
+WHY_ADMIN = "HAProxy changes servers only at level admin; level operator does not allow it."
+SEVERAL = "If others need level admin, add this as a second line with another path or port."
+NO_LOGIN = "This address has no login: allow only this machine to connect, with a firewall."
+OPENS = "The user who connects must be able to open the socket, usually as a member of the group haproxy."
 
 
 class Socket(Immutable):
@@ -74,12 +80,18 @@ def _address(where: str, files: Files) -> str:
     host, _, port = (rest or where).rpartition(":")
     port = port.partition("-")[0]  # of a range, each process has one
     if host in EVERYWHERE:
-        return f"tcp://{f'[{files.address}]' if _is_v6(files.address) else files.address}:{port}"
+        return f"tcp://{f'[{files.address}]' if ':' in files.address else files.address}:{port}"
     return f"tcp://{'127.0.0.1' if host in LOOPBACK else host}:{port}"
 
 
-def _is_v6(address: str) -> bool:
-    try:
-        return ipaddress.ip_address(address).version == 6
-    except ValueError:
-        return False
+def socket_permission(name: str, runtime: Runtime, use: Use) -> Permission:
+    """The `stats socket` line."""
+    level = LEVELS[use]
+    file = runtime.local or runtime.shell is not None
+    mode = " mode 660" if file else ""
+    notes = [OPENS if file else NO_LOGIN, WHY_ADMIN if level == "admin" else SEVERAL]
+    return Permission(
+        where=f"haproxy.cfg of {name}, section global",
+        text=f"stats socket {runtime.where}{mode} level {level}",
+        note=" ".join(notes),
+    )

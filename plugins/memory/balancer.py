@@ -37,10 +37,8 @@ class MemoryBalancer(Port):
     async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
         """Set the state; sessions continue. Raises Refused or Unclear if the world is set to fail."""
 
-        def apply(balancer: Balancer) -> None:
-            balancer.admins[backend, server] = admin
-
-        self._change(self.admin_command(backend, server, admin), backend, server, apply)
+        command = self.admin_command(backend, server, admin)
+        self._change(command, backend, server, lambda state: state.admins.update({(backend, server): admin}))
 
     def admin_command(self, backend: str, server: str, admin: Admin) -> str:
         """The command of HAProxy. Raises Refused for a drain if the world does not support it."""
@@ -51,10 +49,8 @@ class MemoryBalancer(Port):
     async def end_sessions(self, backend: str, server: str) -> None:
         """End all sessions of a server. Raises Refused or Unclear if the world is set to fail."""
 
-        def apply(balancer: Balancer) -> None:
-            balancer.sessions[backend, server] = 0
-
-        self._change(self.end_sessions_command(backend, server), backend, server, apply)
+        command = self.end_sessions_command(backend, server)
+        self._change(command, backend, server, lambda state: state.sessions.update({(backend, server): 0}))
 
     def end_sessions_command(self, backend: str, server: str) -> str:
         """The command of HAProxy."""
@@ -63,16 +59,13 @@ class MemoryBalancer(Port):
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
         """Add a server in maintenance. Raises Refused or Unclear if the world is set to fail."""
 
-        def apply(balancer: Balancer) -> None:
-            balancer.add((backend, server), address, weight)
-
         balancer = self.world.balancers[self.name]
         exists = (
             "Already exists a server with the same name in backend." if (backend, server) in balancer.admins else ""
         )
         why = "No such backend." if backend not in BACKENDS else balancer.refuses_in.get(backend, exists)
         command = self.add_server_command(backend, server, address=address, weight=weight, options=options)
-        self._tell(command, why, apply)
+        self._tell(command, why, lambda state: state.add((backend, server), address, weight))
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
         """The command of HAProxy. Raises Refused for an invalid name."""
@@ -83,10 +76,8 @@ class MemoryBalancer(Port):
     async def enable_check(self, backend: str, server: str) -> None:
         """Enable the health check. Raises Refused or Unclear if the world is set to fail."""
 
-        def apply(balancer: Balancer) -> None:
-            balancer.checking.add((backend, server))
-
-        self._change(self.enable_check_command(backend, server), backend, server, apply)
+        command = self.enable_check_command(backend, server)
+        self._change(command, backend, server, lambda state: state.checking.add((backend, server)))
 
     def enable_check_command(self, backend: str, server: str) -> str:
         """The command of HAProxy."""
@@ -95,16 +86,13 @@ class MemoryBalancer(Port):
     async def delete_server(self, backend: str, server: str) -> None:
         """Delete a server in maintenance without sessions. Raises Refused or Unclear if the world is set to fail."""
 
-        def apply(balancer: Balancer) -> None:
-            balancer.delete((backend, server))
-
         balancer, place = self.world.balancers[self.name], (backend, server)
         why = ""
         if balancer.admins.get(place, Admin.MAINT) is not Admin.MAINT:
             why = "Only servers in maintenance mode can be deleted."
         elif balancer.sessions.get(place):
             why = "Server still has connections attached to it, cannot remove it."
-        self._tell(self.delete_server_command(backend, server), why, apply)
+        self._tell(self.delete_server_command(backend, server), why, lambda state: state.delete((backend, server)))
 
     def delete_server_command(self, backend: str, server: str) -> str:
         """The command of HAProxy."""
@@ -113,12 +101,10 @@ class MemoryBalancer(Port):
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
         """Set the weight. Raises Refused or Unclear if the world is set to fail."""
 
-        def apply(balancer: Balancer) -> None:
-            balancer.weights[backend, server] = weight
-
         if not 0 <= weight <= 256:
             raise Refused("Absolute weight can only be between 0 and 256 inclusive.")
-        self._change(self.weight_command(backend, server, weight), backend, server, apply)
+        command = self.weight_command(backend, server, weight)
+        self._change(command, backend, server, lambda state: state.weights.update({(backend, server): weight}))
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
         """The command of HAProxy."""

@@ -4,12 +4,10 @@ import re
 from collections.abc import Container, Iterator, Mapping, Sequence
 from pathlib import PurePosixPath
 
-from console.api import Files, WrittenBalancer, WrittenFrontend, WrittenServer, parse_digits, split
+from console.api import CONFIG_LIMIT_BYTES, Files, WrittenBalancer, WrittenFrontend, WrittenServer, parse_digits, split
 
 from .upstreams import DEFAULT_PORT, INCLUDES_DEEP, ParseError, ServerLine, Statement, statements, upstreams_of
 
-LIMIT_BYTES = 4 * 2**20
-"""Of all files together."""
 EXACT_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]*")
 """Not `_`, a wildcard, a regular expression or a variable."""
 
@@ -87,8 +85,8 @@ def _skipped(texts: Mapping[str, str], upstreams: Container[str]) -> Iterator[st
 
 async def _collect(path: str, folder: PurePosixPath, files: Files, texts: dict[str, str], deep: int) -> None:
     texts[path] = await files.read(path)
-    if sum(map(len, texts.values())) > LIMIT_BYTES:
-        raise ValueError(f"{path} and the files before it are larger than {LIMIT_BYTES // 1024} KiB together")
+    if sum(map(len, texts.values())) > CONFIG_LIMIT_BYTES:
+        raise ValueError(f"{path} and the files before it are larger than {CONFIG_LIMIT_BYTES // 1024} KiB together")
     for statement in statements(path, texts[path]):
         if statement.name == "include" and len(statement.words) > 1 and deep < INCLUDES_DEEP:
             for included in await files.matching(str(folder / statement.words[1][0])):

@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from console.api import MALFORMED, Completed, Immutable, OldWorkers, Shell, parse_digits, split
 from plugins._shared.host.processes import ProcessesUnknown, count_connections, list_processes
 
+from .upstreams import DEFAULT_PORT
+
 TICKS_S = 100
 """Clock ticks per second in /proc: the same on every Linux machine."""
 WORKER = "nginx: worker process"
@@ -15,7 +17,6 @@ SLACK_S = 2.0
 """The boot time in /proc is in whole seconds: a file that was changed this soon after a start counts as loaded."""
 PROGRAM = "nginx|openresty|tengine"
 """Matches the name of its processes."""
-DEFAULT_PORT = 80
 
 
 class NotSeen(Exception):

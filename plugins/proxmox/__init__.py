@@ -22,16 +22,24 @@ VERBS: Mapping[Verb, str] = {"start": "start", "stop": "shutdown"}
 SIZED = ("memory", "cores", "sockets", "vcpus")
 
 
-class ProxmoxService:
+class _GuestPort:
+    def __init__(self, settings: Machine, context: Context) -> None:
+        self._guest = Guest(settings)
+        self._task_deadline_s = settings.task_deadline_s
+        self._node = context.name
+
+    async def permissions(self, use: Use) -> tuple[Permission, ...]:
+        return self._guest.permissions(use)
+
+    async def close(self) -> None:
+        await self._guest.close()
+
+
+class ProxmoxService(_GuestPort):
     """Starts and shuts down one virtual machine, without ever forcing it off."""
 
     class Settings(Machine, kw_only=True, forbid_unknown_fields=True):
         """The `service` table of a node."""
-
-    def __init__(self, settings: Settings, context: Context) -> None:
-        self._guest = Guest(settings)
-        self._task_deadline_s = settings.task_deadline_s
-        self._node = context.name
 
     async def look(self) -> ServiceView:
         """The state of the virtual machine."""
@@ -64,19 +72,11 @@ class ProxmoxService:
         """The request, without its credentials."""
         return self._guest.command("status", VERBS[verb], form=self._form(verb))
 
-    async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        """The role of the API token on this machine."""
-        return self._guest.permissions(use)
-
-    async def close(self) -> None:
-        """Close the connections."""
-        await self._guest.close()
-
     def _form(self, verb: Verb) -> dict[str, str]:
         return {"timeout": f"{self._task_deadline_s:.0f}", "forceStop": "0"} if verb == "stop" else {}
 
 
-class ProxmoxSize:
+class ProxmoxSize(_GuestPort):
     """The memory and the CPUs of one virtual machine."""
 
     class Settings(Machine, kw_only=True, forbid_unknown_fields=True):
@@ -87,8 +87,7 @@ class ProxmoxSize:
         more CPUs than its current sockets times cores."""
 
     def __init__(self, settings: Settings, context: Context) -> None:
-        self._guest = Guest(settings)
-        self._node = context.name
+        super().__init__(settings, context)
         self._may_live = settings.live
         self._config: Mapping[str, Any] = {}
         self._status: Mapping[str, Any] = {}
@@ -131,14 +130,6 @@ class ProxmoxSize:
     def resize_command(self, size: Size) -> str:
         """The request, without its credentials. Raises Refused for values that a machine does not have."""
         return self._guest.command("config", form=self._form(size))
-
-    async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        """The role of the API token on this machine."""
-        return self._guest.permissions(use)
-
-    async def close(self) -> None:
-        """Close the connections."""
-        await self._guest.close()
 
     async def _read(self) -> Mapping[str, Any]:
         """Read the configuration and the status, and return the status. Raises Unfit."""

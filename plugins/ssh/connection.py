@@ -10,7 +10,7 @@ from typing import cast
 from console.api import Completed, ShellError
 from plugins._shared.host.output import text_of
 
-from .client import Client
+from .keys import Client
 from .library import asyncssh
 from .problems import connect_problem, jump_problem, socket_problem
 from .target import CONNECT_TIMEOUT_S, ConnectionSettings, Target, target

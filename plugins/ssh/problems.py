@@ -4,8 +4,7 @@ import socket
 
 from console.api import ShellError
 
-from .client import Client
-from .keys import short
+from .keys import Client, short
 from .known_hosts import Known
 from .library import asyncssh
 from .target import ConnectionSettings, Target

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from console.api import HostKey, Refused, ShellError
 
-from .client import Client
+from .keys import Client
 from .library import asyncssh
 from .problems import connect_problem, forget, jump_problem
 from .target import ConnectionSettings, Target, target

@@ -16,8 +16,8 @@ import pytest
 
 from console import lab as labs
 from console.cluster.snapshot import Health
-from console.contract import within
 from console.contract.balancer_subject import BalancerSubject
+from console.contract.behaviour import within
 from console.lab import programs
 from console.lab.downloads import UnavailableError
 from console.ports.config.clusterfile import ClusterFile

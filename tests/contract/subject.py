@@ -7,7 +7,7 @@ from typing import Any, Generic, Literal, TypeVar
 
 import pytest
 
-from console.contract import Behaviour, BehaviourResult, Outcome, Suite, run
+from console.contract.behaviour import Behaviour, BehaviourResult, Outcome, Suite, run
 
 Subject = TypeVar("Subject")
 StandsFor = Literal["real", "replayed", "memory"]

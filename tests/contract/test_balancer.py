@@ -7,9 +7,9 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from console.contract import Behaviour, BehaviourResult, run
 from console.contract.balancer import BALANCER, sessions_can_be_ended
 from console.contract.balancer_subject import BalancerSubject
+from console.contract.behaviour import Behaviour, BehaviourResult, run
 from tests.contract.balancers import SUBJECTS, as_it_was, memory
 from tests.contract.subject import Held, held_to
 

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Callable
 
 import pytest
 
-from console.contract import Behaviour
+from console.contract.behaviour import Behaviour
 from console.contract.health import HEALTH, HealthSubject
 from console.contract.host import FACTS, SHELL, FactsSubject, ShellSubject
 from tests.contract import hosts

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Callable
 
 import pytest
 
-from console.contract import Behaviour
+from console.contract.behaviour import Behaviour
 from console.contract.node import SERVICE, SIZE, ServiceSubject, SizeSubject
 from tests.contract.nodes import SUBJECTS
 from tests.contract.subject import Held, held_to, of, opened

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Callable
 
 import pytest
 
-from console.contract import Behaviour
+from console.contract.behaviour import Behaviour
 from console.contract.lease import LEASE, LeaseSubject
 from console.contract.replica_set import REPLICA_SET, ReplicaSetSubject
 from tests.contract.sets import SUBJECTS, Subjects

@@ -11,7 +11,7 @@ import pytest
 
 from console.change.model.events import Outcome
 from console.cluster.snapshot import Admin, Health
-from console.contract import within
+from console.contract.behaviour import within
 from console.lab import programs
 from console.session import Session
 from tests.contract.balancers import answering

@@ -16,7 +16,7 @@ import pytest
 from console.change.engine.run import Confirmation, Run
 from console.change.model.events import Outcome
 from console.cluster.snapshot import Admin, Health, PoolMember
-from console.contract import within
+from console.contract.behaviour import within
 from console.lab import programs
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled

@@ -6,7 +6,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from console.contract import Behaviour, BehaviourResult, run
+from console.contract.behaviour import Behaviour, BehaviourResult, run
 from console.contract.node import SERVICE, ServiceSubject
 from console.ports.plugins import Context, Plugins, bundled
 from console.ports.protocols import Completed

@@ -16,7 +16,7 @@ from console.change.engine.run import Confirmation, Run
 from console.change.model.events import Outcome
 from console.change.pools import session_wait
 from console.cluster.snapshot import Admin, Health
-from console.contract import within
+from console.contract.behaviour import within
 from console.ports.plugins import Context
 from console.ports.protocols import Completed
 from console.session import Session

@@ -16,8 +16,7 @@ from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_DOCUMENT, Mistake, settings, shared
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
-from console.contract import BehaviourResult
-from console.contract.behaviour import outcomes
+from console.contract.behaviour import BehaviourResult, outcomes
 from console.contract.trials import Trial, trials
 from console.ports.capabilities import capabilities
 from console.ports.config.clusterfile import ClusterFile

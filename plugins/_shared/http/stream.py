@@ -1,6 +1,7 @@
-"""One HTTP request over a connection of its own: ten times cheaper than with an HTTP library.
+"""One HTTP request over a connection of its own: a reused one would hide that a server refuses new clients.
 
-Health checks need no more than this. A reused connection would hide that a server refuses new clients.
+h11 is not used, because it rejects imprecise answers, such as chunks with LF alone or a repeated Transfer-Encoding,
+and such a server would be reported as down. The tests list these answers.
 """
 
 import re
@@ -69,15 +70,19 @@ async def _answer(reader: StreamReader, read: bool, limit_bytes: int) -> Answer:
 
 
 async def _headers(reader: StreamReader) -> dict[str, str]:
-    """By lower-case name; the values of a repeated one are joined. Raises ValueError."""
+    """By lower-case name; different values of a repeated one are joined. Raises ValueError."""
     headers: dict[str, str] = {}
+    name = ""
     for _ in range(HEADERS_MOST):
         if not (line := await _line(reader)):
             return headers
+        if name and line.startswith((b" ", b"\t")):  # continues the previous line
+            headers[name] += f" {line.strip().decode('latin-1')}"
+            continue
         if (found := HEADER.fullmatch(line)) is None:
             raise ValueError
         name, value = found[1].decode("ascii").lower(), found[2].strip().decode("latin-1")
-        headers[name] = f"{headers[name]}, {value}" if name in headers else value
+        headers[name] = f"{headers[name]}, {value}" if headers.get(name, value) != value else value
     raise ValueError
 
 

@@ -9,7 +9,7 @@ import httpx
 import pytest
 
 from console.cluster.snapshot import Admin, Health
-from console.contract import within
+from console.contract.behaviour import within
 from console.ports.plugins import Context
 from console.ports.protocols import Completed, Refused, Unclear
 from plugins._shared.host.local import LocalShell

@@ -37,9 +37,29 @@ async def test_every_form_of_an_answer_is_read(sent: bytes, status: int, body: b
 
 
 @pytest.mark.parametrize(
+    "rest",
+    [
+        b"A: folded\r\n value\r\n\r\nok",
+        b"Content-Length: 2\r\nContent-Length: 2\r\n\r\nok",
+        # h11 0.16 rejects all of the following.
+        b"Transfer-Encoding: chunked\r\n\n2\nok\n0\n\n",
+        b"Transfer-Encoding: chunked\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n",
+        b"Transfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n",
+        b"Transfer-Encoding: chunked\r\n\r\n2 ;a\r\nok\r\n0\r\n\r\n",
+        b"Transfer-Encoding: chunked\r\nContent-Length: -1\r\n\r\n2\r\nok\r\n0\r\n\r\n",
+        b"Transfer-Encoding: identity\r\n\r\nok",
+        b"Server: a\0\r\n\r\nok",
+    ],
+)
+async def test_an_imprecise_answer_is_read(rest: bytes) -> None:
+    assert await said(b"HTTP/1.1 200 OK\r\n" + rest) == (200, b"ok")
+
+
+@pytest.mark.parametrize(
     ("sent", "reason"),
     [
         (b"", "empty answer"),
+        (b"HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nok", "not an HTTP answer"),
         (b"SSH-2.0-OpenSSH\r\n", "not an HTTP answer"),
         (b"HTTP/1.1 200 OK\r\n", "not an HTTP answer"),
         (b"HTTP/1.1 200 OK\r\nno header\r\n\r\n", "not an HTTP answer"),

@@ -10,7 +10,7 @@ import msgspec
 import pytest
 
 from console.cluster.snapshot import Admin, Health, Size
-from console.contract import within
+from console.contract.behaviour import within
 from console.lab import programs
 from console.ports.plugins import Context
 from console.ports.protocols import Completed, LineChange, Permission, ShellError, Use

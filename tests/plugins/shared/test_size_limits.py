@@ -10,7 +10,7 @@ import pytest
 from msgspec.structs import replace
 
 from console.cluster.snapshot import Admin, Health
-from console.contract import within
+from console.contract.behaviour import within
 from console.ports.config.files import LocalFiles, RemoteFiles
 from console.ports.inspection import logs
 from console.ports.plugins import Context

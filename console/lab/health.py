@@ -4,7 +4,8 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from console.lab import balancer, replica_set
+from console.lab import control as balancer
+from console.lab import replica_set
 from console.lab.error import LabError
 from console.lab.layout import Layout, Node, of_role
 from console.lab.record import load
