@@ -9,8 +9,8 @@ The front ends read snapshots of the cluster and events of a running change.
 - `console.session`: one cluster as a front end uses it.
 - `console.cli` and `console.tui`: the two front ends. Only `tui` imports textual.
 - `console.lab`: a real cluster on this machine for demos, rehearsals and tests.
-- `console.api`: what third-party plugins import.
-- `plugins`: bundled plugins. They implement the same protocols, and also use internal helpers.
+- `console.api`: what plugins import.
+- `plugins`: bundled plugins. They use the same API as third-party plugins.
 """
 
 __version__ = "0.2.0"

@@ -43,7 +43,6 @@ class CommandService:
         self._settings = settings
 
     async def look(self) -> api.ServiceView:
-        """The state, from the first word that the command prints."""
         try:
             word = (await _printed(self._commands, self._settings.state)).split()[0].lower()
             declared = [argv for argv in (self._settings.stop, self._settings.start) if argv]
@@ -55,26 +54,21 @@ class CommandService:
         return api.ServiceView(node=self._node, state=state, reason=reason, forbidden=forbidden)
 
     async def turn(self, verb: api.Verb) -> None:
-        """Run the command. Raises Refused with its error, or Unclear."""
         await self._commands.change(self._declared(verb))
 
     def command(self, verb: api.Verb) -> str:
-        """The command as typed on the node. Raises Refused if it is not configured."""
         return self._commands.line(self._declared(verb))
 
     async def log(self, lines: int) -> str:
-        """The output of the `logs` command. Raises ShellError with the fix."""
         if not self._settings.logs:
             mend = 'add `logs = ["tail", "-n", "{lines}", "/path/of/its.log"]`'
             raise api.ShellError(f"the service table of {self._node} has no `logs`: {mend}")
         return (await self._commands.log(self._log_words(lines))).stdout
 
     def log_command(self, lines: int) -> str:
-        """The command as typed on the node; empty if it is not configured."""
         return shlex.join(self._log_words(lines))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        """To run the commands for start and stop with sudo."""
         declared = [] if use is api.Use.READ_ONLY else [self._settings.stop, self._settings.start]
         return await self._commands.permissions([Needed(argv) for argv in declared if argv])
 
@@ -108,7 +102,6 @@ class CommandSize:
         deadline_s: float = 60.0
 
         def __post_init__(self) -> None:
-            """Raises ValueError for an unknown field."""
             for name in (name for word in self.set for name in FIELD.findall(word)):
                 if name not in FIELDS:
                     raise ValueError(f"set: unknown field {{{name}}}; expected one of {', '.join(FIELDS)}")
@@ -119,7 +112,6 @@ class CommandSize:
         self._settings = settings
 
     async def look(self) -> api.SizeView:
-        """The size, from the output of the command."""
         try:
             values = _parsed(await _printed(self._commands, self._settings.read))
             sized = _size(values)
@@ -136,15 +128,12 @@ class CommandSize:
         )
 
     async def resize(self, size: api.Size) -> None:
-        """Run the command. Raises Refused with its error, or Unclear."""
         await self._commands.change(self._filled(size))
 
     def resize_command(self, size: api.Size) -> str:
-        """The command as typed on the node. Raises Refused if it is not configured."""
         return self._commands.line(self._filled(size))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        """To run the command for any size with sudo."""
         if use is not api.Use.ADMINISTRATOR or not self._settings.set:
             return ()
         words = ("[0-9.]*".join(map(literal, re.split(r"{[a-z_]*}", word))) for word in self._settings.set[1:])

@@ -33,7 +33,6 @@ class Where(Connection, kw_only=True, forbid_unknown_fields=True):
     deadline_s: float = 2.0
 
     def __post_init__(self) -> None:
-        """Raises ValueError for an invalid port, path or deadline."""
         super().__post_init__()
         if self.port and not 0 < self.port < 65536:
             raise ValueError("port: expected a number from 1 to 65535")
@@ -112,7 +111,6 @@ class HTTP:
         """Parameters that are added to the query of `path`, with their values as they are written in a URL."""
 
         def __post_init__(self) -> None:
-            """Raises ValueError for an invalid setting."""
             super().__post_init__()
             accepted(self.expect_status)
 
@@ -126,15 +124,12 @@ class HTTP:
         self._hidden = (*api.find_query_secrets(f"{settings.path}&{self._query}", SHORTEST_TOKEN), *secrets.values())
 
     async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
-        """The raw answer."""
-
         async def ask(address: str, port: int | None) -> Answer:
             return await self._requests.answer("GET", address, port, accept="*/*", query=self._query)
 
         return (await raw_answer(self._lines, node, f"GET {self._settings.path}", ask, self._hidden),)
 
     async def look(self, server: str, address: str, port: int | None) -> api.HealthView:
-        """The health from one answer within the deadline."""
         wanted = self._settings.expect
         began_s = time.monotonic()
         try:
@@ -150,7 +145,6 @@ class HTTP:
         return api.HealthView(server=server, health=api.Health.UP, latency_ms=(time.monotonic() - began_s) * 1000)
 
     async def close(self) -> None:
-        """Close the connections."""
         await self._requests.close()
 
 

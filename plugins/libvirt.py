@@ -37,7 +37,6 @@ class _Domain(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     deadline_s: float = 60.0
 
     def __post_init__(self) -> None:
-        """Raises ValueError for an invalid name."""
         if not self.domain or self.domain.startswith("-"):
             raise ValueError(f"domain {self.domain!r}: expected the name of a virtual machine")
 
@@ -75,7 +74,6 @@ class LibvirtService:
         self._node = context.name
 
     async def look(self) -> api.ServiceView:
-        """The state, with the reason from libvirt."""
         try:
             said = await self._virsh.ask("domstate", "--reason")
             forbidden = await self._virsh.commands.forbidden([self._words("stop"), self._words("start")])
@@ -88,7 +86,6 @@ class LibvirtService:
         )
 
     async def turn(self, verb: api.Verb) -> None:
-        """Start or shut down, and return when it is finished. Raises Refused with the error of libvirt, or Unclear."""
         until_s = time.monotonic() + self._virsh.deadline_s
         wanted = api.ServiceState.RUNNING if verb == "start" else api.ServiceState.STOPPED
         try:
@@ -104,11 +101,9 @@ class LibvirtService:
             raise api.Unclear(f"{self._virsh.name}: {problem}") from None
 
     def command(self, verb: api.Verb) -> str:
-        """The command as typed on the hypervisor."""
         return self._virsh.commands.line(self._words(verb))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        """To read, start and shut down the machine with sudo."""
         reads = [self._virsh.words("domstate", "--reason"), self._virsh.words("domstate")]
         changes = [] if use is api.Use.READ_ONLY else [self._words("stop"), self._words("start")]
         return await self._virsh.commands.permissions([Needed(argv) for argv in (*reads, *changes)])
@@ -161,16 +156,13 @@ class LibvirtSize:
         )
 
     async def resize(self, size: api.Size) -> None:
-        """Run the commands in order until one fails. Raises Refused with the error of libvirt, or Unclear."""
         for words in self._words(size):
             await self._virsh.commands.change(words)
 
     def resize_command(self, size: api.Size) -> str:
-        """The commands as typed on the hypervisor. Raises Refused for values that a machine does not have."""
         return "\n".join(self._virsh.commands.line(words) for words in self._words(size))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        """To read the machine, and to set any size, with sudo."""
         needed = [Needed(self._virsh.words(verb)) for verb in ("dominfo", "vcpucount", "dommemstat")]
         if use is api.Use.ADMINISTRATOR:
             size = example((await self.look()).size)

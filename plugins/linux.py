@@ -61,7 +61,6 @@ class Linux:
         deadline_s: float = 5.0
 
         def __post_init__(self) -> None:
-            """Raises ValueError for an invalid deadline."""
             if self.deadline_s <= 0:
                 raise ValueError("deadline_s must be more than 0")
 
@@ -71,7 +70,6 @@ class Linux:
         self._usages: dict[str, Usage] = {}
 
     async def look(self, node: str, shell: Shell) -> HostView:
-        """Read the host once within the deadline."""
         try:
             async with asyncio.timeout(self._deadline_s):
                 completed = await shell.run(COMMAND, timeout_s=self._deadline_s)
@@ -97,7 +95,6 @@ class Linux:
         return None if any(time.includes(other) for other in others) else usage.cpus
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        """The output of the command."""
         title = f"{shlex.join(COMMAND)}  on {node}"
         shells, host = self._context.shells, self._context.hosts.get(node)
         if shells is None or host is None:
@@ -159,7 +156,6 @@ def cpu_time(text: str) -> CpuTime | None:
 
 
 def _whole(text: str) -> int:
-    """Raises ValueError."""
     if (found := parse_digits(text)) is None:
         raise ValueError(f"{text[:SHOWN_CHARACTERS]!r} is not a number")
     return found

@@ -52,7 +52,6 @@ class Passwork:
         self._requests = Requests(settings)
 
     async def look(self, server: str, address: str, port: int | None) -> HealthView:
-        """The health from one answer within the deadline."""
         began_s, said = time.monotonic(), None
         try:
             answer = await self._answer(address, port)
@@ -66,17 +65,14 @@ class Passwork:
         return HealthView(server=server, health=Health.UP, latency_ms=latency_ms, database=said)
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        """The raw answer, without the token."""
         token = self._settings.token.reveal()
         request = f"{self._settings.method} {self._settings.path}"
         return (await raw_answer(self._lines, node, request, self._answer, (token, quote(token, safe=""))),)
 
     async def close(self) -> None:
-        """Close the connections."""
         await self._requests.close()
 
     def sizing(self) -> Sizing:
-        """The vendor's table."""
         return SIZING
 
     async def _answer(self, address: str, port: int | None) -> Answer:

@@ -39,7 +39,6 @@ class URLProbe:
         self._requests = Requests(where)
 
     async def look(self) -> ProbeReply:
-        """Send one GET request."""
         began_s = time.monotonic()
         try:
             answer = await self._requests.answer(

@@ -56,7 +56,6 @@ class Syslog:
         deadline_s: float = 3.0
 
         def __post_init__(self) -> None:
-            """Raises ValueError for an invalid address, facility or size."""
             if self.most_bytes and self.most_bytes < LEAST_BYTES:
                 raise ValueError(f"most_bytes: expected at least {LEAST_BYTES}")
             if _kind(self.address) not in MESSAGE_BYTES:
@@ -69,7 +68,6 @@ class Syslog:
         self._settings = settings
 
     async def keep(self, records: Sequence[CopiedRecord]) -> None:
-        """Send the records. Raises NotKept if the connection fails; nothing is read back."""
         try:
             await asyncio.to_thread(self._send, records)
         except (OSError, ValueError) as error:  # ValueError: an invalid host name or port
@@ -137,7 +135,6 @@ def _header(record: CopiedRecord, kind: str, facility: str) -> str:
 
 
 def _connected(address: str, deadline_s: float) -> socket.socket:
-    """Raises OSError."""
     kind, place = _kind(address), urlsplit(address)
     if kind == "tcp":
         return socket.create_connection((place.hostname or "", place.port or PORT), timeout=deadline_s)

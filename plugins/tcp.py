@@ -20,7 +20,6 @@ class TCP:
         deadline_s: float = 2.0
 
         def __post_init__(self) -> None:
-            """Raises ValueError for an invalid port or deadline."""
             if not 0 < self.port < 65536:
                 raise ValueError(f"port {self.port} is not between 1 and 65535")
             if self.deadline_s <= 0:
@@ -30,7 +29,6 @@ class TCP:
         self._settings = settings
 
     async def look(self, server: str, address: str, port: int | None) -> HealthView:
-        """Open one connection, and close it immediately."""
         began_s = time.monotonic()
         try:
             async with asyncio.timeout(self._settings.deadline_s):

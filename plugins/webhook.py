@@ -35,7 +35,6 @@ class Webhook:
         self._client = Client(settings, settings.scheme, headers={"Content-Type": CONTENT_TYPE, **token})
 
     async def keep(self, records: Sequence[CopiedRecord]) -> None:
-        """Send one request per record, in order. Raises NotKept or Forked."""
         for record in records:
             try:
                 answer = await self._client.answer(
@@ -49,7 +48,6 @@ class Webhook:
                 raise NotKept(f"{self._host} returned HTTP {answer.status}")
 
     async def close(self) -> None:
-        """Close the connections."""
         await self._client.close()
 
 

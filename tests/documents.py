@@ -9,6 +9,7 @@ from pathlib import Path
 
 from console.cluster.diagnoses.finding import DECLARATIONS
 from console.tui.key_table import as_declared
+from tests.api_reference import describe_api
 
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"
@@ -26,9 +27,9 @@ def list_findings() -> str:
     return "\n".join(f"## {title}\n\n{head}{''.join(rows)}" for title, rows in sorted(sections.items()))
 
 
-GENERATED: dict[str, Callable[[], str]] = {"keys": as_declared, "findings": list_findings}
+GENERATED: dict[str, Callable[[], str]] = {"api": describe_api, "keys": as_declared, "findings": list_findings}
 """By the name in the comments around a part."""
-PAGES = {"keys": DOCS / "keys.md", "findings": DOCS / "findings.md"}
+PAGES = {"api": DOCS / "plugin-api.md", "keys": DOCS / "keys.md", "findings": DOCS / "findings.md"}
 
 
 def written(name: str) -> str:

@@ -44,7 +44,7 @@ def printable(text: str) -> str:
 
 
 def parse_digits(text: str) -> int | None:
-    """The number in a text of digits 0 to 9; None for any other text, and if it has more than DIGITS_LIMIT digits."""
+    """The number in a text of digits 0 to 9; None for any other text, and if it has more than 18 digits."""
     return int(text) if len(text) <= DIGITS_LIMIT and text.isascii() and text.isdecimal() else None
 
 

@@ -48,7 +48,6 @@ class HAProxy(ServerCommands):
         deadline_s: float = 2.0
 
         def __post_init__(self) -> None:
-            """Raises ValueError for an invalid deadline."""
             if self.deadline_s <= 0:
                 raise ValueError("deadline_s must be more than 0")
 
@@ -70,7 +69,6 @@ class HAProxy(ServerCommands):
         return await self.look()
 
     async def look(self) -> BalancerView:
-        """All backends and servers, or the reason why they cannot be read."""
         try:
             process, rows, states = await self._read()
             self._stop.note_answer()
@@ -107,7 +105,6 @@ class HAProxy(ServerCommands):
             return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
 
     async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
-        """The workers from before a reload, from the processes of its host."""
         try:
             current = parse_info(await self._runtime.ask("show info", self._runtime.deadline()))
         except (NotReached, NotAnswered, ParseError) as problem:
@@ -115,11 +112,9 @@ class HAProxy(ServerCommands):
         return await read_old_workers(self._host_shell, current, addresses, self._settings.deadline_s)
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        """The three answers with the state of the process."""
         return await documents(self._runtime)
 
     async def write_lines(self, changes: Sequence[LineChange]) -> None:
-        """Write lines to haproxy.cfg if HAProxy accepts the new file; no reload. Raises Refused or Unclear."""
         try:
             await self._written.file.write(changes)
         finally:
@@ -127,7 +122,6 @@ class HAProxy(ServerCommands):
             self._written.outdated = True
 
     def write_lines_command(self, changes: Sequence[LineChange]) -> str:
-        """The changed lines and the check command. Raises Refused if there is no file to write."""
         return self._written.file.command(changes)
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:

@@ -74,7 +74,7 @@ def number(row: Row, column: str) -> int | None:
 
 
 def parse_info(answer: str) -> Process:
-    """Raises ParseError."""
+    """The process in the answer to `show info`. Raises ParseError."""
     fields = {key: value.strip() for key, _, value in (line.partition(":") for line in answer.splitlines())}
     process_id, uptime_s = number(fields, "Pid"), number(fields, "Uptime_sec")
     if process_id is None or uptime_s is None:

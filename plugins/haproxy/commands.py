@@ -26,11 +26,9 @@ class ServerCommands:
         self._pools: Mapping[str, Backend] = {}
 
     async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
-        """Idempotent. Raises Refused or Unclear."""
         await self._change(self.admin_command(backend, server, admin))
 
     def admin_command(self, backend: str, server: str, admin: Admin) -> str:
-        """The command as sent to the socket. Raises Refused for an invalid name."""
         place = f"{safe_name(backend)}/{safe_name(server)}"
         change = f"set server {place} state {admin.value}"
         if not self._has_agent(backend, server):
@@ -39,30 +37,24 @@ class ServerCommands:
         return f"{change}; enable agent {place}" if admin is Admin.READY else f"disable agent {place}; {change}"
 
     async def end_sessions(self, backend: str, server: str) -> None:
-        """Close the sessions of a server; requests in flight fail. Raises Refused or Unclear."""
         await self._change(self.end_sessions_command(backend, server))
 
     def end_sessions_command(self, backend: str, server: str) -> str:
-        """The command as sent to the socket. Raises Refused for an invalid name."""
         return f"shutdown sessions server {safe_name(backend)}/{safe_name(server)}"
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
-        """Add a server in maintenance. Raises Refused or Unclear."""
         command = self.add_server_command(backend, server, address=address, weight=weight, options=options)
         await self._change(command, "New server registered.")
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        """The command as sent to the socket. Raises Refused for invalid names or parameters."""
         place = f"{safe_name(backend)}/{safe_name(server)}"
         words = ["add server", place, safe_address(address), *safe_words(options), f"weight {weight}"]
         return self._allowed(" ".join(words))
 
     async def enable_check(self, backend: str, server: str) -> None:
-        """Idempotent. Raises Refused or Unclear."""
         await self._change(self.enable_check_command(backend, server))
 
     def enable_check_command(self, backend: str, server: str) -> str:
-        """The command as sent to the socket. Raises Refused for an invalid name."""
         return f"enable health {safe_name(backend)}/{safe_name(server)}"
 
     async def delete_server(self, backend: str, server: str) -> None:
@@ -78,15 +70,12 @@ class ServerCommands:
             await asyncio.sleep(DELETE_EVERY_S)
 
     def delete_server_command(self, backend: str, server: str) -> str:
-        """The command as sent to the socket. Raises Refused for an invalid name."""
         return self._allowed(f"del server {safe_name(backend)}/{safe_name(server)}")
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
-        """Idempotent. Raises Refused or Unclear."""
         await self._change(self.weight_command(backend, server, weight))
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
-        """The command as sent to the socket. Raises Refused for an invalid name."""
         # Never in percent: that silently rounds a small weight down to 0.
         return f"set server {safe_name(backend)}/{safe_name(server)} weight {weight}"
 

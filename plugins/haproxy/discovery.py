@@ -54,12 +54,10 @@ class WrittenConfig:
 
     @staticmethod
     async def read(path: str, files: api.Files) -> api.WrittenBalancer:
-        """The socket, backends, servers and health checks. Raises Unread, or ValueError for any other file."""
         return await WrittenConfig.read_all((path,), files)
 
     @staticmethod
     async def read_all(paths: Sequence[str], files: api.Files) -> api.WrittenBalancer:
-        """The same for several files or directories of one load balancer."""
         variables, lines, parts, size = Variables(), list[Line](), list[str](), 0
         for path in paths:
             for part in sorted(await files.matching(f"{path.rstrip('/')}/*.cfg")) or [path]:

@@ -38,7 +38,6 @@ class DataPlane:
         self._changing = asyncio.Lock()
 
     async def look(self) -> BalancerView:
-        """All backends and their servers, or the reason why they cannot be read."""
         try:
             itself = _info(await self._get("runtime", "info"))
             answer = await self._get("stats", "native")
@@ -80,10 +79,7 @@ class DataPlane:
         return OldWorkers(problem="the API does not report old workers", reloaded_s=(await self.look()).uptime_s or 0)
 
     async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
-        """Set the state; maintenance is also written to the configuration, which has no drain.
-
-        Idempotent. Raises Refused or Unclear.
-        """
+        """Set the state; maintenance is also written to the configuration, which has no drain."""
         async with self._changing:
             written = await self._written(backend, server)
             if written is not None and admin is not Admin.DRAIN:
@@ -116,17 +112,13 @@ class DataPlane:
         return self._command("PUT", "runtime", backend, server, {"weight": _safe_weight(weight)})
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
-        """Add a server in maintenance and without a health check; HAProxy is reloaded if necessary.
-
-        Raises Refused or Unclear.
-        """
+        """Add a server in maintenance and without a health check; HAProxy is reloaded if necessary."""
         body = server_of(safe_name(server), safe_address(address), _safe_weight(weight), options)
         async with self._changing:
             await self._configure("POST", "backends", safe_name(backend), "servers", body=body)
             await self._until(lambda view: (backend, server) in _places(view), f"{server} was not added")
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        """The request. Raises Refused for invalid options."""
         body = server_of(safe_name(server), safe_address(address), _safe_weight(weight), options)
         path = (*HAPROXY, "configuration", "backends", safe_name(backend), "servers")
         return self._api.command("POST", *path, body=body)
@@ -150,10 +142,6 @@ class DataPlane:
         return self._command("PUT", "configuration", backend, server, {"check": "enabled"})
 
     async def delete_server(self, backend: str, server: str) -> None:
-        """Delete a server in maintenance after its last connection has ended; idempotent.
-
-        Raises Refused or Unclear.
-        """
         async with self._changing:
             until_s = time.monotonic() + SETTLES_S
             while (entry := await self._entry(backend, safe_name(server))) is not None:
@@ -176,16 +164,13 @@ class DataPlane:
         return self._command("DELETE", "configuration", backend, server, None)
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        """Any user of the API: it has no lower rights."""
         note = "Needs a user of the Data Plane API. Each of them may change everything: there are no read-only users."
         return (Permission(where=f"dataplaneapi.yml of {self._name}", note=note),)
 
     async def close(self) -> None:
-        """Close the connections."""
         await self._api.close()
 
     async def _section(self, name: str, stats: Mapping[str, Document]) -> Section:
-        """Raises Unfit."""
         written = await self._get("configuration", "backends", name, "servers")
         running = await self._get("runtime", "backends", name, "servers")
         conf = await self._get("configuration", "backends", name)

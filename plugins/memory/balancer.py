@@ -15,11 +15,9 @@ class MemoryHealth(Port):
     """The health check of the application servers."""
 
     async def look(self, server: str, address: str, port: int | None) -> HealthView:
-        """Read it immediately."""
         return health_view(self.world, server)
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        """The observation."""
         return self.document(health_view(self.world, node))
 
 
@@ -27,38 +25,28 @@ class MemoryBalancer(Port):
     """One load balancer of the world."""
 
     async def look(self) -> BalancerView:
-        """Read it immediately."""
         return balancer_view(self.world, self.name)
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        """The observation."""
         return self.document(balancer_view(self.world, self.name))
 
     async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
-        """Set the state; sessions continue. Raises Refused or Unclear if the world is set to fail."""
-
         command = self.admin_command(backend, server, admin)
         self._change(command, backend, server, lambda state: state.admins.update({(backend, server): admin}))
 
     def admin_command(self, backend: str, server: str, admin: Admin) -> str:
-        """The command of HAProxy. Raises Refused for a drain if the world does not support it."""
         if admin is Admin.DRAIN and self.world.balancers[self.name].bare:
             raise Refused(f"{self.name}: {NO_DRAIN}")
         return f"set server {backend}/{server} state {admin}"
 
     async def end_sessions(self, backend: str, server: str) -> None:
-        """End all sessions of a server. Raises Refused or Unclear if the world is set to fail."""
-
         command = self.end_sessions_command(backend, server)
         self._change(command, backend, server, lambda state: state.sessions.update({(backend, server): 0}))
 
     def end_sessions_command(self, backend: str, server: str) -> str:
-        """The command of HAProxy."""
         return f"shutdown sessions server {backend}/{server}"
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
-        """Add a server in maintenance. Raises Refused or Unclear if the world is set to fail."""
-
         balancer = self.world.balancers[self.name]
         exists = (
             "Already exists a server with the same name in backend." if (backend, server) in balancer.admins else ""
@@ -68,24 +56,18 @@ class MemoryBalancer(Port):
         self._tell(command, why, lambda state: state.add((backend, server), address, weight))
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        """The command of HAProxy. Raises Refused for an invalid name."""
         if not NAME.fullmatch(server):
             raise Refused(f"{server!r} is not a valid name")
         return f"add server {backend}/{server} {address} {options} weight {weight}"
 
     async def enable_check(self, backend: str, server: str) -> None:
-        """Enable the health check. Raises Refused or Unclear if the world is set to fail."""
-
         command = self.enable_check_command(backend, server)
         self._change(command, backend, server, lambda state: state.checking.add((backend, server)))
 
     def enable_check_command(self, backend: str, server: str) -> str:
-        """The command of HAProxy."""
         return f"enable health {backend}/{server}"
 
     async def delete_server(self, backend: str, server: str) -> None:
-        """Delete a server in maintenance without sessions. Raises Refused or Unclear if the world is set to fail."""
-
         balancer, place = self.world.balancers[self.name], (backend, server)
         why = ""
         if balancer.admins.get(place, Admin.MAINT) is not Admin.MAINT:
@@ -95,23 +77,18 @@ class MemoryBalancer(Port):
         self._tell(self.delete_server_command(backend, server), why, lambda state: state.delete((backend, server)))
 
     def delete_server_command(self, backend: str, server: str) -> str:
-        """The command of HAProxy."""
         return f"del server {backend}/{server}"
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
-        """Set the weight. Raises Refused or Unclear if the world is set to fail."""
-
         if not 0 <= weight <= 256:
             raise Refused("Absolute weight can only be between 0 and 256 inclusive.")
         command = self.weight_command(backend, server, weight)
         self._change(command, backend, server, lambda state: state.weights.update({(backend, server): weight}))
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
-        """The command of HAProxy."""
         return f"set server {backend}/{server} weight {weight}"
 
     async def write_lines(self, changes: Sequence[LineChange]) -> None:
-        """Make all changes or none. Raises Refused or Unclear if the world is set to fail."""
         lines = self.world.balancers[self.name].lines
         reads = [lines.get((one.backend, one.server)) for one in changes]
         moved = [now for now, one in zip(reads, changes, strict=True) if now not in (one.before, one.after)]
@@ -126,7 +103,6 @@ class MemoryBalancer(Port):
         self._tell(self.write_lines_command(changes), why or self.world.balancers[self.name].refuses_lines, apply)
 
     def write_lines_command(self, changes: Sequence[LineChange]) -> str:
-        """The changed lines."""
         return "\n".join(f"write {one.backend}/{one.server}: {one.after or 'no line'}" for one in changes)
 
     def _change(self, command: str, backend: str, server: str, apply: Callable[[Balancer], None]) -> None:

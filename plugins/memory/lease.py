@@ -44,7 +44,6 @@ class MemoryLease:
         self._own_rid = ""
 
     async def look(self) -> api.LeaseView:
-        """Read it immediately."""
         try:
             state = self._now()
         except api.Refused as problem:
@@ -66,7 +65,6 @@ class MemoryLease:
         )
 
     async def acquire(self, claim: api.Claim) -> api.LeaseState:
-        """Take the lease if it is free or expired, or if its run is known to be dead."""
         state, stood = self._now(), self._kept.state.holder
         if state.holder is None or state.holder.run in claim.takes_over:
             now = datetime.now(UTC)
@@ -77,7 +75,6 @@ class MemoryLease:
         return self._now()
 
     async def renew(self, rid: str, *, ttl_s: float, says: str, changes_set: str = "") -> api.LeaseState:
-        """Extend the lease if its request ID is unchanged."""
         state, stood = self._now(), self._kept.state.holder
         if state.rid == rid and stood:
             renewed = replace(state, holder=replace(stood, says=says))
@@ -91,7 +88,6 @@ class MemoryLease:
         return self._now()
 
     async def release(self, rid: str) -> None:
-        """Release the lease if its request ID is unchanged."""
         state, stood = self._now(), self._kept.state.holder
         if state.rid != rid or stood is None:
             return
@@ -101,35 +97,29 @@ class MemoryLease:
         self._write(replace(state, rid="", holder=None, last=stood, set_change=change), 0.0)
 
     async def hold(self, hold: api.Hold) -> None:
-        """Store it, replacing an older one."""
         self._now()
         self._kept.holds[hold.target] = hold
 
     async def bar(self, address: str, until: datetime | None) -> None:
-        """Store it, replacing an older one."""
         self._now()
         self._kept.bars.pop(address, None)
         if until is not None:
             self._kept.bars[address] = until
 
     async def ask(self, approval: api.Approval) -> None:
-        """Store it, replacing an older one."""
         self._now()
         self._kept.approvals[approval.id] = approval
 
     async def agree(self, id: str, by: str, *, agreed: bool) -> None:
-        """Store the answer to an open request for approval."""
         self._now()
         if asked := self._kept.approvals.get(id):
             self._kept.approvals[id] = replace(asked, by=by, agreed=agreed)
 
     async def forget(self, id: str) -> None:
-        """Delete it if it exists."""
         self._now()
         self._kept.approvals.pop(id, None)
 
     async def let_go(self, target: str) -> None:
-        """Delete it if it exists."""
         self._now()
         self._kept.holds.pop(target, None)
 

@@ -18,12 +18,10 @@ class MemoryService(Port):
     """The service of one node; a stopped node refuses connections."""
 
     async def look(self) -> api.ServiceView:
-        """Read it immediately."""
         stopped = self.name in self.world.stopped
         return api.ServiceView(node=self.name, state=api.ServiceState.STOPPED if stopped else api.ServiceState.RUNNING)
 
     async def turn(self, verb: api.Verb) -> None:
-        """Start or stop it. Raises Refused if the world is set to fail."""
         self.world.commands.append(f"{self.name}: {self.command(verb)}")
         await asyncio.sleep(self.world.turns_in_s)
         if verb == "start" and self.name in self.world.will_not_start:
@@ -40,11 +38,9 @@ class MemoryService(Port):
         return "\n".join(line for line in self.world.commands if line.startswith(f"{self.name}: "))
 
     def log_command(self, lines: int) -> str:
-        """The command."""
         return f"log {lines} {self.name}"
 
     def command(self, verb: api.Verb) -> str:
-        """The command of systemd."""
         return f"systemctl {verb} {self.name}"
 
 
@@ -52,18 +48,15 @@ class MemorySize(Port):
     """The size of one node."""
 
     async def look(self) -> api.SizeView:
-        """Read it immediately."""
         return api.SizeView(node=self.name, size=self._size, in_use_bytes=self.world.in_use_bytes)
 
     async def resize(self, size: api.Size) -> None:
-        """Change the size. Raises Refused if the world is set to fail; ignored sizes are still reported as success."""
         self.world.commands.append(f"{self.name}: {self.resize_command(size)}")
         if self.name in self.world.ignores_sizes:
             return
         self.world.sizes[self.name] = replace(self._size, **size.known)
 
     def resize_command(self, size: api.Size) -> str:
-        """The command."""
         return "resize " + " ".join(f"{name}={value}" for name, value in size.known.items())
 
     @property
@@ -76,11 +69,9 @@ class MemoryShell:
     """A host on which every command succeeds without effect."""
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> api.Completed:
-        """Run nothing, and report success."""
         return api.Completed(status=0, stdout="", stderr="")
 
     async def open_unix(self, path: str) -> tuple[StreamReader, StreamWriter]:
-        """Raises ShellError: there are no sockets."""
         raise api.ShellError(f"there is no socket {path} in memory")
 
 
@@ -88,7 +79,6 @@ class MemoryShells(Port):
     """The world's hosts."""
 
     def on(self, host: str) -> api.Shell:
-        """The shell of any host."""
         return MemoryShell()
 
 
@@ -96,9 +86,7 @@ class MemoryFacts(Port):
     """Reads CPUs, memory and load of the world's hosts."""
 
     async def look(self, node: str, shell: api.Shell) -> api.HostView:
-        """Read it immediately."""
         return host_view(node, self.world.boot_ids.get(node, "first"))
 
     async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
-        """The observation."""
         return self.document(await self.look(node, MemoryShell()))

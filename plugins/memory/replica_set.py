@@ -41,20 +41,16 @@ class MemoryReplicaSet(Port):
             self.world.unfollow(changed)
 
     async def look(self) -> tuple[MemberView, ...]:
-        """Read it immediately."""
         return tuple(member_view(self.world, member) for member in dict.fromkeys((*MEMBERS, *self.world.members)))
 
     @property
     def spares(self) -> tuple[str, ...]:
-        """The spare members in the cluster file."""
         return SPARES
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        """The observation of a member, by name or address."""
         return self.document(member_view(self.world, name_of(node) if ":" in node else node))
 
     async def look_at_spare(self, name: str) -> SpareView:
-        """Read it immediately."""
         return spare_view(self.world, name)
 
     async def step_down(
@@ -77,7 +73,6 @@ class MemoryReplicaSet(Port):
     def step_down_command(
         self, address: str, *, period_s: int, catch_up_s: int, follow: Sequence[tuple[str, str]] = ()
     ) -> str:
-        """The commands of MongoDB."""
         first = [
             f'db.adminCommand({{replSetSyncFrom: "{source}"}})  on {member}, unless it already does'
             for member, source in follow
@@ -110,11 +105,9 @@ class MemoryReplicaSet(Port):
         self._configure(wanted)
 
     def reconfigure_command(self, before: Lines, after: Lines) -> str:
-        """The changes of each line."""
         return f"reconfigure: {difference(before, after)}"
 
     async def force_reconfigure(self, address: str, before: Lines, after: Lines) -> None:
-        """Force a configuration on a member that answers and has no Primary."""
         here = self.world
         here.commands.append(self.force_reconfigure_command(address, before, after))
         if not here.up(name_of(address)):
@@ -128,7 +121,6 @@ class MemoryReplicaSet(Port):
             self._configure(wanted)
 
     def force_reconfigure_command(self, address: str, before: Lines, after: Lines) -> str:
-        """The changes of each line."""
         return f"force on {address}: {difference(before, after)}"
 
     async def freeze(self, address: str, seconds: int) -> None:
@@ -145,7 +137,6 @@ class MemoryReplicaSet(Port):
         self._answer(address)
 
     def freeze_command(self, address: str, seconds: int) -> str:
-        """The commands of MongoDB."""
         return f"db.adminCommand({{replSetFreeze: {seconds}}})  on {address}"
 
     def _to_do(self, before: Lines, after: Lines, *, thorough: bool = False) -> Lines:

@@ -63,7 +63,6 @@ class MongoDB(Reconfiguring):
         )
 
     async def follow(self) -> AsyncIterator[api.MemberView]:
-        """Yield the view of a member whenever it changes."""
         queue: asyncio.Queue[api.MemberView] = asyncio.Queue()
         self._queues.add(queue)
         self._begin()
@@ -88,7 +87,6 @@ class MongoDB(Reconfiguring):
         return tuple(self._watches[address].view for address in views)  # the answers of others may explain a failure
 
     def start_write_probe(self) -> None:
-        """Write from now on, if the cluster file has `write_probe = true`."""
         settings = self._settings
         if settings.write_probe and self._prober is None:
             timeout_ms = int(SOCKET_TIMEOUT_S * 1000)
@@ -104,7 +102,6 @@ class MongoDB(Reconfiguring):
 
     @property
     def spares(self) -> tuple[str, ...]:
-        """The spare members in the cluster file."""
         return self._spares.names
 
     async def look_at_spare(self, name: str) -> api.SpareView:
@@ -128,13 +125,11 @@ class MongoDB(Reconfiguring):
         )
 
     def explained(self, line: str) -> api.LogRecord | None:
-        """The record in a line of mongod's log."""
         return log_record(line)
 
     async def step_down(
         self, address: str, *, period_s: int, catch_up_s: int, term: int, follow: Sequence[tuple[str, str]] = ()
     ) -> None:
-        """Step down the Primary of this term, never by force. Raises Refused or Unclear."""
         async with AsyncExitStack() as clients:
 
             async def of(member: str, deadline_s: float = self._settings.deadline_s) -> Client:
@@ -152,11 +147,9 @@ class MongoDB(Reconfiguring):
     def step_down_command(
         self, address: str, *, period_s: int, catch_up_s: int, follow: Sequence[tuple[str, str]] = ()
     ) -> str:
-        """The commands, as typed into the MongoDB shell."""
         return commands(address, period_s, catch_up_s, follow)
 
     async def close(self) -> None:
-        """Stop all tasks and close all clients."""
         self._closing.set()
         if self._prober:
             await self._prober.close()
@@ -238,12 +231,10 @@ class MongoDB(Reconfiguring):
                     await self._closing.wait()
 
     async def rights(self) -> tuple[api.Right, ...]:
-        """The rights of the monitoring user and the operator's user, read from any member that answers."""
         self._begin()
         return await self._users.rights()
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        """The roles and users for this use; none are needed without access control."""
         self._begin()
         logins = self._users.monitor_login, self._users.operator_login
         await asyncio.gather(*map(self._users.locate, logins))

@@ -44,7 +44,6 @@ class MongoCopy:
         deadline_s: float = 4.0
 
         def __post_init__(self) -> None:
-            """Raises ValueError for an invalid URI or login."""
             try:
                 found = uris.read(self.uri)
             except ValueError as error:
@@ -67,7 +66,6 @@ class MongoCopy:
         self._login = login.with_fallback(uri.database, self._options)
 
     async def keep(self, records: Sequence[CopiedRecord]) -> None:
-        """Insert the records in order, and compare those that already exist. Raises NotKept or Forked."""
         try:
             where = await self._open_collection()
             for record in records:
@@ -81,7 +79,6 @@ class MongoCopy:
             raise NotKept(_problem(error, self._settings)) from None
 
     async def head(self, journal_id: str) -> tuple[int, str] | None:
-        """The newest record, by `seq`. Raises NotKept."""
         of_it = {"_id": {"$gte": f"{journal_id}:", "$lt": f"{journal_id};"}}  # `;` is the character after `:`
         try:
             collection = await self._open_collection()
@@ -91,7 +88,6 @@ class MongoCopy:
         return (int(found["seq"]), str(found["hash"])) if found else None
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        """The role and user for the collection; none without a login, or if nothing is recorded."""
         if use is Use.READ_ONLY or not self._login.exists(self._options):
             return ()
         with suppress(*CALL_ERRORS):  # a user that does not exist yet is created in `admin`
@@ -99,7 +95,6 @@ class MongoCopy:
         return (copying(self._login, self._options, self._settings.database, self._settings.collection),)
 
     async def close(self) -> None:
-        """Close the client."""
         if self._made:
             await self._made.close()
 

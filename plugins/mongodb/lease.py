@@ -102,7 +102,6 @@ class MongoLease:
             return LeaseView(health=Health.UNKNOWN, reason=str(problem))
 
     async def acquire(self, claim: Claim) -> LeaseState:
-        """Take the lease if it is free or expired, or if its run is known to be dead."""
         free = {"$or": [NOBODY, {"$lte": ["$expires", "$$NOW"]}, {"$in": ["$run", _as_is(list(claim.takes_over))]}]}
         granted = {
             "fence": {"$add": [{"$ifNull": ["$fence", 0]}, 1]},
@@ -136,7 +135,6 @@ class MongoLease:
         return await self._asked({**ONLY, "rid": rid}, [{"$set": fields}])
 
     async def release(self, rid: str) -> None:
-        """Release the lease if its request ID is unchanged."""
         finished = {"$mergeObjects": ["$set_change", {"finished": True, "at": "$$NOW"}]}
         own = {"$eq": ["$set_change.run", "$run"]}
         fields = {
@@ -148,7 +146,6 @@ class MongoLease:
             await leases.update_one({**ONLY, "rid": rid}, [{"$set": fields}])
 
     async def hold(self, hold: Hold) -> None:
-        """Store the hold of a server, replacing an older one."""
         fields = {"admin": str(hold.admin), "owner": hold.owner, "reason": hold.reason, "stopped": hold.stopped}
         async with self._collection("holds") as holds:
             await holds.replace_one(
@@ -156,7 +153,6 @@ class MongoLease:
             )
 
     async def bar(self, address: str, until: datetime | None) -> None:
-        """Store until when a member is frozen; None deletes the entry."""
         async with self._collection("bars") as bars:
             if until is None:
                 await bars.delete_one({"_id": address})
@@ -164,23 +160,19 @@ class MongoLease:
                 await bars.replace_one({"_id": address}, {"until": until}, upsert=True)
 
     async def ask(self, approval: Approval) -> None:
-        """Store a request for approval."""
         fields = {name: getattr(approval, name) for name in APPROVAL_FIELDS}
         async with self._collection("approvals") as approvals:
             await approvals.replace_one({"_id": approval.id}, fields, upsert=True)
 
     async def agree(self, id: str, by: str, *, agreed: bool) -> None:
-        """Store the answer to an open request for approval."""
         async with self._collection("approvals") as approvals:
             await approvals.update_one({"_id": id}, {"$set": {"by": by, "agreed": agreed}})
 
     async def forget(self, id: str) -> None:
-        """Delete a request for approval if it exists."""
         async with self._collection("approvals") as approvals:
             await approvals.delete_one({"_id": id})
 
     async def let_go(self, target: str) -> None:
-        """Delete the hold of a server if it exists."""
         async with self._collection("holds") as holds:
             await holds.delete_one({"_id": target})
 

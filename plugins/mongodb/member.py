@@ -268,7 +268,6 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
         return self.access_control is not False
 
     async def close(self) -> None:
-        """Stop the monitor and close the connections."""
         await self._calls.close()
         await asyncio.gather(*(client.close() for client in (self._main, self._anonymous) if client))
 

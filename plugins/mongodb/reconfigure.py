@@ -35,7 +35,6 @@ class Reconfiguring(ABC):
     async def reconfigure(
         self, before: Lines, after: Lines, *, term: int | None = None, thorough: bool = False
     ) -> None:
-        """Reconfigure without force; refused with the difference if the current configuration is not as expected."""
         address = await self._leading()
         if address is None:
             raise Refused("the replica set has no Primary, and only a Primary can change the configuration")
@@ -52,7 +51,6 @@ class Reconfiguring(ABC):
                 await _send(client, address, command)
 
     def reconfigure_command(self, before: Lines, after: Lines) -> str:
-        """The commands as typed into the MongoDB shell on the Primary."""
         return _words(before, after, f"maxTimeMS: {RECONFIGURE_MS}", "the Primary")
 
     async def force_reconfigure(self, address: str, before: Lines, after: Lines) -> None:
@@ -67,11 +65,9 @@ class Reconfiguring(ABC):
                 await _send(client, address, {"replSetReconfig": changed(config, wanted), "force": True})
 
     def force_reconfigure_command(self, address: str, before: Lines, after: Lines) -> str:
-        """The commands as typed into the MongoDB shell on that member."""
         return _words(before, after, "force: true", address)
 
     async def freeze(self, address: str, seconds: int) -> None:
-        """Freeze a secondary for some seconds; 0 ends the freeze. Raises Refused or Unclear."""
         async with self._operator(address, 5.0) as client:
             try:
                 await client.admin.command({"replSetFreeze": seconds})
@@ -79,7 +75,6 @@ class Reconfiguring(ABC):
                 raise freeze_problem(error, address) from None
 
     def freeze_command(self, address: str, seconds: int) -> str:
-        """The command as typed into the MongoDB shell."""
         return f"db.adminCommand({{replSetFreeze: {seconds}}})  on {address}"
 
 

@@ -36,7 +36,6 @@ class SetSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """Test writes with one small document in the console's own database, as the operator's user."""
 
     def __post_init__(self) -> None:
-        """Raises ValueError for an invalid URI or login."""
         try:
             found = uris.read(self.uri)
         except ValueError as error:

@@ -77,7 +77,6 @@ class Users:
         return any(found) if found else None
 
     async def rights(self) -> tuple[Right, ...]:
-        """The rights of both users, read from any member that answers."""
         if await self.access_control() is False:
             return without_access_control()
         watcher, operator, options = self.monitor_login, self.operator_login, self._options

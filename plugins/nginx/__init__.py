@@ -47,7 +47,6 @@ class Nginx:
         """Seconds for new worker processes to start after a reload."""
 
         def __post_init__(self) -> None:
-            """Raises ValueError for an invalid deadline."""
             if self.deadline_s <= 0 or self.reload_s <= 0:
                 raise ValueError("deadline_s and reload_s must be more than 0")
 
@@ -92,7 +91,6 @@ class Nginx:
             return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
 
     async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
-        """The workers from before a reload, from the processes of its host."""
         try:
             master = (await self._configuration.processes()).master
             return await read_old_workers(self._shell, master, addresses, self._settings.deadline_s)
@@ -100,7 +98,6 @@ class Nginx:
             return OldWorkers(problem=str(problem))
 
     async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
-        """Idempotent. Raises Refused or Unclear."""
         safe_name(server)
         if admin is Admin.DRAIN:
             await self.look()
@@ -108,22 +105,18 @@ class Nginx:
         await self._edit(backend, self._line(server), lambda text, line: with_admin(text, line, admin))
 
     def admin_command(self, backend: str, server: str, admin: Admin) -> str:
-        """The edit of the file, and the reload. Raises Refused where nginx cannot drain."""
         self._can(backend, admin)
         parameter = PARAMETERS[admin]
         return self._typed(backend, server, f"marked {parameter}" if parameter else "no longer marked down or drain")
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
-        """1 to 256; idempotent. Raises Refused or Unclear."""
         safe_weight(weight)
         await self._edit(backend, self._line(server), lambda text, line: with_weight(text, line, weight))
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
-        """The edit of the file, and the reload. Raises Refused for an invalid weight."""
         return self._typed(backend, server, f"given weight={safe_weight(weight)}")
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
-        """Add a server in maintenance. Raises Refused or Unclear."""
         safe_name(server)
         added = statement(address, weight, options)
 
@@ -138,16 +131,13 @@ class Nginx:
         await self._edit(backend, last, lambda text, line: with_added(text, line, added))
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        """The line that is written, and the reload. Raises Refused for invalid options."""
         safe_name(server)
         return self._typed(backend, "", f"`{statement(address, weight, options)}` added")
 
     async def enable_check(self, backend: str, server: str) -> None:
-        """Raises Refused: nginx has no health checks."""
         raise Refused(f"{self._name}: nginx has no active health checks")
 
     def enable_check_command(self, backend: str, server: str) -> str:
-        """Raises Refused: nginx has no health checks."""
         raise Refused(f"{self._name}: nginx has no active health checks")
 
     async def delete_server(self, backend: str, server: str) -> None:
@@ -167,11 +157,9 @@ class Nginx:
         await self._edit(backend, self._line(server), delete)
 
     def delete_server_command(self, backend: str, server: str) -> str:
-        """The edit of the file, and the reload."""
         return self._typed(backend, server, "deleted")
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        """Access to its files and its program."""
         return await self._configuration.permissions(use, self._settings.upstreams)
 
     async def close(self) -> None:

@@ -181,7 +181,6 @@ class Configuration:
             self._written = None
 
     async def _upstream(self, files: dict[str, str], name: str) -> Upstream:
-        """Raises Refused."""
         try:
             upstream = (await asyncio.to_thread(upstreams_of, files)).get(name)
         except ParseError as problem:
@@ -221,7 +220,6 @@ class Configuration:
         return TextFile(self._host, self._shell, path, self._sudo)
 
     async def _changed_s(self, files: dict[str, str]) -> dict[str, float]:
-        """Raises NotSeen or ShellError."""
         # Of the inode: a file that was moved into its place keeps the time at which it was written.
         argv = as_run((*DATED, *files), sudo=self._sudo)
         done = await self._shell.run(argv, timeout_s=self._deadline_s)

@@ -17,7 +17,6 @@ class WrittenConfig:
 
     @staticmethod
     async def read(path: str, files: Files) -> WrittenBalancer:
-        """The upstreams and their servers. Raises Unread, or ValueError for a file that is not an nginx.conf."""
         texts: dict[str, str] = {}
         try:
             await _collect(path, PurePosixPath(path).parent, files, texts, 0)

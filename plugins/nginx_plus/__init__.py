@@ -50,7 +50,6 @@ class NginxPlus:
         self._tried_at_s = float("-inf")
 
     async def look(self) -> api.BalancerView:
-        """All upstreams and their servers, or the reason why they cannot be read."""
         try:
             itself, seen = await self._api.get("nginx"), await self._api.get("http", "upstreams")
             wanted = self._settings.upstreams or [name for name, one in seen.items() if one.get("peers")]
@@ -92,7 +91,6 @@ class NginxPlus:
         return api.OldWorkers(problem="the API does not report old workers", reloaded_s=reloaded_s)
 
     async def set_admin(self, backend: str, server: str, admin: api.Admin) -> None:
-        """Idempotent. Raises Refused or Unclear."""
         await self._patch(backend, server, STATES[admin])
 
     def admin_command(self, backend: str, server: str, admin: api.Admin) -> str:
@@ -100,15 +98,12 @@ class NginxPlus:
         return self._command("PATCH", backend, server, STATES[admin])
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
-        """1 to 256; idempotent. Raises Refused or Unclear."""
         await self._patch(backend, server, {"weight": safe_weight(weight)})
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
-        """The request. Raises Refused for an invalid weight."""
         return self._command("PATCH", backend, server, {"weight": safe_weight(weight)})
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
-        """Add a server in maintenance. Raises Refused or Unclear."""
         safe_name(server)
         body = _body(address, weight, options)
         there = await self._find(backend)
@@ -119,7 +114,6 @@ class NginxPlus:
         await self._change("POST", "http", "upstreams", backend, "servers", body=body)
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        """The request. Raises Refused for invalid options."""
         safe_name(server)
         path = ("http", "upstreams", safe_name(backend), "servers")
         return self._api.command("POST", *path, body=_body(address, weight, options))
@@ -130,14 +124,9 @@ class NginxPlus:
             raise api.Refused(f"{self._name}: no server {server} in upstream {backend}")
 
     def enable_check_command(self, backend: str, server: str) -> str:
-        """No request is sent."""
         return f"upstream {safe_name(backend)} checks server {safe_name(server)} automatically"
 
     async def delete_server(self, backend: str, server: str) -> None:
-        """Delete a server in maintenance after its last connection has ended; idempotent.
-
-        Raises Refused or Unclear.
-        """
         safe_name(server)
         until_s = time.monotonic() + DELETE_PATIENCE_S
         while (peer := (await self._find(backend)).get(server)) and peer.seen.get("active"):
@@ -157,7 +146,6 @@ class NginxPlus:
         return self._command("DELETE", backend, server, None)
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        """The `api` directive: reading, or also changes."""
         place = urlsplit(self._settings.url).path.partition("/api")[0] + "/api"
         write = "" if use is api.Use.READ_ONLY else " write=on"
         return (
@@ -169,11 +157,9 @@ class NginxPlus:
         )
 
     async def close(self) -> None:
-        """Close the connections."""
         await self._api.close()
 
     async def _peers(self, upstream: str, seen: Mapping[str, Any]) -> list[Peer]:
-        """Raises Unfit."""
         conf = await self._api.get("http", "upstreams", upstream, "servers")
         by_id = {peer["id"]: peer for peer in seen["peers"]}
         return [Peer(one, by_id.get(one["id"], {})) for one in conf if "parent" not in one or one["id"] in by_id]

@@ -42,7 +42,6 @@ class ProxmoxService(_GuestPort):
         """The `service` table of a node."""
 
     async def look(self) -> ServiceView:
-        """The state of the virtual machine."""
         try:
             status = await self._guest.read("status", "current")
             word = str(status.get("qmpstatus") or status.get("status"))
@@ -62,14 +61,12 @@ class ProxmoxService(_GuestPort):
         )
 
     async def turn(self, verb: Verb) -> None:
-        """Return when the task has finished. Raises Refused with the error of Proxmox, or Unclear."""
         wanted = ServiceState.RUNNING if verb == "start" else ServiceState.STOPPED
         if (await self.look()).state is wanted:
             return
         await self._guest.task("status", VERBS[verb], form=self._form(verb))
 
     def command(self, verb: Verb) -> str:
-        """The request, without its credentials."""
         return self._guest.command("status", VERBS[verb], form=self._form(verb))
 
     def _form(self, verb: Verb) -> dict[str, str]:
@@ -120,7 +117,6 @@ class ProxmoxSize(_GuestPort):
         )
 
     async def resize(self, size: Size) -> None:
-        """Return when the task has finished. Raises Refused with the error of Proxmox, or Unclear."""
         try:
             await self._read()
         except Unfit as problem:
@@ -128,7 +124,6 @@ class ProxmoxSize(_GuestPort):
         await self._guest.task("config", form=self._form(size))
 
     def resize_command(self, size: Size) -> str:
-        """The request, without its credentials. Raises Refused for values that a machine does not have."""
         return self._guest.command("config", form=self._form(size))
 
     async def _read(self) -> Mapping[str, Any]:

@@ -36,7 +36,6 @@ class Machine(Endpoint, kw_only=True, forbid_unknown_fields=True):
     """Seconds for a task, including the shutdown of the guest."""
 
     def __post_init__(self) -> None:
-        """Raises ValueError for an invalid token ID or URL."""
         super().__post_init__()
         if "@" not in self.token_id or "!" not in self.token_id:
             raise ValueError(f"token_id {self.token_id!r}: expected user@realm!name")
@@ -88,7 +87,6 @@ class Guest:
         return tuple(Permission(where="root shell on a Proxmox VE host", text=text, note=note) for text in commands)
 
     async def close(self) -> None:
-        """Close the connections."""
         await self._api.close()
 
     async def _ended(self, upid: str) -> None:

@@ -35,7 +35,6 @@ class SSH:
         """Seconds between keepalives; if not set, ServerAliveInterval of the SSH configuration, otherwise 10 s."""
 
         def __post_init__(self) -> None:
-            """Raises ValueError for an invalid time or a missing file."""
             if any(seconds is not None and seconds <= 0 for seconds in (self.connect_timeout_s, self.keepalive_s)):
                 raise ValueError("connect_timeout_s and keepalive_s must be more than 0")
             if self.config != DEFAULT_CONFIG and not Path(self.config).expanduser().is_file():
@@ -49,11 +48,9 @@ class SSH:
         self._loaded: Hosts | None = None
 
     def on(self, host: str) -> Shell:
-        """The shell of a host, by node name or alias. Connects when first used."""
         return _Shell(host, self._hosts)
 
     async def route(self, host: str) -> Route:
-        """How to connect to a host according to the current SSH configuration. Raises ShellError."""
         return await (await self._hosts()).route(host)
 
     async def shown(self, host: str) -> HostKey:
@@ -61,11 +58,9 @@ class SSH:
         return await (await self._hosts()).shown(host)
 
     async def trust(self, key: HostKey) -> str:
-        """Add the key to the known_hosts file of the user. Raises Refused."""
         return await (await self._hosts()).trust(key)
 
     async def close(self) -> None:
-        """Close all connections."""
         if self._loaded is not None:
             await self._loaded.close()
 
@@ -102,11 +97,9 @@ class _Shell:
         self._hosts = hosts
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
-        """Run one command, which the host kills after `timeout_s`. Raises ShellError."""
         return await (await self._hosts()).host(self._host).run(argv, timeout_s=timeout_s, stdin=stdin)
 
     async def open_unix(self, path: str) -> tuple[StreamReader, StreamWriter]:
-        """Open a stream to a unix socket on the host. Raises ShellError."""
         return await (await self._hosts()).host(self._host).open_unix(path)
 
 

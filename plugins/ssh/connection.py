@@ -79,7 +79,6 @@ class HostConnection:
         return completed
 
     async def open_unix(self, path: str) -> tuple[StreamReader, StreamWriter]:
-        """Open a stream to a unix socket on the host. Raises ShellError."""
         connection = await self.connected()
         try:
             # This needs no session of sshd, so it does not count towards the limit.
@@ -113,7 +112,6 @@ class HostConnection:
         self._back_off_s = BACK_OFF_S
 
     async def close(self) -> None:
-        """Close the connection."""
         if self._connecting:
             self._connecting.cancel()
             await asyncio.wait([self._connecting])

@@ -27,7 +27,6 @@ class Hosts:
         return self._hosts[spec]
 
     async def route(self, host: str) -> Route:
-        """How to connect to a host according to the current SSH configuration. Raises ShellError."""
         try:
             found = await target(host, self._settings)
             return Route(
@@ -41,11 +40,9 @@ class Hosts:
             raise ShellError(f"{host}: cannot read the SSH configuration {self._settings.config}: {error}") from None
 
     async def shown(self, host: str) -> HostKey:
-        """The host key of a host, read through its jump hosts, which must already be trusted. Raises ShellError."""
         return await trust.shown(host, self._settings, lambda jump: self.host(jump).connected())
 
     async def trust(self, key: HostKey) -> str:
-        """Add the key to the known_hosts file of the user. Raises Refused."""
         try:
             written = await trust.trust(key, self._settings)
         except (ShellError, OSError, ValueError) as error:
@@ -55,5 +52,4 @@ class Hosts:
         return written
 
     async def close(self) -> None:
-        """Close all connections."""
         await asyncio.gather(*(host.close() for host in self._hosts.values()))

@@ -47,14 +47,12 @@ class SystemdService:
         return ServiceView(node=node, state=state, reason=reason, forbidden=forbidden, restarting=restarting)
 
     async def turn(self, verb: Verb) -> None:
-        """Start or stop the unit, and return when systemd has finished. Raises Refused with its error, or Unclear."""
         try:
             await self._commands.change(self._words(verb))
         except Refused as refusal:
             raise Refused(f"{refusal}{await self._last_words()}") from None
 
     def command(self, verb: Verb) -> str:
-        """The command as typed on the node."""
         return self._commands.line(self._words(verb))
 
     async def log(self, lines: int) -> str:
@@ -74,11 +72,9 @@ class SystemdService:
         return done.stdout
 
     def log_command(self, lines: int) -> str:
-        """The command as typed on the node."""
         return shlex.join(self._log_words(lines))
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        """To read the log by membership in a group, and to start and stop the unit with sudo."""
         verbs: tuple[Verb, ...] = () if use is Use.READ_ONLY else ("stop", "start")
         allowed = await self._commands.permissions([Needed(self._words(verb)) for verb in verbs])
         return (*await self._commands.membership("systemd-journal", "Allows `logs`."), *allowed)

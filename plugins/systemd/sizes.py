@@ -98,11 +98,9 @@ class SystemdSize:
         return ""
 
     def resize_command(self, size: Size) -> str:
-        """The command as typed on the node. Raises Refused for values that a unit does not have."""
         return self._commands.line(self._words(size))
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        """To set any size with sudo."""
         if use is not Use.ADMINISTRATOR:
             return ()
         size = example((await self.look()).size)

@@ -18,7 +18,6 @@ class Unit(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     deadline_s: float = DEADLINE_S
 
     def __post_init__(self) -> None:
-        """Raises ValueError for an invalid unit name."""
         if not self.unit or self.unit.startswith("-") or any(character.isspace() for character in self.unit):
             raise ValueError(f"unit {self.unit!r}: expected the name of a unit, such as mongod.service")
 

@@ -14,12 +14,10 @@ class BalancerPort(Protocol):
     """A load balancer that can be read."""
 
     async def look(self) -> BalancerView:
-        """Read everything at once."""
-        ...
+        """Return all managed backends and their servers, or the reason why they cannot be read. Never raises."""
 
     async def close(self) -> None:
-        """Close all connections."""
-        ...
+        """Close all connections and stop all background tasks."""
 
 
 @runtime_checkable
@@ -27,8 +25,7 @@ class LooksAtConfiguration(Protocol):
     """A load balancer that needs more time to find out whether its configuration can be written."""
 
     async def look_at_configuration(self) -> BalancerView:
-        """Read everything at once, like `look`, which repeats the last answer to that question."""
-        ...
+        """Check whether the configuration is writable, then return `look`, which reuses that result. Never raises."""
 
 
 @capability("drain and maint", "balancer", task="change the state of a server")
@@ -37,15 +34,13 @@ class SetsAdmin(Protocol):
     """A load balancer whose pool members can be drained, put into maintenance and made ready."""
 
     async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
-        """Idempotent. Raises Refused or Unclear.
+        """Set the state of a server in one backend; idempotent. Raises Refused or Unclear.
 
-        DRAIN and MAINT last until READY: an agent on the server that could change the state is not asked meanwhile.
+        DRAIN and MAINT must last until READY, even if an agent on the server reports another state.
         """
-        ...
 
     def admin_command(self, backend: str, server: str, admin: Admin) -> str:
-        """The exact command that `set_admin` would send, for the plan and the journal."""
-        ...
+        """Return what `set_admin` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
 
 
 @capability("end sessions", "balancer", backend_field="refuses_ending")
@@ -54,12 +49,10 @@ class EndsSessions(Protocol):
     """A load balancer that can end the sessions of one server."""
 
     async def end_sessions(self, backend: str, server: str) -> None:
-        """Requests in flight fail. Raises Refused or Unclear."""
-        ...
+        """Close all sessions of a server in one backend; requests in flight fail. Raises Refused or Unclear."""
 
     def end_sessions_command(self, backend: str, server: str) -> str:
-        """The exact command, for the plan and the journal."""
-        ...
+        """Return what `end_sessions` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
 
 
 class OldWorkers(Immutable, kw_only=True):
@@ -82,8 +75,10 @@ class FindsOldWorkers(Protocol):
     """
 
     async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
-        """Called only while a step waits for the sessions of the server with these addresses."""
-        ...
+        """Return the old workers and their connections to these addresses, or the `problem`. Never raises.
+
+        Called only while a step waits for the sessions of a server.
+        """
 
 
 @capability("servers join and leave", "balancer", task="change servers", backend_field="refuses_servers")
@@ -92,31 +87,22 @@ class AddsServers(Protocol):
     """A load balancer to which servers can be added, and from which they can be deleted, at run time."""
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
-        """Add a server in maintenance, with a health check that is not enabled yet. Raises Refused or Unclear."""
-        ...
+        """Add a server in maintenance, with its health check off. Raises Refused (also if it exists) or Unclear."""
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        """The exact command, for the plan and the journal. Raises Refused for words that cannot be sent."""
-        ...
+        """Return what `add_server` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
 
     async def enable_check(self, backend: str, server: str) -> None:
-        """Idempotent. Raises Refused or Unclear."""
-        ...
+        """Start the health check of an added server; idempotent. Raises Refused or Unclear."""
 
     def enable_check_command(self, backend: str, server: str) -> str:
-        """The exact command, for the plan and the journal."""
-        ...
+        """Return what `enable_check` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
 
     async def delete_server(self, backend: str, server: str) -> None:
-        """Delete a server in maintenance after its last connection has ended; succeeds if there is none.
-
-        Raises Refused or Unclear.
-        """
-        ...
+        """Delete a server in maintenance after its last connection ends; idempotent. Raises Refused or Unclear."""
 
     def delete_server_command(self, backend: str, server: str) -> str:
-        """The exact command, for the plan and the journal."""
-        ...
+        """Return what `delete_server` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
 
 
 @capability("weights", "balancer", task="change weights", backend_field="refuses_weights")
@@ -125,12 +111,10 @@ class SetsWeight(Protocol):
     """A load balancer whose servers' share of the traffic can be changed."""
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
-        """Absolute, 0 to 256; idempotent. Raises Refused or Unclear."""
-        ...
+        """Set the absolute weight of a server in one backend, 0 to 256; idempotent. Raises Refused or Unclear."""
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
-        """The exact command, for the plan and the journal."""
-        ...
+        """Return what `set_weight` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
 
 
 class LineChange(Immutable):
@@ -148,13 +132,10 @@ class Persists(Protocol):
     """A load balancer whose configuration can be written, so that changes at run time survive a reload."""
 
     async def write_lines(self, changes: Sequence[LineChange]) -> None:
-        """Write all lines or none, validated by the load balancer first; nothing is reloaded.
+        """Write all lines or none, validated by the load balancer, without a reload. Raises Refused or Unclear.
 
-        A line that equals `after` already is left; one that equals neither is Refused, with its text.
-        Raises Refused or Unclear.
+        Skip a line that equals `after` already; refuse one that equals neither `before` nor `after`, with its text.
         """
-        ...
 
     def write_lines_command(self, changes: Sequence[LineChange]) -> str:
-        """What is written where, a line each, for the plan and the journal. Raises Refused."""
-        ...
+        """Return what `write_lines` would send, for the plan and the journal. Raises Refused if it cannot be sent."""

@@ -15,12 +15,13 @@ class HealthCheck(Protocol):
     """Reads the health checks of application servers."""
 
     async def look(self, server: str, address: str, port: int | None) -> HealthView:
-        """One answer within the deadline of the settings; `port` overrides the settings' port."""
-        ...
+        """Check a server once, within a deadline; `port` overrides that of the settings. Never raises.
+
+        Return DOWN if it refuses the connection or reports a failure, and UNKNOWN if it cannot be reached.
+        """
 
     async def close(self) -> None:
-        """Close all connections."""
-        ...
+        """Close all connections and stop all background tasks."""
 
 
 @capability("sizing", "health")
@@ -29,8 +30,7 @@ class TellsSizing(Protocol):
     """Has the sizing table of the application's vendor."""
 
     def sizing(self) -> Sizing:
-        """The vendor's table."""
-        ...
+        """Return the vendor's requirements by number of users."""
 
 
 class ProbeReply(Immutable, kw_only=True):
@@ -48,5 +48,4 @@ class ProbePort(Protocol):
     """One address that clients use."""
 
     async def look(self) -> ProbeReply:
-        """Send one request on a new connection, within a deadline; a failure is a reply. Calls may overlap."""
-        ...
+        """Return the result of one request on a new connection, within a deadline. Calls may overlap. Never raises."""

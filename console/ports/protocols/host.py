@@ -21,12 +21,13 @@ class Shell(Protocol):
     """One host that commands run on."""
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
-        """Run one command, never through string building; `stdin` is what it reads. Raises ShellError."""
-        ...
+        """Run a command with exactly these arguments and this input, and return its result, with any exit status.
+
+        Raises ShellError if the host cannot be reached, or the command was killed after `timeout_s`.
+        """
 
     async def open_unix(self, path: str) -> tuple[StreamReader, StreamWriter]:
-        """Open a stream to a unix socket on the host. Raises ShellError."""
-        ...
+        """Return the streams of a new connection to a unix socket on the host. Raises ShellError with the path."""
 
 
 @runtime_checkable
@@ -34,12 +35,10 @@ class Shells(Protocol):
     """All hosts, one multiplexed connection each."""
 
     def on(self, host: str) -> Shell:
-        """The shell of a host, by node name or by any name that its configuration knows. Connects when first used."""
-        ...
+        """Return the shell of a host, by node name or alias; it connects when it is first used."""
 
     async def close(self) -> None:
-        """End every connection."""
-        ...
+        """Close all connections and stop all background tasks."""
 
 
 class Route(Immutable, kw_only=True):
@@ -75,16 +74,13 @@ class TrustsHosts(Protocol):
     """Shells that report host keys, and trust a new key only on request."""
 
     async def route(self, host: str) -> Route:
-        """How a host is reached, without connecting to it. Raises ShellError."""
-        ...
+        """Return how a host is reached, without connecting to it. Raises ShellError."""
 
     async def shown(self, host: str) -> HostKey:
-        """The key of a host, read before login. Raises ShellError if it cannot be read."""
-        ...
+        """Return the key that a host presents, without logging in. Raises ShellError."""
 
     async def trust(self, key: HostKey) -> str:
-        """Trust exactly this key from now on; returns where that is written. Raises Refused, for a changed key too."""
-        ...
+        """Trust exactly this key, and return where it is stored. Raises Refused, also for a changed key."""
 
 
 @runtime_checkable
@@ -92,5 +88,4 @@ class HostFacts(Protocol):
     """Reads cpus, memory, disk and load of a host through its shell."""
 
     async def look(self, node: str, shell: Shell) -> HostView:
-        """One look within the deadline of the settings."""
-        ...
+        """Return the size and load of a host within a deadline, or UNKNOWN with the reason. Never raises."""

@@ -23,11 +23,10 @@ class TellsRaw(Protocol):
     """A plugin that can show its raw input."""
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        """Everything that is read from one node, or from a member by its address; never raises.
+        """Return every answer that is read from a node, or from a member by its address. Never raises.
 
         Each read has the deadline of the settings; an unreachable host is tried only once.
         """
-        ...
 
 
 @capability("log", "service")
@@ -36,15 +35,14 @@ class TellsLog(Protocol):
     """A service whose log can be read."""
 
     async def log(self, lines: int) -> str:
-        """The last so many lines, the oldest first. Raises ShellError with the fix."""
-        ...
+        """Return the last `lines` lines of the log, oldest first. Raises ShellError with the fix."""
 
     def log_command(self, lines: int) -> str:
-        """The exact command, as typed on the node; empty if none is configured."""
-        ...
+        """Return what `log` would run, as typed on the node; empty if nothing is configured."""
 
 
 Level = Literal["fatal", "error", "warning", "info", "debug"]
+"""The severity of a log record."""
 
 
 class LogRecord(Immutable, kw_only=True):
@@ -66,5 +64,4 @@ class ExplainsLog(Protocol):
     """A plugin that knows the log format of its program."""
 
     def explained(self, line: str) -> LogRecord | None:
-        """The record in one line, also behind the prefix of a log service; None for any other line. Never raises."""
-        ...
+        """Return the record in a line, also after the prefix of a log service; None for other lines. Never raises."""

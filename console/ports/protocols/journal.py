@@ -41,15 +41,13 @@ class CopiedRecord(Immutable, kw_only=True):
 
 @runtime_checkable
 class JournalCopy(Protocol):
-    """Somewhere that records are sent to, never in the way of a change."""
+    """A system that stores copies of journal records; its failures never block a change."""
 
     async def keep(self, records: Sequence[CopiedRecord]) -> None:
-        """Take these in their order; one that is there already is there once. Raises NotKept or Forked."""
-        ...
+        """Store these records in order, and accept those that are sent again. Raises NotKept or Forked."""
 
     async def close(self) -> None:
-        """Let go of connections."""
-        ...
+        """Close all connections and stop all background tasks."""
 
 
 @capability("read back", "journal")
@@ -58,5 +56,4 @@ class ReadsBack(Protocol):
     """A copy by which the journal can be checked."""
 
     async def head(self, journal_id: str) -> tuple[int, str] | None:
-        """The newest record that it has of a journal, as (seq, hash); None without any. Raises NotKept."""
-        ...
+        """Return `seq` and `hash` of the newest stored record of a journal; None if there is none. Raises NotKept."""

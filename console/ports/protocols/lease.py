@@ -54,52 +54,44 @@ class LeaseState(Immutable, kw_only=True):
 class LeaseStore(Protocol):
     """The lease and the holds. Every write is acknowledged by a majority.
 
-    A change raises Refused when it cannot be had (no Primary, no permission), and Unclear when it was sent and could
-    not be read back.
+    A change raises Refused without a Primary or permission, and Unclear if it was sent and cannot be read back.
     """
 
     async def look(self) -> LeaseView:
-        """Read everything at once; never raises."""
-        ...
+        """Return the lease, holds, barred members and approvals, or UNKNOWN with the reason. Never raises."""
 
     async def acquire(self, claim: Claim) -> LeaseState:
-        """Request the lease; it is granted if the returned state has the claim's rid. Raises Refused or Unclear."""
-        ...
+        """Take the lease atomically if it is free, expired or in `takes_over`, and increase its fence.
+
+        Return its state, which has the claim's `rid` only if it was granted. Raises Refused or Unclear.
+        """
 
     async def renew(self, rid: str, *, ttl_s: float, says: str, changes_set: str = "") -> LeaseState:
         """Renew the lease for `ttl_s` if it still belongs to `rid`, and return its state.
 
         `changes_set` describes the change of the replica set that begins now. Raises Refused or Unclear.
         """
-        ...
 
     async def release(self, rid: str) -> None:
-        """Release the lease if it belongs to `rid`, and mark the run's change of the replica set as finished."""
-        ...
+        """Release the lease if it belongs to `rid`, and finish its run's `set_change`. Raises Refused or Unclear."""
 
     async def hold(self, hold: Hold) -> None:
         """Store the hold of a server, replacing an older one. Raises Refused or Unclear."""
-        ...
 
     async def bar(self, address: str, until: datetime | None) -> None:
         """Store until when a member cannot be elected; None removes it. Raises Refused or Unclear."""
-        ...
 
     async def ask(self, approval: Approval) -> None:
         """Store a request for approval, replacing an older one. Raises Refused or Unclear."""
-        ...
 
     async def agree(self, id: str, by: str, *, agreed: bool) -> None:
         """Answer a request for approval, if it still exists. Raises Refused or Unclear."""
-        ...
 
     async def forget(self, id: str) -> None:
         """Remove a request for approval. Raises Refused or Unclear."""
-        ...
 
     async def let_go(self, target: str) -> None:
         """Remove the hold of a server. Raises Refused or Unclear."""
-        ...
 
 
 @capability("lease", "replica_set")
@@ -109,5 +101,4 @@ class KeepsLease(Protocol):
 
     @property
     def lease(self) -> LeaseStore:
-        """Where it is kept."""
-        ...
+        """Return the store of the lease."""

@@ -6,6 +6,7 @@ from console.cluster.snapshot import Size
 from console.cluster.views import ServiceView, SizeView
 
 Verb = Literal["start", "stop"]
+"""What is done to a service."""
 
 
 @runtime_checkable
@@ -13,16 +14,13 @@ class ServicePort(Protocol):
     """A node's service."""
 
     async def look(self) -> ServiceView:
-        """Whether it runs."""
-        ...
+        """Return whether the service runs and may be controlled, or UNKNOWN with the reason. Never raises."""
 
     async def turn(self, verb: Verb) -> None:
-        """Start or stop it, and return when that is done; idempotent. Raises Refused or Unclear."""
-        ...
+        """Start or stop the service, and return when that is done; idempotent. Raises Refused or Unclear."""
 
     def command(self, verb: Verb) -> str:
-        """The exact command, for the plan and the journal. Raises Refused for what it cannot do."""
-        ...
+        """Return what `turn` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
 
 
 @runtime_checkable
@@ -30,16 +28,13 @@ class SizePort(Protocol):
     """The CPUs and memory that a node may use."""
 
     async def look(self) -> SizeView:
-        """Read the size inside the node; for a stopped service, the size at its next start."""
-        ...
+        """Return the size in effect, or a stopped service's next one; `size` is None if unknown. Never raises."""
 
     async def resize(self, size: Size) -> None:
         """Change the given values; None leaves a value unchanged. Raises Refused or Unclear."""
-        ...
 
     def resize_command(self, size: Size) -> str:
-        """The exact command, for the plan and the journal. Raises Refused for what it cannot do."""
-        ...
+        """Return what `resize` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
 
 
 @runtime_checkable
@@ -47,5 +42,4 @@ class Closes(Protocol):
     """Any port that keeps connections."""
 
     async def close(self) -> None:
-        """Close all connections."""
-        ...
+        """Close all connections and stop all background tasks."""

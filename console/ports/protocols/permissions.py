@@ -37,5 +37,4 @@ class TellsPermissions(Protocol):
     """A plugin that describes the permissions that it needs."""
 
     async def permissions(self, use: Use) -> Sequence[Permission]:
-        """Exactly those that its settings need for this use; never raises."""
-        ...
+        """Return exactly the permissions that its settings need for this use. Never raises."""

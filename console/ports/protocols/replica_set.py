@@ -13,16 +13,13 @@ class ReplicaSetPort(Protocol):
     """A replica set whose members can be read, each over its own connection."""
 
     def follow(self) -> AsyncIterator[MemberView]:
-        """Yield each new view of a member, pushed by the server if it can do that; never ends."""
-        ...
+        """Yield a view of every member at once, then each new one, until cancelled. Never raises."""
 
     async def look(self) -> tuple[MemberView, ...]:
-        """Read every member completely, within the deadline of the settings."""
-        ...
+        """Return a new view of every member within a deadline, also of those that do not answer. Never raises."""
 
     async def close(self) -> None:
-        """Close all connections."""
-        ...
+        """Close all connections and stop all background tasks."""
 
 
 @capability("step down", "replica_set", task="step down the Primary")
@@ -33,18 +30,16 @@ class StepsDown(Protocol):
     async def step_down(
         self, address: str, *, period_s: int, catch_up_s: int, term: int, follow: Sequence[tuple[str, str]] = ()
     ) -> None:
-        """Never forced. Re-reads that the member is Primary in `term` right before. Raises Refused or Unclear.
+        """Step down the member if it is still Primary in `term`, never by force. Raises Refused or Unclear.
 
-        `follow` holds (member, sync source) pairs to be had first, as far as a majority needs them and they can be had:
-        when the others already replicate from the one that takes over, majority writes do not wait for a second.
+        It waits up to `catch_up_s` for a secondary, and does not seek election for `period_s`. First try to set the
+        (member, sync source) pairs in `follow` that a majority needs: this shortens the pause of majority writes.
         """
-        ...
 
     def step_down_command(
         self, address: str, *, period_s: int, catch_up_s: int, follow: Sequence[tuple[str, str]] = ()
     ) -> str:
-        """The exact commands, a line each, for the plan and the journal."""
-        ...
+        """Return what `step_down` would send, one command per line, for the plan and the journal."""
 
 
 @runtime_checkable
@@ -52,8 +47,7 @@ class ProbesWrites(Protocol):
     """A replica set plugin that can test writes; it reports the results in `MemberView.facts`."""
 
     def start_write_probe(self) -> None:
-        """Write until the plugin is closed, if its settings ask for that. A read-only console never calls this."""
-        ...
+        """Start test writes until `close`, if the settings ask for them. A read-only console never calls this."""
 
 
 @capability("spare members", "replica_set")
@@ -63,22 +57,20 @@ class LooksAtSpares(Protocol):
 
     @property
     def spares(self) -> Sequence[str]:
-        """The nodes of the cluster file that are prepared to be members."""
-        ...
+        """Return the names of the spare members in the cluster file."""
 
     async def look_at_spare(self, name: str) -> SpareView:
-        """Read it within the deadline of the settings, from here and from every member's host."""
-        ...
+        """Return the state of a spare member, and which members' hosts reach it, within a deadline. Never raises."""
 
 
 @capability("reconfigure", "replica_set", task="change the configuration")
 @runtime_checkable
 class Reconfigures(Protocol):
-    """A replica set whose configuration can be changed: compared first, then set, at the Primary.
+    """A replica set whose configuration can be changed.
 
-    `before` and `after` are all lines of the configuration. Where it reads `after` already, nothing is sent; where it
-    reads neither, that is Refused with the difference. Everything that the lines do not tell is kept as it is read.
-    `thorough`, for an undo: only lines that are still as `before` are set, and what others changed stays.
+    `before` and `after` list all members. Send nothing if the configuration equals `after`, and refuse with the
+    difference if it equals neither; `to_do` decides this. Keep all settings that `MemberConfig` does not have.
+    With `thorough`, for a rollback, set only the members that still equal `before`, and keep what others changed.
     """
 
     async def reconfigure(
@@ -89,24 +81,20 @@ class Reconfigures(Protocol):
         term: int | None = None,
         thorough: bool = False,
     ) -> None:
-        """Never forced; `term`: refused unless the Primary is of this one. Raises Refused or Unclear."""
-        ...
+        """Set `after` on the Primary, never by force, and only in `term` if given. Raises Refused or Unclear."""
 
     def reconfigure_command(self, before: Sequence[MemberConfig], after: Sequence[MemberConfig]) -> str:
-        """The exact commands, a line each, for the plan and the journal."""
-        ...
+        """Return what `reconfigure` would send, one command per line, for the plan and the journal."""
 
     async def force_reconfigure(
         self, address: str, before: Sequence[MemberConfig], after: Sequence[MemberConfig]
     ) -> None:
-        """Forced, on one member of a set that has lost its majority; writes may be lost. Raises Refused or Unclear."""
-        ...
+        """Force `after` on one member; writes may be lost. Raises Refused (also if there is a Primary) or Unclear."""
 
     def force_reconfigure_command(
         self, address: str, before: Sequence[MemberConfig], after: Sequence[MemberConfig]
     ) -> str:
-        """The exact commands, a line each."""
-        ...
+        """Return what `force_reconfigure` would send, one command per line, for the plan and the journal."""
 
 
 @capability("freeze", "replica_set", task="freeze members")
@@ -115,12 +103,10 @@ class Freezes(Protocol):
     """A replica set whose secondaries can be frozen: they cannot be elected for a while."""
 
     async def freeze(self, address: str, seconds: int) -> None:
-        """Freeze a member; 0 ends it. The state cannot be read back. Raises Refused or Unclear."""
-        ...
+        """Keep a secondary from seeking election for this time; 0 ends that. Raises Refused or Unclear."""
 
     def freeze_command(self, address: str, seconds: int) -> str:
-        """The exact command, for the plan and the journal."""
-        ...
+        """Return what `freeze` would send, one command per line, for the plan and the journal."""
 
 
 class Right(Immutable, kw_only=True):
@@ -138,5 +124,4 @@ class TellsRights(Protocol):
     """A replica set that reports the rights of the configured users."""
 
     async def rights(self) -> Sequence[Right]:
-        """Read from the first member that answers, within the deadline of the settings; never raises."""
-        ...
+        """Return each needed right and whether it is granted, within a deadline. Never raises."""

@@ -80,46 +80,39 @@ class Files(Protocol):
 
     @property
     def host(self) -> str:
-        """The machine's shell name; empty: this machine."""
-        ...
+        """Return the machine's shell name; empty for this machine."""
 
     @property
     def address(self) -> str:
-        """The address of that machine, as seen from here."""
-        ...
+        """Return the address of the machine, as seen from here."""
 
     async def read(self, path: str) -> str:
-        """Read a whole file. Raises Unread."""
-        ...
+        """Return the whole text of a file. Raises Unread."""
 
     async def matching(self, pattern: str) -> Sequence[str]:
-        """The paths that a shell's pattern matches, in order; none where nothing does. Raises Unread."""
-        ...
+        """Return the paths that a shell pattern matches, in order. Raises Unread."""
 
 
 class ReadsBalancer(Protocol):
-    """A plugin's reader of configuration files."""
+    """Reads the configuration file of a load balancer, for `init`."""
 
     @staticmethod
     async def read(path: str, files: Files) -> WrittenBalancer:
-        """Raises Unread, or ValueError with what was expected."""
-        ...
+        """Return the settings and servers in a configuration. Raises Unread, or ValueError with what was expected."""
 
 
 @runtime_checkable
 class ReadsFiles(Protocol):
-    """A reader of load balancers whose configuration may be in several files or directories."""
+    """Reads a configuration that is split into several files or directories, for `init`."""
 
     @staticmethod
     async def read_all(paths: Sequence[str], files: Files) -> WrittenBalancer:
-        """In this order. Raises Unread, or ValueError with what was expected."""
-        ...
+        """Read these files or directories in order, as one configuration. Raises Unread or ValueError."""
 
 
 class ReadsSet(Protocol):
-    """A plugin's reader of addresses."""
+    """Finds the members of a replica set from its URI, for `init`."""
 
     @staticmethod
     def read(uri: str) -> WrittenSet:
-        """Read the members from the set, within some seconds. Raises ValueError with what was expected."""
-        ...
+        """Return the members that the set reports, otherwise those in the URI. Raises ValueError for an invalid URI."""

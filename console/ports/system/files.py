@@ -6,7 +6,7 @@ from pathlib import Path
 
 
 def read_limited(path: Path, limit_bytes: int) -> bytes:
-    """All of a file. Raises OSError, and ValueError with the fix if it is larger."""
+    """The contents of a file. Raises OSError, and ValueError with the fix if it exceeds the limit."""
     with path.open("rb") as file:
         raw = file.read(limit_bytes + 1)
     if len(raw) > limit_bytes:

@@ -40,7 +40,6 @@ class Container(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     deadline_s: float = 60.0
 
     def __post_init__(self) -> None:
-        """Raises ValueError for an invalid name."""
         if not NAME.fullmatch(self.container):
             raise ValueError(f"container {self.container!r}: expected a name of letters, digits, `_`, `.` and `-`")
 
@@ -57,7 +56,6 @@ class ContainerService:
         """Seconds for the container to stop before the engine kills it; its own `--stop-timeout` applies if longer."""
 
         def __post_init__(self) -> None:
-            """Raises ValueError for an invalid name or time."""
             super().__post_init__()
             if self.stop_s <= 0:
                 raise ValueError("stop_s must be more than 0: the engine kills the container at once otherwise")
@@ -71,7 +69,6 @@ class ContainerService:
         self._uses_former_rule = False
 
     async def look(self) -> ServiceView:
-        """The state of the container, with the reason if it is not running."""
         node = self._commands.node
         try:
             container = await inspected(self._commands, self.program, self._name)
@@ -96,7 +93,6 @@ class ContainerService:
         )
 
     async def turn(self, verb: Verb) -> None:
-        """Start or stop the container. Raises Refused with the error of the engine, or Unclear."""
         commands = self._commands
         if verb == "stop":
             deadline_s = max(self._settings.deadline_s, self._stop_s + ANSWER_S)
@@ -104,7 +100,6 @@ class ContainerService:
         await commands.change(self._allowed_words(verb))
 
     def command(self, verb: Verb) -> str:
-        """The command as typed on the node."""
         return self._commands.line(self._allowed_words(verb))
 
     async def log(self, lines: int) -> str:
@@ -116,11 +111,9 @@ class ContainerService:
         return "\n".join(sorted(both, key=lambda line: line.partition(" ")[0])[-lines:])
 
     def log_command(self, lines: int) -> str:
-        """The command as typed on the node."""
         return self._commands.line(self._log_words(lines))
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        """To read, start and stop the container with sudo."""
         await self.look()  # reads how long it may take to stop
         reads = [Needed(inspecting(self.program, self._name)), Needed.with_numbers(self._log_words(100))]
         verbs: tuple[Verb, ...] = () if use is Use.READ_ONLY else ("stop", "start")

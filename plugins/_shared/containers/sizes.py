@@ -68,7 +68,6 @@ class ContainerSize:
         )
 
     async def resize(self, size: Size) -> None:
-        """Change the size. Raises Refused with the error of the engine, or Unclear."""
         try:
             unfit = await self._unfit()
             self._limits = (await inspected(self._commands, self.program, self._name))["HostConfig"]
@@ -79,11 +78,9 @@ class ContainerSize:
         await self._commands.change(self._words(size))
 
     def resize_command(self, size: Size) -> str:
-        """The command as typed on the node. Raises Refused for values that a container does not have."""
         return self._commands.line(self._words(size))
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        """To read the container, and to set any size, with sudo."""
         needed = [Needed(inspecting(self.program, self._name))]
         if use is Use.ADMINISTRATOR:
             size = example((await self.look()).size)

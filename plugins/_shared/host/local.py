@@ -14,7 +14,6 @@ class LocalShell:
     """Runs commands on this machine."""
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
-        """Run one command; it is killed after `timeout_s`. Raises ShellError."""
         try:
             process = await asyncio.create_subprocess_exec(
                 *argv, stdin=PIPE, stdout=PIPE, stderr=PIPE, env={**copy_safe_environment(), "LC_ALL": "C"}
@@ -35,7 +34,6 @@ class LocalShell:
         return Completed(status=status if status >= 0 else 128 - status, stdout=stdout, stderr=stderr)
 
     async def open_unix(self, path: str) -> tuple[StreamReader, StreamWriter]:
-        """Open a stream to a unix socket. Raises ShellError."""
         try:
             return await asyncio.open_unix_connection(path)
         except OSError as error:

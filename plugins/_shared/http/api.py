@@ -78,7 +78,6 @@ class Api:
         return f"{method} {self._base}/{_joined(path)}{text}"
 
     async def close(self) -> None:
-        """Close the client."""
         await self._client.close()
 
     async def _ask(self, method: str, path: tuple[str, ...], query: dict[str, str], **content: Any) -> Answer:

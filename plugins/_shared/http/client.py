@@ -70,7 +70,6 @@ class Client:
         return Answer(found.status_code, found.reason_phrase, found.headers, raw, self._limit_bytes)
 
     async def close(self) -> None:
-        """Close the connections."""
         await self._client.aclose()
 
     async def _bounded(self, response: httpx.Response) -> bytes:

@@ -33,7 +33,6 @@ class Connection(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     deadline_s: float = 5.0
 
     def __post_init__(self) -> None:
-        """Raises ValueError for an invalid deadline."""
         if self.deadline_s <= 0:
             raise ValueError("deadline_s must be more than 0")
 
@@ -49,7 +48,6 @@ class Endpoint(Connection, kw_only=True, forbid_unknown_fields=True):
         return urlsplit(self.url).scheme
 
     def __post_init__(self) -> None:
-        """Raises ValueError for an invalid URL, or one that would reveal a secret."""
         super().__post_init__()
         parts = urlsplit(self.url)
         if self.scheme not in ("http", "https") or not parts.hostname:
