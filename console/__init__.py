@@ -7,6 +7,7 @@ The front ends read snapshots of the cluster and events of a running change.
 - `console.change`: changes: actions, plans, the engine, the journal, runbooks.
 - `console.contract`: the behaviour that every plugin must have, for the tests and `plugins test`.
 - `console.session`: one cluster as a front end uses it.
+- `console.presentation`: what people read about plans, nodes, runbooks and records, as rows.
 - `console.cli` and `console.tui`: the two front ends. Only `tui` imports textual.
 - `console.lab`: a real cluster on this machine for demos, rehearsals and tests.
 - `console.api`: what plugins import.

@@ -48,6 +48,29 @@ class Form(Screen[ScreenResultType]):
             await self._settled(left)
             self.onward(left, self.missing)
 
+    def on_input_submitted(self, event: Input.Submitted) -> None:
+        """Confirm."""
+        event.stop()
+        self._go()
+
+    def on_button_pressed(self, event: Button.Pressed) -> None:
+        """Cancel or confirm."""
+        event.stop()
+        if event.button.id == "cancel":
+            self.action_back()
+        else:
+            self._go()
+
+    def action_back(self) -> None:
+        """Close without starting anything."""
+        self.dismiss()
+
+    def _go(self) -> None:
+        raise NotImplementedError
+
+    def _field(self, name: str) -> Input:
+        return self.query_one(f"#field-{name} Input", Input)
+
     @property
     def missing(self) -> Collection[Input]:
         """The fields that must be filled in or corrected before the action can start."""
@@ -98,7 +121,7 @@ class Form(Screen[ScreenResultType]):
     def want_reason(self) -> None:
         """Ask for the missing reason, and go to its field."""
         self.query_one("#says-reason", TextBlock).show(lambda _: [line(Cell("▲ enter a reason", WARN))])
-        self.set_focus(self.query_one("#field-reason Input", Input))
+        self.set_focus(self._field("reason"))
 
 
 def why(_: int) -> list[Content]:

@@ -89,8 +89,9 @@ def test_bundled_and_user_runbooks_are_listed(tmp_path: Path, folder: Path) -> N
 
 def test_a_runbook_is_shown_with_its_purpose_and_limits(tmp_path: Path) -> None:
     _, out, _ = watchkeeper(tmp_path, "runbook", "show", "rolling-patch")
-    assert "It does not:\n  - patch the load balancers" in out
-    assert "  4. application servers, one at a time: for each app server:\n    4.1. stop: stop {target}" in out
+    assert "  will not: patch the load balancers" in out
+    assert "  4: application servers, one at a time: for each app server, one at a time" in out
+    assert "\n    4.1: stop: stop each target\n" in out
 
 
 def test_manual_work_is_shown_in_the_lines_in_which_it_is_written(tmp_path: Path, memory: str) -> None:
@@ -100,10 +101,10 @@ def test_manual_work_is_shown_in_the_lines_in_which_it_is_written(tmp_path: Path
         'manual = """\nDo this:\n  1. patch\n\n  2. look"""\n'
     )
     _, out, _ = watchkeeper(tmp_path, "runbook", "show", str(path))
-    assert "  1. look: manual step:\n       Do this:\n         1. patch\n\n         2. look\n     Once.\n" in out
+    assert "  1: look: manual step: Do this:\n        1. patch\n\n        2. look\n    Once.\n" in out
     _, out, _ = watchkeeper(tmp_path, "runbook", "run", str(path), "--dry-run", "--cluster", memory)
-    below = " " * 12
-    assert out == f"needs input 1  look:\n{below}Do this:\n{below}  1. patch\n\n{below}  2. look\n"
+    below = " " * 4
+    assert out == f"needs input 1  look: Do this:\n{below}  1. patch\n\n{below}  2. look\n"
 
 
 def test_a_complete_run_is_in_the_journal(tmp_path: Path, folder: Path, memory: str) -> None:

@@ -30,7 +30,7 @@ async def test_enter_leaves_for_another_cluster(tmp_path: Path) -> None:
         await pilot.pause()
         screen = app.screen
         assert isinstance(screen, FleetScreen)
-        while (chosen := screen._looks.get("other")) is None or chosen.snapshot is None:
+        while (chosen := screen.items.get("other")) is None or chosen.snapshot is None:
             await pilot.pause(0.05)
         await pilot.press("end")
         await pilot.press("enter")

@@ -10,7 +10,7 @@ import pyte
 import pytest
 
 from console.tui.terminal.glyphs import ASCII, CONSOLE, TWINS, CharacterSet
-from console.tui.widgets.symbols import DEED, EVENT, GRADE, HEALTH, OUTCOME, SEVERITY, STATE
+from console.tui.widgets.symbols import DEED, EVENT, HEALTH, LEVEL, OUTCOME, SEVERITY, STATE
 from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
 
@@ -124,7 +124,7 @@ def test_in_gnu_screen_the_mouse_stays_off_because_it_would_delay_esc(opens: Ope
 
 
 def test_the_symbols_of_states_also_differ_in_ascii() -> None:
-    cells = [c for each in (HEALTH, STATE, SEVERITY, GRADE, EVENT, OUTCOME, DEED) for c in each.values()]
+    cells = [c for each in (HEALTH, STATE, SEVERITY, LEVEL, EVENT, OUTCOME, DEED) for c in each.values()]
     signs = {cell.text[0] for cell in cells}
     assert len({ASCII.shown(sign) for sign in signs}) == len(signs)
 

@@ -23,7 +23,7 @@ async def test_tab_goes_along_the_path_and_the_selected_node_is_told() -> None:
         assert "DOWN on lb1, own health check UP" in shown(pilot, "about-node")
         await pilot.press("tab")
         assert focused(screen) == "replica_set"
-        assert shown(pilot, "about-node").startswith("── db1 in rack-a")
+        assert shown(pilot, "about-node").startswith("── member db1 in rack-a")
         await pilot.press("tab")
         assert focused(screen) == "domain"
         assert "service and writes continue: 2 of 3 serve" in shown(pilot, "about-node")
@@ -54,4 +54,4 @@ async def test_what_stands_in_one_domain_stands_at_one_height() -> None:
         assert [table.lines for table in (balancers, servers, members)] == [5, 5, 5]
         balancers.focus()
         await pilot.press("end")
-        assert shown(pilot, "about-node").startswith("── rack-c")  # no balancer stands there: the domain is told
+        assert shown(pilot, "about-node").startswith("── failure domain rack-c")  # it has no balancer

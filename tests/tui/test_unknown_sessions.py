@@ -1,7 +1,7 @@
 """Sessions that a balancer does not tell are shown as not known, and never as none."""
 
-from console.cli.output.document import status_document
 from console.cluster.history.samples import peak, sampled
+from console.presentation.status_json import status_document
 from console.tui.screens.dashboard.tables import app_servers
 from tests.cluster.pictures import calm, with_pools
 

@@ -59,6 +59,15 @@ class Check(Immutable, kw_only=True):
         """The limit; with its fix if the check has failed."""
         return self.limit if self.ok else self.requirement
 
+    @property
+    def result(self) -> str:
+        """`ok`, `warning` or `failed`, as every output calls it."""
+        return "ok" if self.ok else "warning" if self.warns else "failed"
+
+    def describe(self) -> str:
+        """`NAME: FOUND (expected: EXPECTED)`."""
+        return f"{self.says}: {self.value}" + (f" (expected: {self.expected})" if self.expected else "")
+
 
 class Step(Immutable, kw_only=True):
     """One operation, its proof and its rollback."""
@@ -204,7 +213,7 @@ def _changed_parts(was: Step, now: Step) -> Iterator[str]:
 
 def refusals(checks: Iterable[Check]) -> str:
     """Failed checks as one text."""
-    return "; ".join(f"{check.says}: {check.value} (expected: {check.requirement})" for check in checks)
+    return "; ".join(check.describe() for check in checks)
 
 
 def _list_values(part: object) -> Any:

@@ -7,6 +7,7 @@ from datetime import datetime
 
 import msgspec
 
+from console.change.model.plan import Check
 from console.change.runbook.measurements import Counted, Handover, Picture, counted, handover
 from console.cluster.base.immutable import Immutable
 
@@ -24,16 +25,6 @@ class Line(Immutable, kw_only=True):
     stage: str = ""
 
 
-class CheckLine(Immutable, kw_only=True):
-    """One check, with its result when the plan was confirmed."""
-
-    says: str
-    value: str
-    limit: str
-    word: str
-    """ok, no (a warning), or REFUSED."""
-
-
 class Change(Immutable, kw_only=True):
     """One run of an action: its checks, and each step with its command and proof."""
 
@@ -41,7 +32,7 @@ class Change(Immutable, kw_only=True):
     title: str
     impact: str
     plan_hash: str
-    checks: tuple[CheckLine, ...]
+    checks: tuple[Check, ...]
     lines: tuple[Line, ...]
 
 

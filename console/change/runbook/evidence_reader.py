@@ -6,9 +6,9 @@ from itertools import pairwise
 from typing import Any
 
 from console.change.journal import Record
-from console.change.model.plan import PlanError
+from console.change.model.plan import Check, PlanError
 from console.change.runbook import Runbook, RunbookError
-from console.change.runbook.evidence import Change, CheckLine, Evidence, Line, Moment, StageEvidence
+from console.change.runbook.evidence import Change, Evidence, Line, Moment, StageEvidence
 from console.change.runbook.measurements import counted, handover, picture
 from console.change.runbook.progress import (
     ANSWERED,
@@ -157,14 +157,13 @@ def _changes(between: Sequence[Record], first: int, last: int) -> Iterator[Chang
         )
 
 
-def _checks(plan: Mapping[str, Any]) -> Iterator[CheckLine]:
+def _checks(plan: Mapping[str, Any]) -> Iterator[Check]:
     listed = plan.get("checks")
     for check in listed if isinstance(listed, list) else ():
         if isinstance(check, Mapping):
             ok, warns = check.get("ok") is True, check.get("warns") is True
             says, value, limit, fix = (_said(check.get(name, "")) for name in ("says", "value", "limit", "fix"))
-            limit = f"{limit}; {fix}" if fix else limit
-            yield CheckLine(says=says, value=value, limit=limit, word="ok" if ok else "no" if warns else "REFUSED")
+            yield Check(says=says, value=value, limit=limit, fix=fix, ok=ok, warns=warns)
 
 
 def _moments(runbook: Runbook | None, own: Sequence[Record]) -> Iterator[Moment]:

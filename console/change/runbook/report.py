@@ -106,7 +106,7 @@ def _change(change: Change) -> Iterator[str]:
     if change.impact:
         yield f"- impact: {escaped(change.impact)}"
     for check in change.checks:
-        yield f"- {check.word}: {escaped(f'{check.says}: {check.value} (expected: {check.limit})')}"
+        yield f"- {check.result}: {escaped(check.describe())}"
     if change.impact or change.checks:
         yield ""
     yield from _table(change.lines)

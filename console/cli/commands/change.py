@@ -18,7 +18,6 @@ from console.change.model.action import Action, Parameter, Value
 from console.change.model.events import Event, Outcome
 from console.change.model.plan import Plan, refusals
 from console.change.planning.registry import ACTIONS, action_named
-from console.change.reports.json_documents import aftercare_document, event_document, plan_document
 from console.cli.commands.status import asked, open_session, waited
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_DOCUMENT, JSON_LINES, DurationRange, Mistake, settings, shared
@@ -27,6 +26,7 @@ from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
+from console.presentation.plan_json import aftercare_document, event_document, plan_document
 from console.session import Session
 
 WATCHED_BEFORE_S = 21.0

@@ -8,11 +8,11 @@ from console import lab
 from console.cli.commands.status import waited
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import settings, shared
-from console.cli.output.document import service_document, tolerates_document
 from console.cluster.text import clean
 from console.fleet import Fleet, Look
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.system.error import OperatorError
+from console.presentation.status_json import service_document, tolerates_document
 
 
 def known() -> Fleet:

@@ -1,9 +1,9 @@
 """The command `journal`: show, verify, export and copy records, and handle interrupted runs."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable
+from contextlib import closing
 from pathlib import Path
-from typing import Any
 
 import click
 from msgspec.structs import replace
@@ -25,13 +25,13 @@ from console.change.journal import (
 from console.change.model.plan import Plan, PlanError
 from console.change.runbook.progress import progress
 from console.cli.commands.change import CONFIRMING, OVERRIDING, a_reason, agreed, followed
-from console.cli.commands.runbook_run import WAYS
 from console.cli.commands.status import open_session, waited
 from console.cli.common.echo import echo, echo_encoded, echo_json
 from console.cli.common.settings import JSON_DOCUMENT, JSON_LINES, settings, shared
 from console.cluster.base.times import format_time
 from console.cluster.text import clean, count, form
 from console.ports.instances import PluginInstances
+from console.presentation.records import summarize_change, summarize_record
 from console.session import Session
 
 
@@ -58,15 +58,13 @@ def show(as_json: bool = False, last: int = 50, changes: bool = False) -> None:
     if opened is None:
         echo("the journal is empty: no changes were made from here", err=True)
         return
-    try:
+    with closing(opened):
         if changes:
             for change in reversed(past_changes(opened.records())[:last]):
                 _say_change(change, as_json)
             return
         for record in opened.newest(last):
             _say(record, as_json)
-    finally:
-        opened.close()
 
 
 @journal.command(name="verify")
@@ -104,7 +102,7 @@ def unfinished(as_json: bool) -> None:
     opened = _open()
     if opened is None:
         return
-    try:
+    with closing(opened):
         for run in opened.unfinished():
             if as_json:
                 echo_json(run)
@@ -113,8 +111,6 @@ def unfinished(as_json: bool) -> None:
         if left := sum(run.resumable for run in progress(opened.read_open_records())):
             runs = count(left, "runbook run")
             echo(f"{runs} can be resumed; to list {form(left, 'it', 'them')}: `watchkeeper runbook resume`", err=True)
-    finally:
-        opened.close()
 
 
 @journal.command(name="export")
@@ -232,45 +228,15 @@ def _say(record: Record, as_json: bool) -> None:
     if as_json:
         echo_json(record)
         return
-    step, detail = f" step {record.step}" if record.step else "", record.detail
-    about = f"{record.action or ''} {record.target or ''}".strip()
-    # In the records of a runbook, `seen` is the state of the whole cluster.
-    texts = (detail.get(key) for key in ("does", "seen", "says"))
-    says = " ".join(str(text) for text in texts if text and not isinstance(text, dict))
-    says = f"CORRUPT: {record.corrupt}" if record.corrupt else says
-    run = record.run or str(detail.get("runbook_run", ""))
-    words = (str(record.seq), format_time(record.at), record.who, run, record.kind)
-    of_runbook = _of_runbook(detail) if record.kind.startswith("runbook.") and not record.corrupt else ()
-    tail = "  ".join(filter(None, (about + step, *of_runbook, record.outcome, record.reason, says)))
-    echo(clean("  ".join(words) + "  " + tail, limit=1000))
-
-
-def _of_runbook(detail: Mapping[str, Any]) -> Iterator[str]:
-    """Name, stage, targets, answer and outcome in a record of a runbook."""
-    if name := detail.get("runbook"):
-        values = detail.get("values") or {}
-        yield " ".join((str(name), *(f"{key}={value}" for key, value in values.items() if value != "")))
-    if stage := detail.get("stage"):
-        yield f"stage {stage}"
-    if run := detail.get("run"):
-        yield f"{detail.get('target', '')} run {run}".strip()
-    if targets := detail.get("targets"):
-        yield ", ".join(map(str, targets))
-    if way := detail.get("way"):
-        yield next((word for word, (answer, _) in WAYS.items() if answer == way), str(way))
-    if outcome := detail.get("outcome"):
-        yield "rolled back" if outcome == "unwound" else str(outcome)
-    if by := detail.get("by"):
-        yield f"by {by}"
-    if reason := detail.get("reason"):
-        yield str(reason)
+    run = record.run or str(record.detail.get("runbook_run", ""))
+    subject = " ".join(filter(None, (record.action, record.target, f"step {record.step}" if record.step else "")))
+    columns = (str(record.seq), format_time(record.at), record.who, run, record.kind)
+    echo(clean("  ".join((*columns, *filter(None, (subject, record.outcome, summarize_record(record))))), limit=1000))
 
 
 def _say_change(change: PastChange, as_json: bool) -> None:
     if as_json:
         names = ("at", "who", "what", "why", "outcome", "says", "run", "cluster")
         echo_json({name: getattr(change, name) for name in names})
-        return
-    ended = f": {change.says}" if change.outcome in ("refused", "CORRUPT") else ""
-    words = (format_time(change.at), change.who, change.what, f"{change.outcome or 'running'}{ended}")
-    echo(clean("  ".join(filter(None, (*words, change.why))), limit=1000))
+    else:
+        echo(clean(summarize_change(change), limit=1000))

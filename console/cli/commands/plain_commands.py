@@ -2,8 +2,9 @@
 
 import shlex
 from collections import deque
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 
 import msgspec
@@ -15,23 +16,22 @@ from console.change.journal.history import done
 from console.cli.command_list import VERBS as COMMAND_LINE
 from console.cli.commands.change import followed
 from console.cli.commands.timeline import incident_lines
-from console.cli.commands.topology import topology_document, topology_lines
+from console.cli.commands.topology import print_topology
 from console.cli.common.echo import echo
 from console.cli.common.settings import Mistake
-from console.cli.output import fields
 from console.cli.output.plan_text import print_aftercare
-from console.cli.output.tables import (
-    print_balancers,
-    print_findings,
-    print_members,
-    print_nodes,
-    print_servers,
-)
+from console.cli.output.tables import print_facts, print_findings, print_sections, print_tier
+from console.cluster.base.duration import span
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_clock
 from console.cluster.events.changes import Change
 from console.cluster.events.timeline import incidents, seen
+from console.cluster.history.samples import Sample
+from console.cluster.history.series import KINDS, series
+from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean, meant
+from console.presentation.nodes import list_parts, present_node
+from console.presentation.records import summarize_change
 from console.session import Session
 
 KEPT = 500
@@ -65,47 +65,49 @@ class Verb(Immutable):
     """The equivalent arguments of the command line."""
 
 
-def _servers(here: Here, words: list[str]) -> None:
-    print_servers(here.session.snapshot, " ".join(words))
-
-
-def _balancers(here: Here, words: list[str]) -> None:
-    print_balancers(here.session.snapshot, " ".join(words))
-
-
-def _members(here: Here, words: list[str]) -> None:
-    print_members(here.session.snapshot, " ".join(words))
-
-
-def _nodes(here: Here, words: list[str]) -> None:
-    print_nodes(here.session.snapshot, " ".join(words))
+def _list_tier(tier: str, here: Here, words: list[str]) -> None:
+    print_tier(here.session.snapshot, tier, " ".join(words))
 
 
 def _topology(here: Here, words: list[str]) -> None:
-    say(topology_lines(topology_document(here.session.snapshot)))
+    print_topology(here.session.snapshot)
 
 
 def _show(here: Here, words: list[str]) -> None:
     snapshot = here.session.snapshot
     name = " ".join(words)
-    found = fields.things(snapshot, name)
+    found = {tier: sections for tier in KINDS if (sections := present_node(snapshot, tier, name))}
     if not found:
-        there = fields.names(snapshot)
+        there = _list_names(snapshot)
         problem = f"unknown name '{name}'; {meant(name, there)}" if name else "a name is required; "
         raise Mistake(f"show: {problem}available: {', '.join(there)}")
-    for tier, thing in found:
-        say(fields.described(tier, thing))
-        say(fields.measured(here.session.history, tier, name))
+    for tier, (facts, *reports) in found.items():
+        say([f"{KINDS[tier]} {name}"])
+        print_facts(facts.rows, "  ")
+        print_sections(reports, "  ")
+        say(_describe_charts(here.session.history, tier, name))
     own = [finding for finding in snapshot.findings if finding.subject == name]
     if own:
         print_findings(own, snapshot)
-    say(_event_lines(event for event in here.events if name in event[1].subject.split("/")))
+    say(event_line(at, change) for at, change in here.events if name in change.subject.split("/"))
     try:
-        say(fields.done(recent(here.session.journal, here.state_dir, here.session.cluster, name)))
+        say(map(summarize_change, recent(here.session.journal, here.state_dir, here.session.cluster, name)))
     except JournalError as problem:
         say([f"changes unknown: {problem}"])
     verbs = [action.name for action in here.session.actions if name in action.targets(snapshot)]
     say([f"available actions: {', '.join(verbs) or 'none'}"])
+
+
+def _list_names(snapshot: Snapshot) -> list[str]:
+    return list(dict.fromkeys(part.name for parts in list_parts(snapshot).values() for part in parts))
+
+
+def _describe_charts(samples: Sequence[Sample], tier: str, name: str) -> Iterator[str]:
+    """The current, lowest and highest value of each chart of the screen."""
+    for curve in series(samples, tier, name):
+        if values := curve.known:
+            period, newest = span(samples[-1].at_s - samples[0].at_s), f"{values[-1]:.4g} {curve.unit}".strip()
+            yield f"  {curve.title} over {period}: now {newest}, min {min(values):.4g}, max {max(values):.4g}"
 
 
 def _findings(here: Here, words: list[str]) -> None:
@@ -154,10 +156,10 @@ def _reverse(here: Here, words: list[str]) -> list[str] | None:
 
 VERBS = (
     Verb("status", "", "Show all three tiers and the findings", short_for="status"),
-    Verb("servers", "[PATTERN]", "List application servers", _servers),
-    Verb("balancers", "[PATTERN]", "List load balancers", _balancers),
-    Verb("members", "[PATTERN]", "List members of the replica set", _members),
-    Verb("nodes", "[PATTERN]", "List hosts", _nodes),
+    Verb("servers", "[PATTERN]", "List application servers", partial(_list_tier, "app")),
+    Verb("balancers", "[PATTERN]", "List load balancers", partial(_list_tier, "balancer")),
+    Verb("members", "[PATTERN]", "List members of the replica set", partial(_list_tier, "replica_set")),
+    Verb("nodes", "[PATTERN]", "List hosts", partial(_list_tier, "node")),
     Verb("show", "NAME", "Show all details of a node, with recent events and changes", _show),
     Verb("topology", "", "Show request paths, conflicting health checks and failure domains", _topology),
     Verb("findings", "", "Show problems and how to fix them", _findings),
@@ -249,7 +251,7 @@ def completions(here: Here) -> list[str]:
     """All lines that Tab can complete."""
     snapshot = here.session.snapshot
     acts = [f"{action.name} {target}" for action in here.session.actions for target in action.targets(snapshot)]
-    shows = [f"show {name}" for name in fields.names(snapshot)]
+    shows = [f"show {name}" for name in _list_names(snapshot)]
     return [*(verb.name for verb in VERBS), *acts, *(f"plan {act}" for act in acts), *shows]
 
 
@@ -257,10 +259,6 @@ def say(lines: Iterable[str]) -> None:
     """Print lines without wrapping them; a terminal does that itself."""
     for line in lines:
         echo(clean(line, limit=4000))
-
-
-def _event_lines(events: Iterable[tuple[datetime, Change]]) -> Sequence[str]:
-    return [event_line(at, change) for at, change in events]
 
 
 def event_line(at: datetime, change: Change) -> str:

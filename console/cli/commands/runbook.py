@@ -1,6 +1,7 @@
 """The command `runbook`: guided maintenance in stages."""
 
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import closing
 from pathlib import Path
 
 import click
@@ -8,7 +9,6 @@ from msgspec.structs import replace
 
 from console.change.journal import FILE, Journal, Record
 from console.change.model.action import Value
-from console.change.reports.json_documents import plan_document
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.approval import answer
 from console.change.runbook.batch import several
@@ -28,16 +28,17 @@ from console.cli.commands.status import look, open_session, waited
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_LINES, Mistake, settings, shared
 from console.cli.output.runbook_screens import as_page, write_screens
-from console.cli.output.runbook_text import described, in_lines
-from console.cluster.analysis.whatif import Grade
+from console.cli.output.tables import format_row, print_facts, print_sections
 from console.cluster.snapshot import Approval
 from console.cluster.text import clean
 from console.ports.protocols import Refused, Unclear
+from console.presentation.plan_json import plan_document
+from console.presentation.plans import present_impact
+from console.presentation.rows import Row, Section, list_facts, make_remark
+from console.presentation.runbooks import present_dry_stage, present_purpose, present_stages
 from console.session import Session
 
 CONFIRM = click.option("--confirm", metavar="CLUSTER", help="Confirm the plans of all stages, with the cluster's name.")
-SHOWN = {"asked": "needs input", "so already": "no change", "left out": "omitted"}
-"""Texts for results of a dry run; others are shown as they are."""
 
 
 @click.group()
@@ -72,8 +73,20 @@ def show(name: str) -> None:
     """Show the purpose, stages and expected duration of a runbook."""
     found = runbook_named(name, settings().config_dir)
     cluster = settings().file().table.name if settings().cluster else ""
-    for line in described(found, estimate(_records(), found, cluster=cluster)):
-        echo(clean(line, limit=1000))
+    table, duration = found.table, estimate(_records(), found, cluster=cluster)
+    print_facts([Row("", table.title), *present_purpose(found), Row("", table.about)])
+    parameters = [
+        Row(
+            f"--param {parameter.name}=… ({parameter.type})",
+            parameter.says,
+            details=list_facts({"default": parameter.default}),
+        )
+        for parameter in table.parameters
+    ]
+    times = {stage.key: [make_remark(f"took {stage.says}")] for stage in duration.stages if stage.took}
+    sections = Section("Parameters", parameters), Section("Stages", present_stages(table.stages, {}, times))
+    print_sections(section for section in sections if section.rows)
+    print_facts([Row("Duration", duration.says)])
 
 
 @runbook.command()
@@ -146,16 +159,13 @@ def resume(run_id: str, confirm: str | None, as_it_is: bool, unwind: bool, as_js
 
     Without RUN, list the interrupted runs.
     """
-    journal = Journal.open(settings().state_dir, settings().file().table.name, read_only=True)
-    try:
+    with closing(Journal.open(settings().state_dir, settings().file().table.name, read_only=True)) as journal:
         if not run_id:
             for one in progress(journal.read_open_records()):
                 if not one.over:
                     echo(one.says)
             return
         left: Progress = read_progress(journal, run_id)
-    finally:
-        journal.close()
 
     async def begun(session: Session, operator: Operator) -> RunbookRun:
         gone = await RunbookRun.resume(session, operator, run_id)
@@ -249,14 +259,11 @@ async def _dry(found: Runbook, values: Mapping[str, Value], as_json: bool) -> in
             plan = plan_document(stage.plan) if stage.plan else None
             echo_json({"stage": stage.key, "title": stage.title, "word": stage.word, "says": stage.says, "plan": plan})
         else:
-            first, *more = in_lines(stage.says).splitlines() or [""]
-            says = f": {clean(first, limit=1000)}".rstrip() if stage.says else ""
-            echo(f"{SHOWN.get(stage.word, stage.word):<12}{stage.key}  {clean(stage.title)}{says}")
-            for line in more:
-                echo(f"{'':<12}{clean(line, limit=1000)}".rstrip())
-    if (whole := together(stages)) and not as_json:
-        safe = whole.grade is Grade.SAFE and any(stage.warned for stage in stages)
-        echo(f"overall     worst impact: {'warning' if safe else whole.grade}: {whole.says}")
+            row = present_dry_stage(stage)
+            print_facts([Row(f"{row.status.word:<12}{stage.key}  {clean(stage.title)}", row.value)])
+    if (worst := together(stages)) and not as_json:
+        impact = present_impact(worst, warned=any(stage.warned for stage in stages))
+        echo(f"overall     worst {format_row(impact)}")
     return 3 if any(stage.word == "refused" for stage in stages) else 0
 
 
@@ -264,11 +271,8 @@ def _records() -> list[Record]:
     """All records of the journal; empty if there is no journal yet."""
     if not (settings().state_dir / FILE).exists():
         return []
-    journal = Journal.open(settings().state_dir, "", read_only=True)
-    try:
+    with closing(Journal.open(settings().state_dir, "", read_only=True)) as journal:
         return list(journal.records())
-    finally:
-        journal.close()
 
 
 def _param(text: str) -> tuple[str, str]:

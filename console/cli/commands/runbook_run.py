@@ -9,7 +9,6 @@ import click
 
 from console.change.engine.run import Confirmation
 from console.change.model.plan import Plan
-from console.change.reports.json_documents import event_document, plan_document
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import BUNDLED
@@ -19,8 +18,11 @@ from console.cli.commands.status import asked
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import Mistake
 from console.cli.output.plan_text import print_event, print_plan
+from console.cli.output.tables import print_facts
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
+from console.presentation.plan_json import event_document, plan_document
+from console.presentation.plans import present_check
 from console.session import Session
 
 ENDS = {"done": 0, "unwound": 0, "stopped": 3}
@@ -138,7 +140,7 @@ def _tell(moment: Moment, gone: RunbookRun, as_json: bool) -> None:
     elif moment.event:
         print_event(moment.event)
     elif check := moment.check:
-        echo(f"  {'ok' if check.ok else 'NOT OK'}  {clean(check.says)}: {clean(check.value, limit=1000)}")
+        print_facts([present_check(check)], "  ")
     elif moment.kind == "stage" and moment.task:
         echo(f"{moment.task.key}  {clean(moment.task.title)}")
         for line in moment.says.splitlines():  # it may have several paragraphs

@@ -11,7 +11,6 @@ import click
 
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_DOCUMENT, JSON_LINES, DurationRange, settings, shared
-from console.cli.output.document import change_document, finding_document, service_document, status_document
 from console.cli.output.tables import print_findings, print_service, print_snapshot
 from console.cluster.base.times import format_clock
 from console.cluster.diagnoses.finding import in_order
@@ -20,6 +19,7 @@ from console.cluster.diagnoses.requirements import check as requirements
 from console.cluster.events.changes import Change, ChangeTracker
 from console.cluster.snapshot import Severity, Snapshot
 from console.ports.config.clusterfile import ClusterFile
+from console.presentation.status_json import change_document, finding_document, service_document, status_document
 from console.session import Session
 
 T = TypeVar("T")

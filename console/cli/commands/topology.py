@@ -7,6 +7,7 @@ import click
 from console.cli.commands.status import look, waited
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_DOCUMENT, settings, shared
+from console.cli.output.tables import format_row
 from console.cluster.assessment.topology import (
     domains,
     in_domains,
@@ -16,7 +17,8 @@ from console.cluster.assessment.topology import (
     sync_source,
 )
 from console.cluster.snapshot import AppServer, Snapshot
-from console.cluster.text import clean, count
+from console.cluster.text import clean
+from console.presentation.topology import present_domain, present_reports
 
 
 @click.command()
@@ -27,12 +29,11 @@ def topology(as_json: bool) -> None:
 
     For each failure domain it shows what would be lost with it.
     """
-    document = topology_document(waited(look(settings().file())))
+    snapshot = waited(look(settings().file()))
     if as_json:
-        echo_json(document)
-        return
-    for line in topology_lines(document):
-        echo(clean(line, limit=1000))
+        echo_json(topology_document(snapshot))
+    else:
+        print_topology(snapshot)
 
 
 def topology_document(snapshot: Snapshot) -> dict[str, Any]:
@@ -100,35 +101,10 @@ def _opinions(server: AppServer) -> dict[str, str]:
     }
 
 
-def topology_lines(document: dict[str, Any]) -> list[str]:
-    """`topology` as lines of text."""
-    lines = [f"{document['cluster']}: clients -> balancers -> application servers -> replica set"]
-    for one in document["balancers"]:
-        sends = f"sends to {one['sends_to']} of {one['of']} servers"
-        lines.append(f"balancer {one['name']}{_in(one)}: {_with(one['health'], one)}, {sends}")
-    for one in document["app_servers"]:
-        pools = [f"{place} {says}" for place, says in one["balancers"].items()] or ["in no pool"]
-        database = f"database connection {one['database'] or 'not reported'}"
-        says = f"{_with(one['health'], one)}; {', '.join(pools)}; {database}"
-        lines.append(f"application server {one['name']}{_in(one)}: {says}{_differs(one)}")
-    for one in document["members"]:
-        way = "accepts writes" if one["takes_writes"] else f"sync source: {one['sync_source'] or 'none'}"
-        votes = count(one["votes"], "vote")
-        lines.append(f"member {one['name']}{_in(one)}: {_with(one['state'], one)}, {votes}, {way}{_differs(one)}")
-    for one in document["domains"]:
-        there = ", ".join((*one["balancers"], *one["app_servers"], *one["members"]))
-        what = f"if {one['name']} is lost ({there})" if one["name"] else there
-        lines.append(f"{what}: {one['says']}")
-    return lines
-
-
-def _in(one: dict[str, Any]) -> str:
-    return f" in {one['domain']}" if one["domain"] else ""
-
-
-def _with(word: str, one: dict[str, Any]) -> str:
-    return f"{word} ({one['reason']})" if one["reason"] else word
-
-
-def _differs(one: dict[str, Any]) -> str:
-    return f"; CONFLICT: {one['differs']}" if one["differs"] else ""
+def print_topology(snapshot: Snapshot) -> None:
+    """Print one line for each node and each failure domain."""
+    echo(f"{clean(snapshot.cluster)}: clients -> balancers -> application servers -> replica set")
+    tiers = in_domains(snapshot.balancers), in_domains(snapshot.app_servers), in_domains(snapshot.replica_set.members)
+    reports = [present_reports(snapshot, part) for tier in tiers for part in tier]
+    for title, rows in (*reports, *map(present_domain, domains(snapshot))):
+        echo(clean(f"{title}: {'; '.join(map(format_row, rows))}", limit=4000))

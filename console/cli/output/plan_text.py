@@ -3,32 +3,18 @@
 from console.change.model.events import Event, EventKind
 from console.change.model.plan import Plan
 from console.change.reports.aftercare import Aftercare, AftercareResult
-from console.cli.output.tables import say, text
+from console.cli.output.tables import print_facts, print_sections, say, text
 from console.cluster.base.times import format_clock
+from console.presentation.plans import present_notes, present_plan, present_result
+from console.presentation.rows import Row, make_remark
 
 
 def print_plan(plan: Plan) -> None:
     """Print a plan: impact, checks with values, and steps with exact commands and rollbacks."""
     say(text(f"{plan.title} on {plan.cluster}", "bold"))
-    grade = "refused; impact" if plan.refusals else f"impact: {'warning' if plan.warned else plan.impact.grade}"
-    say(text(f"{grade}: {plan.impact.says}"))
-    for weighed in plan.impact.weighed:
-        say(text(f"  {weighed}"))
-    for check in plan.checks:
-        word = "ok" if check.ok else "no" if check.warns else "REFUSED"
-        say(text(f"  {word:<8}{check.says}: {check.value} (expected: {check.expected})", "" if check.ok else "yellow"))
-    for note in plan.notes:
-        say(text(f"  note    {note}", "yellow"))
-    for number, step in enumerate(plan.steps, 1):
-        say(text(f"  step {number}  {step.does} (timeout {step.patience_s:g} s)"))
-        for line in step.command.splitlines():
-            say(text(f"            {line}", "dim"))
-        if step.expects:
-            say(text(f"          only if: {step.expects.says}"))
-        say(text(f"          proof: {step.proof.says}"))
-        say(text(f"          rollback: {step.undone.says if step.undone else step.undo_says}"))
-    if not plan.steps:
-        say(text("  no change needed"))
+    print_facts([present_result(plan), *([Row("impact", plan.impact.says)] if plan.refusals else [])])
+    print_facts([*map(make_remark, plan.impact.weighed), *present_notes(plan)], "  ")
+    print_sections(present_plan(plan))
     say(text(f"plan {plan.hash}"))
 
 

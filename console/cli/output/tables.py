@@ -13,6 +13,8 @@ from console.cluster.base.matching import matches
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import AppServer, Balancer, Finding, Member, Node, PoolMember, Snapshot
 from console.cluster.text import clean
+from console.presentation.rows import Level, Row, Section, format_number, format_value
+from console.presentation.states import format_age, present_service
 
 STYLES = {
     "up": "green",
@@ -25,6 +27,7 @@ STYLES = {
     "proved": "green",
     "done": "bold green",
 }
+LEVEL_STYLES = {Level.FAILED: "down", Level.WARNING: "warning", Level.UNKNOWN: "unknown", Level.QUIET: "dim"}
 
 out = Console(highlight=False)
 linear = False
@@ -43,9 +46,8 @@ def print_snapshot(snapshot: Snapshot) -> None:
     say(text(f"{snapshot.cluster}{environment} at {format_time(snapshot.at)}"))
     say(text(f"tolerates the loss of: {snapshot.tolerates.says}"))
     print_service(snapshot)
-    print_servers(snapshot)
-    print_balancers(snapshot)
-    print_members(snapshot)
+    for tier in ("app", "balancer", "replica_set"):
+        print_tier(snapshot, tier)
     for hold in snapshot.holds:
         say(text(f"{hold.target} is out of service: {hold.describe(snapshot.at)}"))
     if lease := snapshot.lease:
@@ -57,31 +59,19 @@ def print_snapshot(snapshot: Snapshot) -> None:
 def print_service(snapshot: Snapshot) -> None:
     """Print the verdict, and both answers with their evidence."""
     say(text(f"verdict: {verdict(snapshot).condition}", "bold"))
-    for name, answer in snapshot.service.answers.items():
-        say(text(f"{name} succeed: {answer.describe()}", "critical" if answer.failing else ""))
+    print_facts(present_service(snapshot.service))
 
 
-def print_servers(snapshot: Snapshot, matching: str = "") -> None:
-    """One row each; only matching rows if a pattern is given."""
-    print_rows(
-        "application server", ["health", "pools", "sessions", "ms", "seen"], map(_app, snapshot.app_servers), matching
-    )
-
-
-def print_balancers(snapshot: Snapshot, matching: str = "") -> None:
-    """One row each; only matching rows if a pattern is given."""
-    print_rows("balancer", ["health", "version", "up for", "seen"], map(_balancer, snapshot.balancers), matching)
-
-
-def print_members(snapshot: Snapshot, matching: str = "") -> None:
-    """One row each; only matching rows if a pattern is given."""
+def print_tier(snapshot: Snapshot, tier: str, matching: str = "") -> None:
+    """Print the table of a tier; only matching rows if a pattern is given."""
     members = map(_member, snapshot.replica_set.members)
-    print_rows("member", ["state", "health", "votes", "lag", "version", "seen"], members, matching)
-
-
-def print_nodes(snapshot: Snapshot, matching: str = "") -> None:
-    """One row each; only matching rows if a pattern is given."""
-    print_rows("node", ["health", "roles", "domain", "load", "service", "seen"], map(_node, snapshot.nodes), matching)
+    tables = {
+        "app": ("application server", ["health", "pools", "sessions", "ms", "seen"], map(_app, snapshot.app_servers)),
+        "balancer": ("balancer", ["health", "version", "up for", "seen"], map(_balancer, snapshot.balancers)),
+        "replica_set": ("member", ["state", "health", "votes", "lag", "version", "seen"], members),
+        "node": ("node", ["health", "roles", "domain", "load", "service", "seen"], map(_node, snapshot.nodes)),
+    }
+    print_rows(*tables[tier], matching)
 
 
 def print_findings(findings: Sequence[Finding], snapshot: Snapshot) -> None:
@@ -94,6 +84,27 @@ def print_findings(findings: Sequence[Finding], snapshot: Snapshot) -> None:
         say(text(f"         next: {next_step(finding, snapshot).says}"))
 
 
+def format_row(row: Row) -> str:
+    """`label: status: value`."""
+    return ": ".join(filter(None, (row.label, row.status.word, row.value)))
+
+
+def print_facts(rows: Iterable[Row], indent: str = "") -> None:
+    """Print each row; further lines of a value, and details, are indented."""
+    for row in rows:
+        first, *more = format_row(row).splitlines() or [""]
+        for line in (first, *(f"    {line}" if row.label or row.status.word else line for line in more)):
+            say(text(f"{indent}{line}".rstrip(), LEVEL_STYLES.get(row.status.severity, "")))
+        print_facts(row.details, f"{indent}  ")
+
+
+def print_sections(sections: Iterable[Section], indent: str = "") -> None:
+    """Print the rows of each section below its title."""
+    for title, rows in sections:
+        say(text(f"{indent}{title}:", "bold"))
+        print_facts(rows, f"{indent}  ")
+
+
 def say(line: Text) -> None:
     """Print one line without wrapping it: scripts read lines, and a terminal wraps them itself."""
     out.print(line, soft_wrap=True)
@@ -103,15 +114,8 @@ def _app(server: AppServer) -> list[Text]:
     pools = [
         f"{balancer} {_opinion(list(entries))}" for balancer, entries in groupby(server.pools, lambda p: p.balancer)
     ]
-    latency = "" if server.latency_ms is None else f"{server.latency_ms:.0f}"
-    return [
-        text(server.name),
-        _health(str(server.health), server.reason),
-        text(", ".join(pools) or "in no pool"),
-        text("-" if server.sessions is None else str(server.sessions)),
-        text(latency),
-        _seen(server.age_s),
-    ]
+    sessions, latency = format_number(server.sessions, "{}", "-"), format_number(server.latency_ms, "{:.0f}", "")
+    return _list_cells(server, ", ".join(pools) or "in no pool", sessions, latency)
 
 
 def _opinion(entries: list[PoolMember]) -> str:
@@ -120,46 +124,23 @@ def _opinion(entries: list[PoolMember]) -> str:
 
 
 def _balancer(balancer: Balancer) -> list[Text]:
-    uptime = "" if balancer.uptime_s is None else f"{balancer.uptime_s} s"
-    return [
-        text(balancer.name),
-        _health(str(balancer.health), balancer.reason),
-        text(balancer.version),
-        text(uptime),
-        _seen(balancer.age_s),
-    ]
+    return _list_cells(balancer, balancer.version, format_number(balancer.uptime_s, "{} s", ""))
 
 
 def _member(member: Member) -> list[Text]:
-    return [
-        text(member.name),
-        text(str(member.state), "bold" if member.writable else ""),
-        _health(str(member.health), member.reason),
-        text(f"{member.votes}"),
-        text("unknown" if member.lag_s is None else f"{member.lag_s:.0f} s"),
-        text(member.version),
-        _seen(member.age_s),
-    ]
+    name, *cells = _list_cells(member, str(member.votes), format_number(member.lag_s, "{:.0f} s"), member.version)
+    return [name, text(str(member.state), "bold" if member.writable else ""), *cells]
 
 
 def _node(node: Node) -> list[Text]:
-    return [
-        text(node.name),
-        _health(str(node.health), node.reason),
-        text(", ".join(node.roles) or "none"),
-        text(node.domain or "not set"),
-        text("unknown" if node.load1 is None else f"{node.load1:.2f}"),
-        text(str(node.service)),
-        _seen(node.age_s),
-    ]
+    load = format_number(node.load1, "{:.2f}")
+    return _list_cells(node, format_value(node.roles), node.domain or "not set", load, str(node.service))
 
 
-def _health(word: str, reason: str) -> Text:
-    return text(f"{word}: {reason}" if reason and word != "up" else word, word)
-
-
-def _seen(age_s: float | None) -> Text:
-    return text("never" if age_s is None else f"{age_s:.1f} s ago")
+def _list_cells(part: AppServer | Balancer | Member | Node, *values: str) -> list[Text]:
+    """Name and health, then the values, then the age."""
+    health = f"{part.health}: {part.reason}" if part.reason and part.health != "up" else str(part.health)
+    return [text(part.name), text(health, part.health), *map(text, values), text(format_age(part.age_s))]
 
 
 def text(words: str, style: str = "") -> Text:

@@ -3,25 +3,24 @@
 import asyncio
 from contextlib import aclosing
 from datetime import datetime
+from functools import partial
 from pathlib import Path
-from typing import ClassVar
 
 from textual.app import ComposeResult
 from textual.content import Content
 from textual.timer import Timer
 
 from console.cluster.base.times import format_with_age
-from console.cluster.snapshot import Snapshot
 from console.ports.connections import Row as Tried
 from console.ports.connections import TrialResult
 from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
 from console.tui.feed import Feed
-from console.tui.screens.dashboard.text import titled
+from console.tui.list_view import ListView
+from console.tui.screens.head import compose_head
 from console.tui.screens.text import TextScreen
-from console.tui.screens.verdict import VerdictLine
-from console.tui.view import View
-from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.screens.verdict import LiveLine
+from console.tui.widgets.common import TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
 from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, QUIET, STRONG, UP, Cell, heading, line, paragraph
 from console.tui.widgets.table import Table
@@ -43,11 +42,11 @@ COLUMNS = (
 )
 
 
-class ConnectionsScreen(View[None]):
+class ConnectionsScreen(ListView[Tried]):
     """Tests every connection when it is opened, and again on request; one test at a time."""
 
     BINDINGS = bindings("connections", "view")
-    where: ClassVar[str] = "connections"
+    where = "connections"
 
     def __init__(self, feed: Feed, state_dir: Path) -> None:
         super().__init__()
@@ -64,40 +63,24 @@ class ConnectionsScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """The progress, the rows, and the complete text of the selected one."""
-        yield TextBlock(self._title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
-        yield TextBlock(self._standing, id="standing", fixed=True)
-        yield Table("records")
-        yield TextBlock(self._whole, id="whole")
-        yield from self.foot()
+        yield from compose_head(self._feed, "Connections")
+        yield LiveLine(self._feed, self._standing, "standing")
+        yield from self.compose_list()
 
     def on_mount(self) -> None:
         """Start the test when the layout is complete."""
-        self._feed.changed.subscribe(self, self._aged)
         self._show()
         self.call_after_refresh(self.action_again)
 
-    def on_table_moved(self) -> None:
-        """Show the selected row."""
-        self.query_one("#whole", TextBlock).show(self._whole)
-        self.query_one(KeyBar).redraw()
-
-    def on_table_opened(self) -> None:
-        """Open the row on a second click."""
-        self.action_detail()
-
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enable `detail` only while a row is selected."""
-        return self._selected is not None if action == "detail" else super().check_action(action, parameters)
+        return self.selected_item is not None if action == "detail" else super().check_action(action, parameters)
 
     def action_detail(self) -> None:
         """Open the complete text of the selected row."""
-        if one := self._selected:
-            self.app.push_screen(
-                TextScreen(
-                    f"{one.subject}: {one.what}", lambda w: _result_lines(one, w), self._feed, copied=self.copied
-                )
-            )
+        if one := self.selected_item:
+            draw = partial(_result_lines, one)
+            self.app.push_screen(TextScreen(f"{one.subject}: {one.what}", draw, self._feed, copied=self.copied))
 
     def action_again(self) -> None:
         """Start the test again; a running test is stopped first."""
@@ -106,13 +89,8 @@ class ConnectionsScreen(View[None]):
     @property
     def copied(self) -> str:
         """The fix of the selected row, if possible as a command; its message if there is no fix."""
-        one = self._selected
+        one = self.selected_item
         return one.mend.rpartition("then: ")[2] or one.says if one else ""
-
-    @property
-    def _selected(self) -> Tried | None:
-        key = self.query_one(Table).selected if self.is_mounted else None
-        return self._tries[int(key)] if key is not None and int(key) < len(self._tries) else None
 
     async def _try(self) -> None:
         async with self._one:  # the previous test has closed its connections
@@ -142,11 +120,12 @@ class ConnectionsScreen(View[None]):
             self._due.stop()
             self._due = None
         table = self.query_one(Table)
+        self.items = {str(number): tried for number, tried in enumerate(self._tries)}
         at_top = table.cursor == 0
         table.show(Sheet("CONNECTIONS", self._summary(), COLUMNS, self._rows(), "starting…"))
         if at_top:  # no other row was selected: stay on the worst
             table.cursor = 0
-        self.query_one("#standing", TextBlock).show(self._standing)
+        self.query_one("#standing", TextBlock).draw_again()
         self.on_table_moved()
 
     def _rows(self) -> tuple[Row, ...]:
@@ -168,22 +147,14 @@ class ConnectionsScreen(View[None]):
             return Cell(", ".join(words), DOWN)
         return Cell(", ".join(words), CHANGING) if self._at is None else Cell(f"● no failures: {', '.join(words)}", UP)
 
-    def _aged(self, _: Snapshot) -> None:
-        self.query_one("#standing", TextBlock).show(self._standing)
-
-    def _title(self, width: int) -> list[Content]:
-        return [titled("Connections", self._feed, width)]
-
-    def _standing(self, width: int) -> list[Content]:
+    def _standing(self, width: int) -> Content:
         if self._at is None:
-            return [line(Cell(" testing every connection of the cluster file…", CHANGING))]
+            return line(Cell(" testing every connection of the cluster file…", CHANGING))
         now = self._feed.snapshot.at if self._feed.snapshot else self._at
-        return [line(Cell(f" tested {format_with_age(self._at, now)}", QUIET))]
+        return line(Cell(f" tested {format_with_age(self._at, now)}", QUIET))
 
-    def _whole(self, width: int) -> list[Content]:
-        one = self._selected
-        if one is None:
-            return [Content("")]  # an empty block has no width, which the first row needs
+    def draw_item(self, one: Tried, width: int) -> list[Content]:
+        """Its message, its fix, and the equivalent command."""
         says, *mend = _result_lines(one, width)
         rows, others = says.split("\n"), 2 + sum(1 + part.plain.count("\n") for part in mend)
         room = max(1, self.app.size.height // 2 - others)

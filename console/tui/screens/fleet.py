@@ -1,7 +1,6 @@
 """All clusters of the configuration directory, worst first; Enter opens one."""
 
 from contextlib import aclosing
-from typing import ClassVar
 
 from textual.app import ComposeResult
 from textual.content import Content
@@ -11,11 +10,12 @@ from console.cluster.base.times import format_clock
 from console.cluster.snapshot import Severity
 from console.cluster.text import clean, count
 from console.fleet import Fleet, Look
+from console.presentation.states import present_finding, present_service
 from console.tui.commands import bindings
-from console.tui.screens.dashboard.text import environment
-from console.tui.screens.verdict import evidence_lines
-from console.tui.view import View
-from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.list_view import ListView
+from console.tui.screens.head import environment
+from console.tui.widgets.common import TextBlock
+from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.sheet import Column, Row, Sheet
 from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, STRONG, UNKNOWN, UP, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import SEVERITY
@@ -32,11 +32,12 @@ COLUMNS = (
 )
 
 
-class FleetScreen(View[None]):
+class FleetScreen(ListView[Look]):
     """Reads the state of all clusters while it is open."""
 
     BINDINGS = bindings("fleet", "view")
-    where: ClassVar[str] = "fleet"
+    where = "fleet"
+    open_action = "open"
 
     class Chosen(Message):
         """The operator selected a cluster to open."""
@@ -49,46 +50,30 @@ class FleetScreen(View[None]):
         super().__init__()
         self._fleet = fleet
         self._here = here
-        self._looks: dict[str, Look] = {}
 
     def compose(self) -> ComposeResult:
         """The clusters, and the findings of the selected one."""
         yield TextBlock(
             lambda _: [line(" Fleet, worst first   read every 10 s, no changes possible")], id="title", fixed=True
         )
-        yield Table("records")
-        yield TextBlock(self._whole, id="whole")
-        yield from self.foot()
+        yield from self.compose_list()
 
     def on_mount(self) -> None:
         """Start reading."""
         self._show(())
         self.run_worker(self._follow(), exclusive=True)
 
-    def on_table_moved(self) -> None:
-        """Show the selected cluster."""
-        self.query_one("#whole", TextBlock).show(self._whole)
-        self.query_one(KeyBar).redraw()
-
-    def on_table_opened(self) -> None:
-        """Open the cluster on a second click."""
-        self.action_open()
-
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enable `open` only for a valid cluster file."""
         if action == "open":
-            look = self._selected
+            look = self.selected_item
             return look is not None and (look.snapshot is not None or not look.problem)
         return super().check_action(action, parameters)
 
     def action_open(self) -> None:
         """Open the selected cluster."""
-        if self._selected is not None:
-            self.post_message(self.Chosen(self._selected.name))
-
-    @property
-    def _selected(self) -> Look | None:
-        return self._looks.get(self.query_one(Table).selected or "") if self.is_mounted else None
+        if self.selected_item is not None:
+            self.post_message(self.Chosen(self.selected_item.name))
 
     async def _follow(self) -> None:
         async with aclosing(self._fleet.follow()) as rounds:
@@ -96,7 +81,7 @@ class FleetScreen(View[None]):
                 self._show(looks)
 
     def _show(self, looks: tuple[Look, ...]) -> None:
-        self._looks = {look.name: look for look in looks}
+        self.items = {look.name: look for look in looks}
         rows = tuple(Row(look.name, _cells(look, self._here)) for look in looks)
         wrong = sum(look.rank[0] == 0 for look in looks)
         says = f"{wrong} of {count(len(rows), 'cluster')} need attention" if wrong else count(len(rows), "cluster")
@@ -105,19 +90,15 @@ class FleetScreen(View[None]):
         self.query_one(Table).show(Sheet("CLUSTERS", summary, COLUMNS, rows, nothing))
         self.on_table_moved()
 
-    def _whole(self, width: int) -> list[Content]:
-        look = self._selected
-        if look is None:
-            return []
+    def draw_item(self, look: Look, width: int) -> list[Content]:
+        """Its file, what its clients get, and its worst findings."""
         lines = [heading(look.name, width), paragraph((Cell("  file  ", QUIET),), str(look.path), width)]
         if look.problem:
             return [*lines, paragraph((Cell("  ■ ", DOWN),), clean(look.problem, limit=1000), width)]
         if look.snapshot is None:
             return [*lines, line(Cell("  loading…", CHANGING))]
-        lines += evidence_lines(look.snapshot.service, width)
-        for one in look.snapshot.findings[:3]:
-            word = SEVERITY[one.severity]
-            lines.append(paragraph((Cell(f"  {word.text:<11} ", word.style),), one.says, width))
+        lines += draw_rows(present_service(look.snapshot.service), width)
+        lines += draw_rows([present_finding(finding) for finding in look.snapshot.findings[:3]], width)
         return lines if look.snapshot.findings else [*lines, line(Cell("  ● no findings", UP))]
 
 

@@ -1,7 +1,7 @@
 """Interrupted runs: the current state of each step; resume, roll back or close the run."""
 
 from functools import partial
-from typing import ClassVar, Literal
+from typing import Literal
 
 from textual.app import ComposeResult
 from textual.content import Content
@@ -16,8 +16,7 @@ from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.screens.confirm import ConfirmDialog
-from console.tui.screens.dashboard.text import titled
-from console.tui.screens.verdict import VerdictLine
+from console.tui.screens.head import compose_head
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
@@ -50,7 +49,7 @@ class InterruptedRunsScreen(View[Run | None]):
     """Returns the run that was resumed or rolled back, or None."""
 
     BINDINGS = bindings("unfinished", "view")
-    where: ClassVar[str] = "unfinished"
+    where = "unfinished"
 
     def __init__(self, feed: Feed) -> None:
         super().__init__()
@@ -65,8 +64,7 @@ class InterruptedRunsScreen(View[Run | None]):
 
     def compose(self) -> ComposeResult:
         """The runs, and the current state of the selected one."""
-        yield TextBlock(self._title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
+        yield from compose_head(self._feed, "Interrupted runs")
         yield Table(id="records")
         yield TextBlock(self._seen, id="whole")
         yield from self.foot()
@@ -155,9 +153,6 @@ class InterruptedRunsScreen(View[Run | None]):
         except (PlanError, JournalError) as error:
             self._problem = str(error)
             self.query_one("#whole", TextBlock).show(self._seen)
-
-    def _title(self, width: int) -> list[Content]:
-        return [titled("Interrupted runs", self._feed, width)]
 
     def _seen(self, width: int) -> list[Content]:
         run = self.query_one(Table).selected if self.is_mounted else None

@@ -1,9 +1,9 @@
 """The journal: one row for each change, newest first; Enter shows its records, and `v` verifies all of them."""
 
 import asyncio
+from contextlib import closing
 from datetime import datetime
 from pathlib import Path
-from typing import ClassVar
 
 from textual.app import ComposeResult
 from textual.content import Content
@@ -11,13 +11,13 @@ from textual.content import Content
 from console.change.journal import FILE, Journal, JournalError, PastChange, VerificationResult, past_changes, verify
 from console.cluster.base.times import format_time
 from console.cluster.text import clean, count
+from console.presentation.records import summarize_change
 from console.tui.commands import bindings
 from console.tui.feed import Feed
-from console.tui.screens.dashboard.text import titled
+from console.tui.list_view import ListView
+from console.tui.screens.head import compose_head
 from console.tui.screens.records import RecordsScreen, change_lines
-from console.tui.screens.verdict import VerdictLine
-from console.tui.view import View
-from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.common import TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
 from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import outcome_cell
@@ -33,11 +33,11 @@ COLUMNS = (
 NOTHING = "no changes yet"
 
 
-class JournalScreen(View[None]):
+class JournalScreen(ListView[PastChange]):
     """All changes, and the result of verifying their records."""
 
     BINDINGS = bindings("journal", "view")
-    where: ClassVar[str] = "journal"
+    where = "journal"
 
     def __init__(self, feed: Feed, folder: Path, cluster: str) -> None:
         super().__init__()
@@ -45,21 +45,16 @@ class JournalScreen(View[None]):
         self._journal = feed.session.journal if feed.connected else None
         self._folder = folder
         self._cluster = cluster
-        self._changes: dict[str, PastChange] = {}
         self._verdict: VerificationResult | None = None
 
     def compose(self) -> ComposeResult:
         """Result of the verification, changes, and the selected one in full."""
-        yield TextBlock(self._title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
+        yield from compose_head(self._feed, "Journal, newest first")
         yield TextBlock(self._says, id="verdict")
-        yield Table(id="records")
-        yield TextBlock(self._whole, id="whole")
-        yield from self.foot()
+        yield from self.compose_list()
 
     def on_mount(self) -> None:
         """Read the journal in a thread, because it may be long."""
-        self._feed.changed.subscribe(self, lambda _: self.query_one("#title", TextBlock).show(self._title))
         summary = Cell("reading…", CHANGING)
         self.query_one(Table).show(Sheet("CHANGES", summary, COLUMNS, (), "reading the journal…"))
 
@@ -74,64 +69,44 @@ class JournalScreen(View[None]):
 
     def action_detail(self) -> None:
         """Open the records of the change."""
-        if self._selected is not None:
-            self.app.push_screen(RecordsScreen(self._feed, self._selected))
+        if self.selected_item is not None:
+            self.app.push_screen(RecordsScreen(self._feed, self.selected_item))
 
     @property
     def copied(self) -> str:
         """The change as one line."""
-        one = self._selected
-        return f"{format_time(one.at, 'minutes')} {one.who}: {one.what}: {one.outcome} ({one.why})" if one else ""
-
-    def on_table_moved(self) -> None:
-        """Show the selected change."""
-        self.query_one("#whole", TextBlock).show(self._whole)
-
-    def on_table_opened(self) -> None:
-        """Open the change on a second click."""
-        self.action_detail()
-
-    @property
-    def _selected(self) -> PastChange | None:
-        return self._changes.get(self.query_one(Table).selected or "") if self.is_mounted else None
+        return summarize_change(self.selected_item) if self.selected_item else ""
 
     async def _read(self) -> None:
         try:
             found, problem = await asyncio.to_thread(self._load), ""
         except JournalError as error:
             found, problem = (), str(error)
-        self._changes = {str(change.records[0].seq): change for change in found}
+        self.items = {str(change.records[0].seq): change for change in found}
         corrupt = sum(change.outcome == "CORRUPT" for change in found)
         summary = Cell(f"{corrupt} CORRUPT", DOWN) if corrupt else Cell(count(len(found), "change"), QUIET)
         if problem:
             summary = Cell("? not read", UNKNOWN)
         today = self._feed.snapshot.at if self._feed.snapshot else None
-        rows = tuple(Row(key, _cells(change, self._cluster, today)) for key, change in self._changes.items())
+        rows = tuple(Row(key, _cells(change, self._cluster, today)) for key, change in self.items.items())
         self.query_one(Table).show(Sheet("CHANGES", summary, COLUMNS, rows, problem or NOTHING))
         self.query_one("#verdict", TextBlock).show(self._says)
         self.on_table_moved()
-        self.query_one(KeyBar).redraw()
 
     def _load(self) -> tuple[PastChange, ...]:
         if self._journal is not None:
             return past_changes(self._journal.records())
         if not (self._folder / FILE).exists():
             return ()
-        journal = Journal.open(self._folder, self._cluster, read_only=True)
-        try:
+        with closing(Journal.open(self._folder, self._cluster, read_only=True)) as journal:
             return past_changes(journal.records())
-        finally:
-            journal.close()
 
-    def _title(self, width: int) -> list[Content]:
-        return [titled("Journal, newest first", self._feed, width)]
-
-    def _whole(self, width: int) -> list[Content]:
-        one = self._selected
-        return [heading(one.title or one.what, width), *change_lines(one, width)] if one else []
+    def draw_item(self, item: PastChange, width: int) -> list[Content]:
+        """Who made the change, why, and how it ended."""
+        return [heading(item.title or item.what, width), *change_lines(item, width)]
 
     def _says(self, width: int) -> list[Content]:
-        left = [change.what for change in self._changes.values() if change.outcome == "interrupted"]
+        left = [change.what for change in self.items.values() if change.outcome == "interrupted"]
         says = f"{', '.join(left)}. Press u to resume, roll back or close."
         lines = [paragraph((Cell(" ▲ interrupted  ", WARN),), says, width)] if left else []
         found = self._verdict

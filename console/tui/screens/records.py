@@ -1,7 +1,7 @@
 """The journal records of one change; Enter shows a record in full."""
 
 import json
-from typing import ClassVar
+from functools import partial
 
 from textual.app import ComposeResult
 from textual.content import Content
@@ -9,14 +9,16 @@ from textual.content import Content
 from console.change.journal import PastChange, Record
 from console.cluster.base.times import format_clock, format_time
 from console.cluster.text import clean, count
+from console.presentation.records import present_record, summarize_record
 from console.tui.commands import bindings
 from console.tui.feed import Feed
+from console.tui.screens.head import compose_head
 from console.tui.screens.text import TextScreen
-from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock
+from console.tui.widgets.rows import draw_sections
 from console.tui.widgets.sheet import Column, Row, Sheet
-from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, QUIET, UP, WARN, Cell, line, paragraph
+from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, QUIET, UP, WARN, Cell, paragraph
 from console.tui.widgets.symbols import outcome_cell
 from console.tui.widgets.table import Table
 
@@ -27,8 +29,6 @@ COLUMNS = (
     Column("outcome", 7, 8, weight=5),
     Column("message", 18, rest=True),
 )
-DETAILS = ("does", "seen", "says", "answer", "title")
-"""The details of a record that are shown in its row; the record itself shows all."""
 STYLES = {"success": UP, "done": UP, "failure": DOWN, "failed": WARN, "unknown": DOWN, "refused": DOWN, "partial": WARN}
 
 
@@ -36,7 +36,7 @@ class RecordsScreen(View[None]):
     """Who made the change, when, why and with which result, and each of its records."""
 
     BINDINGS = bindings("records", "view")
-    where: ClassVar[str] = "records"
+    where = "records"
 
     def __init__(self, feed: Feed, change: PastChange) -> None:
         super().__init__()
@@ -46,10 +46,7 @@ class RecordsScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """The change, then its records, the oldest first."""
-        yield TextBlock(
-            lambda _: [line(Cell(f" {self._change.title or self._change.what}", "bold"))], id="title", fixed=True
-        )
-        yield VerdictLine(self._feed)
+        yield from compose_head(self._feed, self._change.title or self._change.what)
         yield TextBlock(lambda width: change_lines(self._change, width), id="whole")
         yield Table(id="records")
         yield from self.foot()
@@ -62,10 +59,9 @@ class RecordsScreen(View[None]):
 
     def action_detail(self) -> None:
         """Open the complete record."""
-        if whole := self.copied:
-            body = whole.splitlines()
-            draw = lambda width: [paragraph((), row, width, indent=_indent(row)) for row in body]  # noqa: E731
-            self.app.push_screen(TextScreen(f"Record {self.query_one(Table).selected}", draw, self._feed, copied=whole))
+        if record := self._records.get(self.query_one(Table).selected or ""):
+            draw = partial(draw_sections, present_record(record))
+            self.app.push_screen(TextScreen(f"Record {record.seq}", draw, self._feed, copied=self.copied))
 
     def on_table_opened(self) -> None:
         """Open the record on a second click."""
@@ -89,15 +85,10 @@ def change_lines(change: PastChange, width: int) -> list[Content]:
 
 
 def _cells(record: Record) -> tuple[Cell, ...]:
-    details = [said for key in DETAILS if isinstance(said := record.detail.get(key), str)]
-    says = "  ".join([*([f"reason: {record.reason}"] if record.reason else []), *details])
+    says = summarize_record(record)
     outcome = Cell(clean(record.outcome or ""), STYLES.get(record.outcome or "", CHANGING))
     if record.corrupt:
         outcome, says = Cell("CORRUPT", DOWN), record.corrupt
     kind = Cell(clean(record.kind), OFF if record.kind.startswith("plan") else "")
     step = Cell(str(record.step or ""))
     return (Cell(format_clock(record.at, zone=False)), kind, step, outcome, Cell(clean(says, limit=400)))
-
-
-def _indent(row: str) -> int:
-    return len(row) - len(row.lstrip()) + 2

@@ -65,10 +65,9 @@ class TextScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """Title, text, keys."""
-        from console.tui.screens.verdict import VerdictLine  # here, to show the first frame earlier
+        from console.tui.screens.head import compose_head  # here, to show the first frame earlier
 
-        yield TextBlock(self._title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
+        yield from compose_head(self._feed, self._heading)
         with VerticalScroll(id="page"):
             yield TextBlock(self._draw, id="text")
         yield from self.foot()
@@ -76,11 +75,6 @@ class TextScreen(View[None]):
     def on_mount(self) -> None:
         """Follow the cluster."""
         self._feed.changed.subscribe(self, lambda _: self.query_one("#text", TextBlock).show(self._draw))
-
-    def _title(self, width: int) -> list[Content]:
-        from console.tui.screens.dashboard.text import titled
-
-        return [titled(self._heading, self._feed, width)]
 
     @property
     def copied(self) -> str:

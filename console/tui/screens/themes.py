@@ -10,16 +10,18 @@ from textual.theme import Theme
 
 from console.cluster.snapshot import Admin, Health, Severity
 from console.cluster.text import count
+from console.presentation.rows import Status
+from console.presentation.states import MEMBER_LEVELS
 from console.tui.commands import bindings
 from console.tui.feed import Feed
-from console.tui.screens.dashboard.text import environment
+from console.tui.screens.head import environment
 from console.tui.screens.verdict import VerdictLine
 from console.tui.themes import ThemeLibrary
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
 from console.tui.widgets.styled_text import CHANGING, KEY, QUIET, STRONG, WARN, Cell, heading, line
-from console.tui.widgets.symbols import HEALTH, SEVERITY, SPARE, STATE, admin_and_check
+from console.tui.widgets.symbols import HEALTH, SEVERITY, SPARE, admin_and_check, mark_status
 from console.tui.widgets.table import Table
 
 COLUMNS = (Column("theme", 12, 24), Column("for", 20, rest=True))
@@ -90,7 +92,7 @@ class ThemesScreen(View[None]):
         rows = [
             [Cell("  health    ", QUIET), *_apart(health), SPARE],
             [Cell("  pools     ", QUIET), *_apart(pools)],
-            [Cell("  members   ", QUIET), *_apart(list(STATE.values()))],
+            [Cell("  members   ", QUIET), *_apart([mark_status(Status(*state)) for state in MEMBER_LEVELS.items()])],
             [
                 Cell("  findings  ", QUIET),
                 *_apart(severity),

@@ -3,7 +3,6 @@
 import asyncio
 from datetime import datetime
 from pathlib import Path
-from typing import ClassVar
 
 from textual.app import ComposeResult
 from textual.content import Content
@@ -17,11 +16,10 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.text import count
 from console.tui.commands import bindings
 from console.tui.feed import KEPT, Feed
-from console.tui.screens.dashboard.text import titled
+from console.tui.list_view import ListView
+from console.tui.screens.head import compose_head
 from console.tui.screens.text import TextScreen
-from console.tui.screens.verdict import VerdictLine
-from console.tui.view import View
-from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.common import TextBlock
 from console.tui.widgets.sheet import Column, Row, Sheet
 from console.tui.widgets.styled_text import DOWN, OFF, QUIET, WARN, Cell, heading, paragraph, span
 from console.tui.widgets.symbols import outcome_cell
@@ -35,11 +33,11 @@ COLUMNS = (
 )
 
 
-class TimelineScreen(View[None]):
+class TimelineScreen(ListView[Incident]):
     """The list of incidents and changes; Enter shows their events."""
 
     BINDINGS = bindings("timeline", "view")
-    where: ClassVar[str] = "timeline"
+    where = "timeline"
 
     def __init__(self, feed: Feed, folder: Path, cluster: str) -> None:
         super().__init__()
@@ -52,16 +50,12 @@ class TimelineScreen(View[None]):
         self._read: object = None
         """The progress of the run when the journal was last read."""
         self._found: tuple[Incident, ...] = ()
-        self._rows: dict[str, Incident] = {}
 
     def compose(self) -> ComposeResult:
         """The period that the list covers, and the list."""
-        yield TextBlock(self._title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
+        yield from compose_head(self._feed, "Timeline, newest first")
         yield TextBlock(self._since, id="since")
-        yield Table("records")
-        yield TextBlock(self._whole, id="whole")
-        yield from self.foot()
+        yield from self.compose_list()
 
     def on_mount(self) -> None:
         """Follow the cluster and read the journal."""
@@ -69,17 +63,9 @@ class TimelineScreen(View[None]):
         self._fill()
         self.run_worker(self._read_journal(), exclusive=True)
 
-    def on_table_moved(self) -> None:
-        """Show the selected row."""
-        self.query_one("#whole", TextBlock).show(self._whole)
-
-    def on_table_opened(self) -> None:
-        """Open the row on a second click."""
-        self.action_detail()
-
     def action_detail(self) -> None:
         """Open the complete incident or change, with each of its events."""
-        if incident := self._selected:
+        if incident := self.selected_item:
             lines = _whole(incident)
             draw = lambda width: [paragraph((Cell(" "),), one, width, indent=4) for one in lines]  # noqa: E731
             self.app.push_screen(
@@ -99,11 +85,7 @@ class TimelineScreen(View[None]):
     @property
     def copied(self) -> str:
         """The complete message of the selected row."""
-        return self._selected.says if self._selected else ""
-
-    @property
-    def _selected(self) -> Incident | None:
-        return self._rows.get(self.query_one(Table).selected or "") if self.is_mounted else None
+        return self.selected_item.says if self.selected_item else ""
 
     def _show(self, _: Snapshot) -> None:
         self._fill()
@@ -127,26 +109,20 @@ class TimelineScreen(View[None]):
         changes = [seen(at, change) for at, change in self._feed.events.changes]
         self._found = incidents([*reversed(changes), *self._done])
         today = self._feed.snapshot.at if self._feed.snapshot else None
-        self._rows = {f"{one.begin.timestamp()} {one.run}": one for one in self._found}
-        rows = tuple(Row(key, _cells(one, today)) for key, one in self._rows.items())
+        self.items = {f"{one.begin.timestamp()} {one.run}": one for one in self._found}
+        rows = tuple(Row(key, _cells(one, today)) for key, one in self.items.items())
         nothing = "no events since this console was started, and no changes in the journal"
         if self._problem:
             nothing = "no events since this console was started; the journal cannot be read"
         failures, made = sum(one.failure for one in self._found), sum(bool(one.change) for one in self._found)
         summary = Cell(f"{count(failures, 'incident')}, {count(made, 'change')}", QUIET) if rows else Cell("")
         self.query_one(Table).show(Sheet("TIMELINE", summary, COLUMNS, rows, nothing))
-        self.query_one("#title", TextBlock).show(self._title)
         self.query_one("#since", TextBlock).show(self._since)
-        self.query_one("#whole", TextBlock).show(self._whole)
-        self.query_one(KeyBar).redraw()
+        self.on_table_moved()
 
-    def _whole(self, width: int) -> list[Content]:
-        """The complete message of the selected row."""
-        one = self._selected
-        return [heading(format_time(one.begin), width), paragraph((Cell("  "),), one.says, width)] if one else []
-
-    def _title(self, width: int) -> list[Content]:
-        return [titled("Timeline, newest first", self._feed, width)]
+    def draw_item(self, item: Incident, width: int) -> list[Content]:
+        """Its start, and its complete message."""
+        return [heading(format_time(item.begin), width), paragraph((Cell("  "),), item.says, width)]
 
     def _says(self) -> str:
         since = self._feed.since

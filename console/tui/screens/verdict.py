@@ -1,5 +1,7 @@
 """The verdict in one line: the state of the cluster, since when, what clients get, why, and what can still be lost."""
 
+from collections.abc import Callable
+
 from textual.content import Content
 
 from console.cluster.assessment.verdict import Condition
@@ -17,7 +19,6 @@ from console.tui.widgets.styled_text import (
     WARN,
     Cell,
     line,
-    paragraph,
     span,
 )
 
@@ -47,16 +48,23 @@ def word(feed: Feed) -> Cell:
     return Cell(f"{found.text} for {over}", found.style)
 
 
-class VerdictLine(TextBlock):
-    """The second line of every screen of a cluster."""
+class LiveLine(TextBlock):
+    """One line that is drawn again with each snapshot."""
 
-    def __init__(self, feed: Feed) -> None:
-        super().__init__(lambda width: [verdict_line(feed, width)], id="verdict-line", fixed=True)
+    def __init__(self, feed: Feed, draw: Callable[[int], Content], id: str) -> None:
+        super().__init__(lambda width: [draw(width)], id=id, fixed=True)
         self._feed = feed
 
     def on_mount(self) -> None:
         """Follow the cluster."""
         self._feed.changed.subscribe(self, lambda _: self.draw_again())
+
+
+class VerdictLine(LiveLine):
+    """The second line of every screen of a cluster."""
+
+    def __init__(self, feed: Feed) -> None:
+        super().__init__(feed, lambda width: verdict_line(feed, width), "verdict-line")
 
 
 def verdict_line(feed: Feed, width: int) -> Content:
@@ -76,16 +84,6 @@ def verdict_line(feed: Feed, width: int) -> Content:
         room = width - _join(brief).cell_length - 3
         choices += [[*brief, Cell(reason if len(reason) <= room else f"{reason[: max(0, room - 1)]}…", STRONG)]]
     return next((content for content in map(_join, choices) if content.cell_length < width), _join(brief))
-
-
-def evidence_lines(service: Service, width: int) -> list[Content]:
-    """Both answers with their evidence and age."""
-    return [
-        paragraph(
-            (Cell(f"  {name + ' succeed:':<18}", QUIET),), answer.describe(), width, DOWN if answer.failing else ""
-        )
-        for name, answer in service.answers.items()
-    ]
 
 
 def _describe_answer(name: str, answer: Answer, figures: bool = False) -> Cell:

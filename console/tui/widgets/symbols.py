@@ -1,31 +1,40 @@
 """Symbols, words and colours for all states; no state is shown by colour alone, and unknown has its own."""
 
 from console.change.model.events import EventKind, Outcome
-from console.cluster.analysis.whatif import Grade
 from console.cluster.assessment.topology import Domain
-from console.cluster.snapshot import Admin, Health, Member, MemberState, Severity
+from console.cluster.snapshot import Admin, Health, MemberState
+from console.presentation.rows import Level, Status
+from console.presentation.states import FINDING_LEVELS, HEALTH_STATUS, SPARE_STATUS, rate_entry
 from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, QUIET, UNKNOWN, UP, WARN, Cell
 
-HEALTH = {Health.UP: Cell("● up", UP), Health.DOWN: Cell("■ down", DOWN), Health.UNKNOWN: Cell("? unknown", UNKNOWN)}
-STATE = {
-    MemberState.PRIMARY: Cell("◆ PRIMARY", UP + " bold"),
-    MemberState.SECONDARY: Cell("● SECONDARY", UP),
-    MemberState.ARBITER: Cell("○ ARBITER", UP),
-    MemberState.DOWN: Cell("■ DOWN", DOWN),
-    MemberState.REMOVED: Cell("■ REMOVED", DOWN),
-    MemberState.UNKNOWN: Cell("? UNKNOWN", UNKNOWN),
+LEVEL = {
+    Level.PLAIN: Cell(" "),
+    Level.QUIET: Cell("·", QUIET),
+    Level.INFO: Cell("·", OFF),
+    Level.OK: Cell("●", UP),
+    Level.CHANGING: Cell("◎", CHANGING),
+    Level.OFF: Cell("○", OFF),
+    Level.WARNING: Cell("▲", WARN),
+    Level.FAILED: Cell("■", DOWN),
+    Level.UNKNOWN: Cell("?", UNKNOWN),
 }
-SPARE = Cell("○ spare", OFF)
-SEVERITY = {
-    Severity.CRITICAL: Cell("■ critical", DOWN),
-    Severity.WARNING: Cell("▲ warning", WARN),
-    Severity.INFO: Cell("· info", OFF),
-}
-GRADE = {Grade.SAFE: Cell("● SAFE", UP), Grade.DEGRADED: Cell("▲ DEGRADED", WARN), Grade.UNSAFE: Cell("■ UNSAFE", DOWN)}
+STATE: dict[str, Cell] = {MemberState.PRIMARY: Cell("◆", UP + " bold"), MemberState.ARBITER: Cell("○", UP)}
+"""The states with a symbol of their own."""
+
+
+def mark_status(status: Status) -> Cell:
+    """The word with the symbol and the colour of its severity."""
+    symbol = STATE.get(status.word, LEVEL[status.severity])
+    return Cell(f"{symbol.text} {status.word}", symbol.style)
+
+
+HEALTH = {health: mark_status(status) for health, status in HEALTH_STATUS.items()}
+SPARE = mark_status(SPARE_STATUS)
+SEVERITY = {severity: mark_status(Status(severity, level)) for severity, level in FINDING_LEVELS.items()}
 EVENT = {
     EventKind.REFUSED: Cell("■ refused", DOWN),
     EventKind.DOING: Cell("► running", CHANGING),
-    EventKind.PROVED: Cell("● verified", UP),
+    EventKind.PROVED: Cell("● proved", UP),
     EventKind.FAILED: Cell("■ failed", DOWN),
     EventKind.UNDOING: Cell("◄ rollback", CHANGING),
     EventKind.UNDONE: Cell("○ undone", OFF),
@@ -70,15 +79,6 @@ def outcome_cell(outcome: str) -> Cell:
 
 
 def admin_and_check(admin: Admin, check: Health) -> Cell:
-    """The administrative state and the health of a server, as reported by a load balancer."""
-    word = {Health.UP: "up", Health.DOWN: "down", Health.UNKNOWN: "?"}[check]
-    normal = "" if check is Health.UP else HEALTH[check].style
-    style = {Admin.READY: normal, Admin.DRAIN: CHANGING, Admin.MAINT: OFF}[admin]
-    return Cell(f"{admin} {word}", DOWN if check is Health.DOWN and admin is not Admin.MAINT else style)
-
-
-def member_state(member: Member) -> Cell:
-    """The state of a member; a transitional state such as RECOVERING is neither up nor down."""
-    if member.health is Health.DOWN and member.state is not MemberState.REMOVED:
-        return STATE[MemberState.DOWN]
-    return STATE.get(member.state, Cell(f"◎ {member.state}", CHANGING))
+    """The state of a server on a load balancer, for a narrow column."""
+    level = rate_entry(admin, check)
+    return Cell(f"{admin} {'?' if check is Health.UNKNOWN else check}", "" if level is Level.OK else LEVEL[level].style)

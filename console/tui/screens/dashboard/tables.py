@@ -5,10 +5,11 @@ from collections.abc import Callable, Iterable
 from console.cluster.analysis.oplog import reach_s
 from console.cluster.analysis.serving import alike
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, PoolMember, Snapshot, SpareMember
+from console.presentation.states import rate_member
 from console.tui.widgets.chart import bar
 from console.tui.widgets.sheet import UNUSUAL, Column, LazyRows, Row, Sheet
 from console.tui.widgets.styled_text import DOWN, QUIET, UNKNOWN, WARN, Cell, span
-from console.tui.widgets.symbols import HEALTH, SPARE, admin_and_check, member_state
+from console.tui.widgets.symbols import HEALTH, SPARE, admin_and_check, mark_status
 
 OLD_S, LATE_TIMES = 6.0, 2.0
 """Data is shown with its age if it is older than this, and than so many intervals of its source."""
@@ -185,7 +186,7 @@ def opinion(pools: list[PoolMember]) -> Cell:
 
 def _member(member: Member) -> Iterable[Cell]:
     yield Cell(member.name)
-    yield member_state(member)
+    yield mark_status(rate_member(member.state, member.health))
     yield Cell(f"{member.votes}" if member.voting else "none", "" if member.voting else QUIET)
     yield Cell(f"{member.priority:g}")
     lag = NO_VALUE if member.lag_s is None else Cell(f"{member.lag_s:.0f} s", WARN if member.lag_s > 10 else "")

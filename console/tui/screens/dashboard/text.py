@@ -10,12 +10,14 @@ from console.cluster.assessment.next_step import next_step
 from console.cluster.base.times import format_clock, format_time
 from console.cluster.events.changes import Change
 from console.cluster.snapshot import Finding, Health, Snapshot
+from console.presentation.states import present_finding
 from console.tui.feed import Feed
 from console.tui.runbook_driver import RunbookDriver
+from console.tui.screens.head import environment
 from console.tui.widgets.panel import Part
+from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import CHANGING, KEY, LOUD, QUIET, STRONG, UP, WARN, Cell, heading, line
 from console.tui.widgets.styled_text import paragraph as wrapped
-from console.tui.widgets.symbols import SEVERITY
 
 PRODUCT = Cell(" Watchkeeper ", KEY)
 WIDE = 100
@@ -24,12 +26,6 @@ LAID_OUT = 200
 """Findings whose lines are remembered: most are the same in the next snapshot."""
 WITH_STEPS = 2
 """If so many findings fit with their next steps, the steps are not left out for more findings."""
-
-
-def environment(word: str) -> Cell:
-    """The environment; production is highlighted."""
-    loud = word.lower().startswith(("prod", "live"))
-    return Cell(f" {word.upper()} " if loud else word, LOUD if loud else KEY)
 
 
 def header(feed: Feed, width: int, why_read_only: str, guide: RunbookDriver) -> Content:
@@ -71,19 +67,6 @@ def _running(feed: Feed, guide: RunbookDriver) -> list[Cell]:
     return [Cell(f"  ▲ {len(left)} not finished ({', '.join(keys)})", WARN)] if left else []
 
 
-def titled(title: str, feed: Feed, width: int, run: str = "") -> Content:
-    """A title with cluster and environment."""
-    if not feed.connected:
-        return line(Cell(f" {title}", "bold"))
-    session = feed.session
-    place = environment(session.environment)
-    about = f"   {session.cluster}  "
-    tail = f"   run {run}" if run and width >= 100 else ""
-    room = max(10, width - len(about) - len(place.text) - len(tail) - 2)
-    shown = title if len(title) <= room else f"{title[: room - 1]}…"
-    return line(Cell(f" {shown}{about}"), place, Cell(tail))
-
-
 def _guided(guide: RunbookDriver) -> list[Cell]:
     """The state of the runbook, then its stage, which is cut where there is no room."""
     where = guide.task.title if guide.task is not None else guide.title
@@ -101,13 +84,8 @@ def _no_findings(snapshot: Snapshot) -> Cell:
 
 def findings(snapshot: Snapshot, width: int, height: int) -> list[Content]:
     """The title and the worst findings, as many as fit."""
-    title, lines = findings_part(snapshot, width, height - 1)
+    title, lines = FindingsText(snapshot, width).part(height - 1)
     return [heading(title, width), *lines]
-
-
-def findings_part(snapshot: Snapshot, width: int, height: int) -> Part:
-    """The worst first, as many as fit; at least the beginning of the worst."""
-    return FindingsText(snapshot, width).part(height)
 
 
 class FindingsText:
@@ -201,5 +179,4 @@ def _answers(snapshot: Snapshot) -> bool:
 @lru_cache(maxsize=LAID_OUT)
 def finding_lines(finding: Finding, width: int) -> tuple[Content, ...]:
     """Its severity and its whole text."""
-    word = SEVERITY[finding.severity]
-    return tuple(wrapped((Cell(f"  {word.text:<11} ", word.style),), finding.says, width).split("\n"))
+    return tuple(draw_rows([present_finding(finding)], width)[0].split("\n"))

@@ -25,7 +25,6 @@ from console.session import Session
 from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
 from console.tui.feed import Feed
-from console.tui.screens.plan.text import check_text
 from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.styled_text import QUIET, STRONG, WARN, Cell, line, paragraph
 
@@ -274,7 +273,7 @@ def refusal(
             plans = [session.plan(action, target, given) for target, given in zip(targets, current, strict=True)]
             refused = next((check for plan in plans for check in plan.refusals), None)
             if refused is not None:
-                return check_text(refused)
+                return refused.describe()
             # An action with settings asks for a new value on the next screen.
             return "" if any(current) or plans[0].steps else "no change needed"
         runbook = several(session.snapshot, action, targets)

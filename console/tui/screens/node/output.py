@@ -10,7 +10,6 @@ from textual.timer import Timer
 from textual.widgets import Input
 
 from console.cluster.base.times import format_with_age
-from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean, count
 from console.ports.inspection import logs, raw
 from console.ports.inspection.logs import FOLLOW_EVERY_S, Log
@@ -18,10 +17,10 @@ from console.ports.inspection.raw import Raw
 from console.ports.system.error import OperatorError
 from console.tui.commands import bindings
 from console.tui.feed import Feed
-from console.tui.screens.dashboard.text import titled
+from console.tui.screens.head import compose_head
 from console.tui.screens.node.log_text import log_lines, record_page
 from console.tui.screens.text import TextScreen
-from console.tui.screens.verdict import VerdictLine
+from console.tui.screens.verdict import LiveLine
 from console.tui.view import View
 from console.tui.widgets.common import Prompt, TextBlock
 from console.tui.widgets.log_pager import LogPager
@@ -34,6 +33,7 @@ class NodeOutputScreen(View[None]):
 
     pager: ClassVar[type[Pager]] = Pager
     """Shows the text."""
+    subject: ClassVar[str]
     patience_s: ClassVar[float]
     """The timeout in seconds."""
 
@@ -50,16 +50,14 @@ class NodeOutputScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """Title, status line, text and keys."""
-        yield TextBlock(self._title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
-        yield TextBlock(self._standing, id="standing", fixed=True)
+        yield from compose_head(self._feed, f"{self._about}: {self.subject}")
+        yield LiveLine(self._feed, self._standing, "standing")
         yield TextBlock(self._problem, id="problem")
         yield self.pager()
         yield from self.foot()
 
     def on_mount(self) -> None:
         """Read the text."""
-        self._feed.changed.subscribe(self, self._aged)
         self.query_one(Pager).focus()
         self.action_again()
 
@@ -107,11 +105,8 @@ class NodeOutputScreen(View[None]):
         self.query_one(Prompt).close()
         self.query_one(Pager).focus()
 
-    def _aged(self, _: Snapshot) -> None:
-        self.query_one("#standing", TextBlock).show(self._standing)
-
     def _show_status(self) -> None:
-        self.query_one("#standing", TextBlock).show(self._standing)
+        self.query_one("#standing", TextBlock).draw_again()
         problem = self.query_one("#problem", TextBlock)
         problem.display = bool(self._problem(80))
         problem.show(self._problem)
@@ -119,21 +114,18 @@ class NodeOutputScreen(View[None]):
     async def _read(self) -> None:
         raise NotImplementedError
 
-    def _title(self, width: int) -> list[Content]:
-        raise NotImplementedError
-
     def _problem(self, width: int) -> list[Content]:
         return []
 
-    def _standing(self, width: int) -> list[Content]:
+    def _standing(self, width: int) -> Content:
         if self._at is None:
             asked = f" requested {format_with_age(self._asked, self._now)}, "
-            return [line(Cell(asked, CHANGING), Cell(f"timeout {self.patience_s:g} s", QUIET))]
+            return line(Cell(asked, CHANGING), Cell(f"timeout {self.patience_s:g} s", QUIET))
         more = self._more()
         if self._says:
             found = Cell(f"   {clean(self._says)}", "$warning bold")
             more = [found, *more] if width >= 80 else [found]
-        return [line(Cell(f" read {format_with_age(self._at, self._now)}", QUIET), *more)]
+        return line(Cell(f" read {format_with_age(self._at, self._now)}", QUIET), *more)
 
     @property
     def _now(self) -> datetime:
@@ -147,7 +139,8 @@ class RawScreen(NodeOutputScreen):
     """The raw output of HAProxy, nginx, MongoDB or another source for one row."""
 
     BINDINGS = bindings("raw", "view")
-    where: ClassVar[str] = "raw"
+    where = "raw"
+    subject = "raw output"
     patience_s = raw.DEADLINE_S
     _found: Raw | None = None
 
@@ -168,9 +161,6 @@ class RawScreen(NodeOutputScreen):
             self.query_one(Pager).show(_documents(found))
         self._show_status()
 
-    def _title(self, width: int) -> list[Content]:
-        return [titled(f"{self._about}: raw output", self._feed, width)]
-
     def _more(self) -> list[Cell]:
         found = self._found.documents if self._found else ()
         missing = sum(not one.text for one in found)
@@ -182,7 +172,8 @@ class LogScreen(NodeOutputScreen):
     """The last lines of the service log of a node."""
 
     BINDINGS = bindings("logs", "view")
-    where: ClassVar[str] = "logs"
+    where = "logs"
+    subject = "service log"
     patience_s = logs.DEADLINE_S
     pager = LogPager
     _found: Log | None = None
@@ -259,9 +250,6 @@ class LogScreen(NodeOutputScreen):
         if self._next is not None:
             self._next.stop()
         self._next = self.set_timer(FOLLOW_EVERY_S, self.action_again) if self._following else None
-
-    def _title(self, width: int) -> list[Content]:
-        return [titled(f"{self._about}: service log", self._feed, width)]
 
     def _more(self) -> list[Cell]:
         lines = self._found.lines if self._found else ()

@@ -3,7 +3,6 @@
 import asyncio
 from datetime import timedelta
 from pathlib import Path
-from typing import ClassVar
 
 from textual.app import ComposeResult
 from textual.containers import Container, VerticalScroll
@@ -15,15 +14,18 @@ from console.cluster.base.times import format_with_age
 from console.cluster.history.samples import EVERY_S, KEPT_S
 from console.cluster.history.series import KINDS, MEASURES, series
 from console.cluster.snapshot import Snapshot
+from console.presentation.nodes import present_node
+from console.presentation.rows import Row, Section
+from console.presentation.states import present_finding
 from console.tui.commands import bindings
 from console.tui.feed import Feed
-from console.tui.screens.dashboard.text import event_lines, finding_lines, titled
-from console.tui.screens.node.text import detail
-from console.tui.screens.verdict import VerdictLine
+from console.tui.screens.dashboard.text import event_lines
+from console.tui.screens.head import compose_head
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.view import View
 from console.tui.widgets.chart import LABEL, chart
 from console.tui.widgets.common import RowActionRequested, TextBlock
+from console.tui.widgets.rows import draw_sections
 from console.tui.widgets.styled_text import QUIET, UNKNOWN, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import outcome_cell
 
@@ -39,7 +41,7 @@ class DetailScreen(View[None]):
     """The details of one row, updated with each snapshot."""
 
     BINDINGS = bindings("detail", "view")
-    where: ClassVar[str] = "detail"
+    where = "detail"
 
     def __init__(self, feed: Feed, tier: str, name: str, folder: Path) -> None:
         super().__init__()
@@ -57,8 +59,7 @@ class DetailScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """Charts are on the right of a wide screen, and between facts and events on a narrow one."""
-        yield TextBlock(self._title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
+        yield from compose_head(self._feed, f"{self._about}, {KINDS[self._tier]}")
         with VerticalScroll(id="page"), Container(id="sides"):
             with Container(id="side"):
                 yield TextBlock(self._facts, id="facts")
@@ -112,16 +113,15 @@ class DetailScreen(View[None]):
             self._problem = str(error)
         self.query_one("#done", TextBlock).show(self._actions)
 
-    def _title(self, width: int) -> list[Content]:
-        return [titled(f"{self._about}, {KINDS[self._tier]}", self._feed, width)]
-
     def _facts(self, width: int) -> list[Content]:
         """The findings, which may contain the command that fixes them, and the facts."""
         snapshot = self._feed.snapshot
-        found = findings_about(snapshot, self._tier, self._about) if snapshot else ()
-        says = [row for finding in found for row in finding_lines(finding, width)]
-        findings = [heading("FINDINGS", width), *says, Content("")] if says else []
-        return [*findings, heading("FACTS", width), *detail(snapshot, self._tier, self._about, width), Content("")]
+        if snapshot is None:
+            return []
+        findings = [present_finding(finding) for finding in findings_about(snapshot, self._tier, self._about)]
+        gone = Section("Facts", [Row("", f"{self._about} is no longer in the cluster")])
+        sections = [Section("Findings", findings), *(present_node(snapshot, self._tier, self._about) or [gone])]
+        return [drawn for part in sections if part.rows for drawn in (*draw_sections([part], width), Content(""))]
 
     def _charts(self, width: int) -> list[Content]:
         """One chart per line on a wide screen, two on a narrow one."""

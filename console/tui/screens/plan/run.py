@@ -15,9 +15,8 @@ from console.cluster.base.times import format_clock
 from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.keymap import keymap_of
-from console.tui.screens.dashboard.text import titled
+from console.tui.screens.head import compose_head
 from console.tui.screens.text import Question
-from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.styled_text import CHANGING, KEY, LOUD, QUIET, STRONG, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import EVENT, OUTCOME
@@ -50,8 +49,7 @@ class RunScreen(Screen[None]):
 
     def compose(self) -> ComposeResult:
         """Steps, events, and the question."""
-        yield TextBlock(self._title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
+        yield from compose_head(self._feed, self._run.plan.title, self._run.id)
         with VerticalScroll(id="page"):
             yield TextBlock(self._steps, id="text")
         yield TextBlock(self._state, id="question")
@@ -99,9 +97,6 @@ class RunScreen(Screen[None]):
         self.query_one("#text", TextBlock).show(self._steps)
         self.query_one("#question", TextBlock).show(self._state)
         self.query_one(KeyBar).redraw()
-
-    def _title(self, width: int) -> list[Content]:
-        return [titled(self._run.plan.title, self._feed, width, self._run.id)]
 
     def _steps(self, width: int) -> list[Content]:
         lines = [

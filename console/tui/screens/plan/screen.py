@@ -22,7 +22,7 @@ from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.form import CONFIRM, Form, why
-from console.tui.screens.dashboard.text import titled
+from console.tui.screens.head import titled
 from console.tui.screens.plan.override import missing_lease, override
 from console.tui.screens.plan.parameters import ParameterFields, field
 from console.tui.screens.plan.text import confirm_line, plan_lines
@@ -162,19 +162,6 @@ class PlanScreen(Form[Run | None]):
             self._make()
         self._show()
 
-    def on_input_submitted(self, event: Input.Submitted) -> None:
-        """Confirm."""
-        event.stop()
-        self._go()
-
-    def on_button_pressed(self, event: Button.Pressed) -> None:
-        """Cancel or confirm."""
-        event.stop()
-        if event.button.id == "cancel":
-            self.dismiss(None)
-        else:
-            self._go()
-
     def action_again(self) -> None:
         """Make the plan again from the current state of the cluster."""
         self._make()
@@ -185,10 +172,6 @@ class PlanScreen(Form[Run | None]):
         self.query_one("#page").scroll_home(animate=False)
         self._show()
 
-    def action_back(self) -> None:
-        """Close without starting the plan."""
-        self.dismiss(None)
-
     @property
     def copied(self) -> str:
         """The command that runs this plan."""
@@ -197,9 +180,6 @@ class PlanScreen(Form[Run | None]):
     @property
     def _reason(self) -> str:
         return self._field("reason").value if self.is_mounted else ""
-
-    def _field(self, name: str) -> Input:
-        return self.query_one(f"#field-{name} Input", Input)
 
     @property
     def missing(self) -> list[Input]:

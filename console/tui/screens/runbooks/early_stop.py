@@ -6,6 +6,7 @@ from textual.content import Content
 
 from console.change.runbook.dry_run import DryStage
 from console.cluster.base.immutable import Immutable
+from console.presentation.runbooks import format_stage_number
 from console.tui.widgets.styled_text import WARN, Cell, paragraph
 
 NAMED_MOST = 4
@@ -32,17 +33,17 @@ class EarlyStop(Immutable):
     def button(self, verb: str) -> str:
         """The label of the button: `Start, up to stage 3`."""
         if not self.before:
-            return f"{verb}, stops at stage {_number(self.refused.key)}"
+            return f"{verb}, stops at stage {format_stage_number(self.refused.key)}"
         last = self.before[-1].key
         target = f" for {last.split('/')[1]}" if "/" in last else ""
-        return f"{verb}, up to stage {_number(last)}{target}"
+        return f"{verb}, up to stage {format_stage_number(last)}{target}"
 
     def lines(self, width: int) -> list[Content]:
         """Where it stops and why, what it changes before that, and what stays changed."""
         stage = self.refused
         if self.at_once:
             return [paragraph((Cell(" ▲ ", WARN),), f"Cannot start: {stage.says}", width, WARN)]
-        why = f"Would stop at stage {_number(stage.key)}, {stage.title}: {stage.says}"
+        why = f"Would stop at stage {format_stage_number(stage.key)}, {stage.title}: {stage.says}"
         done = [one.plan.title for one in self.before if one.word == "ok" and one.plan is not None]
         changes = "Nothing is changed before that."
         if done and list(stage.stays) == done:
@@ -54,12 +55,6 @@ class EarlyStop(Immutable):
             paragraph((Cell(" ▲ ", WARN),), why, width, WARN),
             paragraph((Cell("   "),), changes, width, WARN),
         ]
-
-
-def _number(key: str) -> str:
-    """`4.1` for `4/app1/1`, as in the list of stages."""
-    outer, _, rest = key.partition("/")
-    return f"{outer}.{rest.rpartition('/')[2]}" if rest else outer
 
 
 def _named(titles: Sequence[str]) -> str:

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import Mapping
 from pathlib import Path
-from typing import ClassVar
 
 from textual.app import ComposeResult
 from textual.containers import VerticalScroll
@@ -23,7 +22,7 @@ from console.ports.system.error import OperatorError
 from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
 from console.tui.feed import Feed
-from console.tui.screens.dashboard.text import titled
+from console.tui.screens.head import compose_head
 from console.tui.screens.runbooks.lists import (
     APPROVAL_COLUMNS,
     COLUMNS,
@@ -32,16 +31,16 @@ from console.tui.screens.runbooks.lists import (
     approval_cells,
     duration,
     opened,
+    present_choice,
     run_cells,
     runbook_cells,
 )
-from console.tui.screens.runbooks.stages import does, purpose
 from console.tui.screens.text import Question
-from console.tui.screens.verdict import VerdictLine
 from console.tui.view import View
 from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.rows import draw_sections
 from console.tui.widgets.sheet import Row, Sheet
-from console.tui.widgets.styled_text import DOWN, QUIET, STRONG, WARN, Cell, heading, paragraph
+from console.tui.widgets.styled_text import DOWN, QUIET, WARN, Cell, paragraph
 from console.tui.widgets.table import HEAD, Table
 
 ABOUT_LEAST = 6
@@ -53,7 +52,7 @@ class RunbooksScreen(View[None]):
 
     BINDINGS = bindings("runbooks", "view")
     AUTO_FOCUS = "#shelf"
-    where: ClassVar[str] = "runbooks"
+    where = "runbooks"
 
     class Chosen(Message):
         """A runbook was selected, to start it or to resume one of its runs."""
@@ -73,8 +72,7 @@ class RunbooksScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """Approvals, unfinished runs, runbooks, and the description of the selected row."""
-        yield TextBlock(self._title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
+        yield from compose_head(self._feed, "Runbooks")
         yield Table(id="approvals")
         yield Table(id="left")
         yield Table(id="shelf")
@@ -204,26 +202,7 @@ class RunbooksScreen(View[None]):
         table.show(sheet)
         table.styles.height = table.lines + 1
 
-    def _title(self, width: int) -> list[Content]:
-        return [titled("Runbooks", self._feed, width)]
-
     def _about(self, width: int) -> list[Content]:
         lines = [paragraph((Cell(" ■ ", DOWN),), self._problem, width, DOWN)] if self._problem else []
         chosen = self._selected if self.is_mounted else None
-        if isinstance(chosen, Unusable):
-            says = paragraph((Cell("  ■ ", DOWN),), chosen.mistake, width)
-            return [*lines, heading("INVALID RUNBOOK", width), says]
-        if isinstance(chosen, Approval):
-            says = paragraph((Cell("  "),), f"{chosen.says}, requested by {chosen.owner}", width, STRONG)
-            reason = paragraph((Cell("  reason   ", QUIET),), chosen.reason or "no reason given", width)
-            return [*lines, heading("APPROVAL REQUESTED", width), says, reason]
-        if isinstance(chosen, Progress):
-            reason = paragraph((Cell("  reason   ", QUIET),), chosen.reason or "no reason given", width)
-            return [*lines, heading("RUN TO RESUME", width), paragraph((Cell("  "),), chosen.says, width), reason]
-        if isinstance(chosen, Runbook):
-            stages = [
-                paragraph((Cell(f"  {number:<4}"),), f"{stage.name}: {does(stage)}", width)
-                for number, stage in enumerate(chosen.table.stages, 1)
-            ]
-            return [*lines, *purpose(chosen, width), heading("STAGES", width), *stages]
-        return lines
+        return [*lines, *draw_sections(present_choice(chosen) if chosen else (), width)]

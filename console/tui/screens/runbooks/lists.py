@@ -8,6 +8,8 @@ from console.change.runbook.progress import Progress
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Approval
+from console.presentation.rows import Row, Section
+from console.presentation.runbooks import present_purpose, present_stages
 from console.tui.widgets.sheet import Column
 from console.tui.widgets.styled_text import DOWN, QUIET, WARN, Cell, span
 
@@ -79,3 +81,16 @@ def run_cells(one: Progress) -> tuple[Cell, ...]:
         Cell(format_time(one.began, "minutes", zone=False)),
         Cell(state, WARN),
     )
+
+
+def present_choice(choice: Runbook | Unusable | Progress | Approval) -> list[Section]:
+    """The description of the selected row."""
+    if isinstance(choice, Unusable):
+        return [Section("Invalid runbook", [Row("", choice.mistake)])]
+    if isinstance(choice, Runbook):
+        stages = [row._replace(details=()) for row in present_stages(choice.table.stages, {}, {})]
+        return [Section("Purpose", present_purpose(choice)), Section("Stages", stages)]
+    reason = Row("reason", choice.reason or "no reason given")
+    if isinstance(choice, Approval):
+        return [Section("Approval requested", [Row("", f"{choice.says}, requested by {choice.owner}"), reason])]
+    return [Section("Run to resume", [Row("", choice.says), reason])]

@@ -6,7 +6,6 @@ from console.change.model.plan import Plan, PlanError
 from console.change.runbook.operator import Asks
 from console.session import Session
 from console.tui.screens.plan.screen import EXPIRES_S
-from console.tui.screens.plan.text import check_text
 
 
 class Offered:
@@ -35,7 +34,7 @@ class Offered:
         if live.hash != self.plan.hash:
             return f"The cluster has changed: {self.plan.difference(live)}."
         if live.refusals:
-            return f"This plan would now be refused: {check_text(live.refusals[0])}."
+            return f"This plan would now be refused: {live.refusals[0].describe()}."
         return f"This plan is more than {EXPIRES_S:g} s old." if time.monotonic() - self._since_s > EXPIRES_S else ""
 
     @property

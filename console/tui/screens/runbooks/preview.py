@@ -18,13 +18,12 @@ from console.tui import shell_command as equivalent
 from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.form import CONFIRM, Form, why
-from console.tui.screens.dashboard import text as dashboard_text
+from console.tui.screens.head import compose_head
 from console.tui.screens.plan.parameters import field
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput
 from console.tui.screens.runbooks.early_stop import EarlyStop
 from console.tui.screens.runbooks.preview_text import about, dry_lines, expected, note
 from console.tui.screens.text import fits
-from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.common import Draw, KeyBar, TextBlock
 from console.tui.widgets.styled_text import DOWN, QUIET, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.text_field import TextField
@@ -66,8 +65,7 @@ class RunbookPreviewScreen(Form[None]):
 
     def compose(self) -> ComposeResult:
         """The description, then the form."""
-        yield TextBlock(self._title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
+        yield from compose_head(self._feed, self._runbook.table.title, self._left.id if self._left else "")
         with VerticalScroll(id="page", can_focus=True):
             yield TextBlock(self._page, id="text")
         with Vertical(id="form"):
@@ -111,26 +109,9 @@ class RunbookPreviewScreen(Form[None]):
             self._given[name] = event.value
             self._read()
 
-    def on_input_submitted(self, event: Input.Submitted) -> None:
-        """Confirm."""
-        event.stop()
-        self._go()
-
-    def on_button_pressed(self, event: Button.Pressed) -> None:
-        """Cancel or start."""
-        event.stop()
-        if event.button.id == "cancel":
-            self.dismiss()
-        else:
-            self._go()
-
     def action_again(self) -> None:
         """Repeat the dry run on the current state of the cluster."""
         self._read()
-
-    def action_back(self) -> None:
-        """Close without starting the runbook."""
-        self.dismiss()
 
     @property
     def copied(self) -> str:
@@ -179,9 +160,6 @@ class RunbookPreviewScreen(Form[None]):
         """The fields that must be filled in or corrected before the runbook can start."""
         names = [*self._mistakes, *([] if self._reason else ["reason"])]
         return [*(self._field(name) for name in names), *([self._unconfirmed] if self._unconfirmed else [])]
-
-    def _field(self, name: str) -> Input:
-        return self.query_one(f"#field-{name} Input", Input)
 
     def _read(self) -> None:
         self._mistakes = {p.name: says for p in self._runbook.table.parameters if (says := self._mistake(p))}
@@ -252,11 +230,6 @@ class RunbookPreviewScreen(Form[None]):
         if self._left is None:
             for parameter in self._runbook.table.parameters:
                 self.query_one(f"#says-{parameter.name}", TextBlock).show(self._beside(parameter))
-
-    def _title(self, width: int) -> list[Content]:
-        return [
-            dashboard_text.titled(self._runbook.table.title, self._feed, width, self._left.id if self._left else "")
-        ]
 
     def _page(self, whole: int) -> list[Content]:
         width = whole - 1  # text next to the scrollbar is hard to read

@@ -11,17 +11,19 @@ from console.change.runbook.dry_run import DryStage, together
 from console.change.runbook.estimate import estimate
 from console.change.runbook.parameters import ParameterTable
 from console.change.runbook.progress import Progress
+from console.presentation.plans import present_impact
+from console.presentation.rows import Section, list_facts
+from console.presentation.runbooks import group_dry_stages, present_purpose, present_stages
 from console.session import Session
-from console.tui.screens.plan.text import grade_word, impact_lines
-from console.tui.screens.runbooks.stages import by_stage, described, progress_lines, purpose
-from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, Cell, heading, line, paragraph
+from console.tui.screens.plan.text import impact_lines
+from console.tui.screens.runbooks.stages import progress_lines
+from console.tui.widgets.rows import draw_rows, draw_sections
+from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, Cell, heading, line
 
 
 def about(runbook: Runbook, takes: str, left: Progress | None, width: int) -> list[Content]:
     """The purpose, the expected duration, and the progress of a run to resume."""
-    lines = purpose(runbook, width)
-    if takes:
-        lines.append(paragraph((Cell(f"  {'duration':<13}", QUIET),), takes, width))
+    lines = draw_sections([Section("Purpose", [*present_purpose(runbook), *list_facts({"duration": takes})])], width)
     if left is not None:
         lines += [heading("PROGRESS", width), *progress_lines(left, None, width)[0]]
     return lines
@@ -44,11 +46,11 @@ def dry_lines(
     if impact := together(dry or ()):
         lines.append(heading("LARGEST IMPACT DURING THE RUN", width))
         warned = any(stage.warned for stage in dry or ())
-        lines += impact_lines(impact, grade_word(impact, warned=warned), impact.says, width, "at worst")
+        lines += impact_lines(impact, present_impact(impact, warned=warned), width, "at worst")
     lines.append(heading("STAGES, WITH A DRY RUN", width))
     if dry is None:
         lines.append(line(Cell("  dry run in progress…", CHANGING)))
-    return [*lines, *described(runbook.table.stages, values, width, by_stage(dry or ()))]
+    return [*lines, *draw_rows(present_stages(runbook.table.stages, values, group_dry_stages(dry or ())), width)]
 
 
 def note(parameter: ParameterTable, there: Sequence[str], mistake: str, given: Mapping[str, Value]) -> Content:

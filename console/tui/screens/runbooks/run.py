@@ -18,6 +18,7 @@ from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.dashboard import text as dashboard_text
 from console.tui.screens.dashboard.screen import TIERS, WIDE
 from console.tui.screens.dashboard.tables import SHEETS
+from console.tui.screens.head import titled
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput
 from console.tui.screens.runbooks.offer import Offered
 from console.tui.screens.runbooks.stages import progress_lines
@@ -225,7 +226,7 @@ class RunbookRunScreen(Screen[None]):
 
     def _title(self, width: int) -> list[Content]:
         run = self._guide.run
-        return [dashboard_text.titled(self._guide.title, self._feed, width, run.progress.id if run else "")]
+        return [titled(self._guide.title, self._feed, width, run.progress.id if run else "")]
 
     def _stages(self, width: int) -> list[Content]:
         if self._guide.run is None:

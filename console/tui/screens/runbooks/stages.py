@@ -1,17 +1,13 @@
-"""The text of the stages of a runbook: description, dry run and progress."""
+"""The progress of a runbook, stage by stage."""
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from textual.content import Content
 
-from console.change.model.action import Value
-from console.change.runbook import Runbook
-from console.change.runbook.dry_run import DryStage
-from console.change.runbook.format import TARGET, StageTable, filled
+from console.change.runbook.format import StageTable
 from console.change.runbook.progress import Progress
 from console.cluster.base.immutable import Immutable
-from console.tui.screens.plan.text import verdict
-from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, QUIET, STRONG, UP, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, QUIET, STRONG, UP, Cell, line
 
 WAITING = Cell("· waiting", QUIET)
 ENDED = {
@@ -20,15 +16,6 @@ ENDED = {
     "left out": Cell("○ omitted", OFF),
 }
 """By the outcome of a stage; any other outcome is a failure."""
-EXPECTED = {
-    "ok": Cell("● ok", UP),
-    "asked": Cell("· needs input", CHANGING),
-    "so already": Cell("● no change", UP),
-    "left out": Cell("○ omitted", OFF),
-    "refused": Cell("■ refused", DOWN),
-    "not reached": Cell("· not reached", QUIET),
-}
-"""By the result of a stage in a dry run."""
 ROLLBACK = "back/"
 """The prefix of the key of a stage that rolls back another one."""
 WORD = 15
@@ -43,82 +30,6 @@ class Now(Immutable):
     spent: Callable[[str], str]
     waits: bool
     """Whether the run waits for the operator: the duration is not shown then."""
-
-
-def does(stage: StageTable) -> str:
-    """A short description of a stage."""
-    return {
-        "action": f"{stage.action} {stage.on}".strip(),
-        "check": f"check: {stage.check}",
-        "wait": f"wait for: {stage.wait}, up to {stage.patience_s:g} s",
-        "question": f"question: {stage.question}",
-        "manual": f"manual step: {stage.manual}",
-        "each": f"for {stage.each}, one at a time",
-    }[stage.kind]
-
-
-def purpose(runbook: Runbook, width: int) -> list[Content]:
-    """The purpose of a runbook, when to use it and when not, and what it does not do."""
-    table = runbook.table
-    lines = [heading("PURPOSE", width), paragraph((Cell("  "),), table.purpose, width, STRONG)]
-    conditions = {"use when": table.use_when, "not when": table.not_when, "will not": table.will_not}
-    for title, words in conditions.items():
-        for number, text in enumerate(words):
-            lines.append(paragraph((Cell(f"  {'' if number else title:<13}", QUIET),), text, width))
-    return lines
-
-
-def by_stage(dry: Sequence[DryStage]) -> dict[str, list[DryStage]]:
-    """By the number of the stage in the file: `4.1` for `4/app1/1`."""
-    found: dict[str, list[DryStage]] = {}
-    for one in dry:
-        outer, _, rest = one.key.partition("/")
-        found.setdefault(f"{outer}.{rest.rpartition('/')[2]}" if rest else outer, []).append(one)
-    return found
-
-
-def described(
-    stages: Sequence[StageTable], values: Mapping[str, Value], width: int, dry: Mapping[str, Sequence[DryStage]]
-) -> list[Content]:
-    """Every stage with its description and the result of its dry run."""
-    lines: list[Content] = []
-    for number, stage in enumerate(stages, 1):
-        lines += _described(stage, str(number), 2, values, width, dry)
-        if stage.each and str(number) in dry:
-            continue  # it has no targets
-        for inner_number, inner in enumerate(stage.stages, 1):
-            whom = {**values, TARGET: "each target"}
-            lines += _described(inner, f"{number}.{inner_number}", 6, whom, width, dry)
-    return lines
-
-
-def _described(
-    stage: StageTable,
-    key: str,
-    indent: int,
-    values: Mapping[str, Value],
-    width: int,
-    dry: Mapping[str, Sequence[DryStage]],
-) -> list[Content]:
-    margin = " " * (indent + NUMBER)
-    head = Cell(f"{' ' * indent}{key:<{NUMBER}}")
-    only = f", only {chosen}" if (chosen := filled(stage.only, values)) else ""
-    lines = [paragraph((head,), filled(f"{stage.name}: {does(stage)}{only}", values), width, STRONG)]
-    if stage.says:
-        lines.append(paragraph((Cell(margin),), filled(stage.says, values), width, QUIET))
-    found = (_expected(one, margin, width) for one in dry.get(key, ()))
-    return [*lines, *dict.fromkeys(found)]  # equal results for several targets are shown once
-
-
-def _expected(stage: DryStage, margin: str, width: int) -> Content:
-    """The result of the dry run of one stage."""
-    word, says = EXPECTED[stage.word], stage.says
-    if stage.word == "ok" and stage.plan is not None:
-        word, says = verdict(stage.plan), f"{stage.plan.title}: {stage.plan.impact.says}"
-    if stage.word == "asked" and stage.key.count("/"):
-        says = "for each target"  # the question is in the line above
-    lead = (Cell(margin), Cell(f"{word.text.lower():<13} ", word.style))
-    return paragraph(lead, says, width, STRONG if stage.word == "refused" else "")
 
 
 def progress_lines(progress: Progress, now: Now | None, width: int) -> tuple[list[Content], int]:

@@ -13,13 +13,16 @@ from console.change.runbook.operator import Asks, Moment
 from console.change.runbook.target import check, facts
 from console.cluster.base.times import format_clock
 from console.cluster.snapshot import Snapshot
+from console.presentation.plans import present_check
+from console.presentation.runbooks import describe_stage
 from console.tui import shell_command as equivalent
 from console.tui.keymap import keymap_of
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.plan.run import event_line, step_lines
-from console.tui.screens.plan.text import check_line, leaves, plan_page
-from console.tui.screens.runbooks.stages import ROLLBACK, Now, does
+from console.tui.screens.plan.text import leaves, plan_page
+from console.tui.screens.runbooks.stages import ENDED, ROLLBACK, Now
 from console.tui.widgets.common import possible
+from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import (
     CHANGING,
     DOWN,
@@ -36,6 +39,7 @@ from console.tui.widgets.styled_text import (
     paragraph,
     span,
 )
+from console.tui.widgets.symbols import mark_status
 
 NOW = Cell("► now", CHANGING)
 ASKED = Cell("► needs input", LOUD)
@@ -43,10 +47,8 @@ PAUSED = Cell("▲ paused", WARN)
 FAILED = Cell("■ problem", DOWN)
 WORDS = {
     "stage": Cell("► started", CHANGING),
-    "check": Cell("● ok", UP),
-    "done": Cell("● done", UP),
-    "skipped": Cell("○ skipped", OFF),
-    "left out": Cell("○ omitted", OFF),
+    "check": Cell("▲ again", WARN),  # without a check: an earlier stage is no longer in effect, and runs again
+    **ENDED,
     "problem": Cell("■ problem", DOWN),
     "paused": Cell("▲ paused", WARN),
     "continued": Cell("► resumed", CHANGING),
@@ -56,8 +58,6 @@ WORDS = {
     "finished": Cell("● finished", UP),
 }
 """By the kind of `Moment`."""
-AGAIN = Cell("▲ again", WARN)
-"""The result of an earlier stage is no longer in place, so the stage runs again."""
 EVENTS_MOST = 60
 
 
@@ -94,7 +94,7 @@ def stage_lines(guide: RunbookDriver, snapshot: Snapshot | None, width: int) -> 
         known = facts(snapshot, task, guide.run.progress) if snapshot and guide.run else guide.asks.facts
         return [*lines, *_asked(guide.asks, known, width), *same]
     if not says:
-        lines.append(paragraph((Cell("  "),), task.text(does(task.stage)), width))
+        lines.append(paragraph((Cell("  "),), task.text(describe_stage(task.stage)), width))
     return lines + _current_work(guide, snapshot, width)
 
 
@@ -128,7 +128,8 @@ def _current_work(guide: RunbookDriver, snapshot: Snapshot | None, width: int) -
     stage = guide.task.stage if guide.task is not None else None
     if guide.run is None or guide.task is None or stage is None or snapshot is None or not (stage.check or stage.wait):
         return []
-    return [Content(""), check_line(check(stage.check or stage.wait, snapshot, guide.task, guide.run.progress), width)]
+    result = check(stage.check or stage.wait, snapshot, guide.task, guide.run.progress)
+    return [Content(""), *draw_rows([present_check(result)], width)]
 
 
 def _current(moments: Iterable[tuple[datetime, Moment]]) -> Iterator[tuple[datetime, Moment]]:
@@ -148,12 +149,12 @@ def _event(moment: Moment, guide: RunbookDriver, lead: Cell, width: int) -> Cont
         return event_line(moment.event, width)
     if moment.kind == "plan" or (moment.kind == "stage" and moment.task is not None and guide.over(moment.task)):
         return None  # the plan is shown with its question, and the end of the stage has its own event
-    word = AGAIN if moment.kind == "check" and moment.check is None else WORDS[moment.kind]
+    word = WORDS[moment.kind]
     says = moment.says
     if moment.kind in ("stage", "done") and moment.task is not None:
         says = moment.task.title
     elif moment.check is not None:
-        says = f"{moment.check.says}: {moment.check.value}"
+        word, says = mark_status(present_check(moment.check).status), f"{moment.check.says}: {moment.check.value}"
     return paragraph((lead, Cell(f"{word.text:<10} ", word.style)), says, width)
 
 

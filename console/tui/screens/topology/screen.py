@@ -1,23 +1,22 @@
 """The request path from the load balancers to the replica set, and the impact of losing a failure domain."""
 
-from typing import ClassVar
-
 from textual.app import ComposeResult
 from textual.containers import Container
 from textual.content import Content
 
 from console.cluster.assessment.topology import domains
 from console.cluster.snapshot import Snapshot
+from console.presentation.states import present_finding
+from console.presentation.topology import present_domain, present_reports
 from console.tui.commands import bindings
 from console.tui.feed import Feed
 from console.tui.nodes_view import NodesView
-from console.tui.screens.dashboard.text import titled
+from console.tui.screens.head import compose_head
 from console.tui.screens.text import TextScreen
 from console.tui.screens.topology import tables as topology_tables
-from console.tui.screens.topology import text as topology_text
-from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.common import KeyBar, TextBlock
-from console.tui.widgets.styled_text import QUIET, Cell, paragraph
+from console.tui.widgets.rows import draw_rows
+from console.tui.widgets.styled_text import QUIET, Cell, heading, paragraph
 from console.tui.widgets.table import Table
 
 WIDE = 100
@@ -34,7 +33,7 @@ class TopologyScreen(NodesView):
 
     BINDINGS = bindings("topology", "view")
     AUTO_FOCUS = "#app"
-    where: ClassVar[str] = "topology"
+    where = "topology"
 
     def __init__(self, feed: Feed) -> None:
         super().__init__()
@@ -42,8 +41,7 @@ class TopologyScreen(NodesView):
 
     def compose(self) -> ComposeResult:
         """The path, the failure domains, and the selected node."""
-        yield TextBlock(self._title, id="title", fixed=True)
-        yield VerdictLine(self._feed)
+        yield from compose_head(self._feed, "Topology")
         with Container(id="path"):
             for tier in TIERS:
                 yield Table(tier, tells_changes=True)
@@ -97,7 +95,6 @@ class TopologyScreen(NodesView):
 
     def _show(self, snapshot: Snapshot) -> None:
         self._fill(snapshot)
-        self.query_one("#title", TextBlock).show(self._title)
         self._tell()
         self._arrange()
 
@@ -136,9 +133,6 @@ class TopologyScreen(NodesView):
             self.query_one(f"#{tier}", Table).styles.height = height
         self.query_one("#path").styles.height = path
 
-    def _title(self, width: int) -> list[Content]:
-        return [titled("Topology", self._feed, width)]
-
     def _about(self, width: int) -> list[Content]:
         snapshot = self._feed.snapshot
         if snapshot is None:
@@ -146,10 +140,14 @@ class TopologyScreen(NodesView):
         if not self.is_mounted or self.selected is None:
             return []
         tier, name = self.selected
+        parts = {"app": snapshot.app_server, "balancer": snapshot.balancer, "replica_set": snapshot.member}
         if tier == "domain":
             found = next((one for one in domains(snapshot) if (one.name or topology_tables.NONE.text) == name), None)
-            return topology_text.about_domain(found, width) if found else []
-        return topology_text.about(snapshot, tier, name, width)
+            section = present_domain(found) if found else None
+        else:
+            section = present_reports(snapshot, part) if (part := parts[tier](name)) else None
+        findings = [present_finding(finding) for finding in snapshot.findings if finding.subject == name]
+        return [heading(section.title, width), *draw_rows([*section.rows, *findings], width)] if section else []
 
 
 def _shared(wishes: dict[str, int], room: int) -> dict[str, int]:

@@ -15,9 +15,10 @@ from console.cluster.assessment.topology import (
     sync_source,
 )
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot
+from console.presentation.states import rate_member
+from console.tui.screens.dashboard import tables as dashboard
 from console.tui.screens.dashboard.tables import (
     COLUMNS_OF_BALANCERS,
-    LOADING,
     NO_VALUE,
     balancer_state,
     balancers_of,
@@ -26,7 +27,7 @@ from console.tui.screens.dashboard.tables import (
 )
 from console.tui.widgets.sheet import Column, Row, Sheet
 from console.tui.widgets.styled_text import DOWN, QUIET, STRONG, UNKNOWN, UP, WARN, Cell
-from console.tui.widgets.symbols import HEALTH, lost, member_state
+from console.tui.widgets.symbols import HEALTH, lost, mark_status
 
 AGREE, DIFFER, NO_REPORT = Cell("● agree", UP), Cell("▲ differ", WARN + " bold"), Cell("? unknown", UNKNOWN)
 NONE = Cell("(none)", QUIET)
@@ -43,15 +44,9 @@ NAMED = 6
 
 def balancers(snapshot: Snapshot) -> Sheet:
     """Each load balancer, and the number of servers that it sends requests to."""
-    there = snapshot.balancers
-    up = sum(balancer.health is Health.UP for balancer in there)
-    return Sheet(
-        "BALANCERS ─►",
-        of(up, len(there), "up", any(b.health is Health.UNKNOWN for b in there)),
-        (DOMAIN, Column("name", 3, 12), Column("health", 4), Column("sends to", 6, 10, weight=6)),
-        tuple(Row(one.name, tuple(_balancer(snapshot, one))) for one in in_domains(there)),
-        "no balancers configured",
-    )
+    columns = DOMAIN, Column("name", 3, 12), Column("health", 4), Column("sends to", 6, 10, weight=6)
+    rows = tuple(Row(one.name, tuple(_balancer(snapshot, one))) for one in in_domains(snapshot.balancers))
+    return replace(dashboard.balancers(snapshot), title="BALANCERS ─►", columns=columns, rows=rows)
 
 
 def app_servers(snapshot: Snapshot) -> Sheet:
@@ -87,19 +82,11 @@ def members(snapshot: Snapshot) -> Sheet:
         Column("from", 4, 10, weight=6),
         REPORTS,
     )
-    enough = replica_set.voters_up >= replica_set.majority > 0
-    some_unknown = any(member.health is Health.UNKNOWN for member in there)
-    style = (
-        UNKNOWN if some_unknown or replica_set.has_primary is None else UP if enough and replica_set.primary else DOWN
-    )
-    says = f"{replica_set.voters_up} of {replica_set.votes} votes" if replica_set.known else "not read yet"
-    return Sheet(
-        f"REPLICA SET {replica_set.name}".strip(),
-        Cell(says, style) if there else Cell(""),
-        columns,
-        tuple(Row(one.name, tuple(_member(snapshot, one))) for one in in_domains(there)),
-        "no replica set configured" if snapshot.looked_at else LOADING,
-    )
+    sheet = dashboard.members(snapshot)
+    votes = f"{replica_set.voters_up} of {replica_set.votes} votes"  # there is less room than on the dashboard
+    summary = sheet.summary._replace(text=votes) if there and replica_set.known else sheet.summary
+    rows = tuple(Row(one.name, tuple(_member(snapshot, one))) for one in in_domains(there))
+    return replace(sheet, summary=summary, columns=columns, rows=rows)
 
 
 def failure_domains(snapshot: Snapshot) -> Sheet:
@@ -181,7 +168,7 @@ def _server(snapshot: Snapshot, server: AppServer, names: list[str]) -> Iterator
 def _member(snapshot: Snapshot, member: Member) -> Iterator[Cell]:
     yield _in(member.domain)
     yield Cell(member.name)
-    yield member_state(member)
+    yield mark_status(rate_member(member.state, member.health))
     yield Cell(f"{member.votes}" if member.voting else "none", "" if member.voting else QUIET)
     source = sync_source(snapshot, member)
     yield WRITES if member.writable and member.up else Cell(source) if source else NO_VALUE

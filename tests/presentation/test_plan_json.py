@@ -3,8 +3,8 @@
 from typing import Any
 
 from console.change.planning.registry import action_named
-from console.change.reports.json_documents import plan_document
 from console.cluster.snapshot import Snapshot
+from console.presentation.plan_json import plan_document
 from tests.cluster.pictures import calm, with_member
 
 

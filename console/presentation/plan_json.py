@@ -7,12 +7,15 @@ from console.change.model.events import Event
 from console.change.model.plan import Plan
 from console.change.reports.aftercare import Aftercare
 from console.cluster.analysis.whatif import Standing
+from console.presentation.plans import describe_rollback, present_result
+from console.presentation.status_json import round_figure
 
 
 def plan_document(plan: Plan) -> dict[str, Any]:
     """`plan --json`."""
     return {
         "title": plan.title,
+        "result": present_result(plan).status.word,
         "hash": plan.hash,
         "fingerprint": plan.fingerprint_hash,
         "impact": {
@@ -26,6 +29,7 @@ def plan_document(plan: Plan) -> dict[str, Any]:
         "preflight": [
             {
                 "says": check.says,
+                "result": check.result,
                 "ok": check.ok or check.warns,
                 "warning": check.warns and not check.ok,
                 "value": check.value,
@@ -40,7 +44,7 @@ def plan_document(plan: Plan) -> dict[str, Any]:
                 "command": step.command,
                 "only_if": step.expects.says if step.expects else None,
                 "proof": step.proof.says,
-                "undo": step.undone.says if step.undone else step.undo_says,
+                "undo": describe_rollback(step),
                 "patience_s": step.patience_s,
             }
             for step in plan.steps
@@ -73,8 +77,8 @@ def aftercare_document(found: Aftercare, run: str, at: datetime) -> dict[str, An
         "measures": [
             {
                 "what": measure.what,
-                "before": _rounded(measure.before),
-                "since": _rounded(measure.since),
+                "before": round_figure(measure.before),
+                "since": round_figure(measure.since),
                 "worse": measure.worse,
             }
             for measure in found.measures
@@ -89,16 +93,12 @@ def _standing(standing: Standing) -> dict[str, Any]:
         "capacity": round(standing.capacity, 3),
         "busiest_server": standing.burden.server or None,
         "busiest_share": round(standing.burden.share, 3),
-        "busiest_requests_s": _rounded(standing.burden.requests_s),
-        "busiest_of_session_limit": _rounded(standing.burden.of_limit),
-        "busiest_of_most_seen": _rounded(standing.burden.of_seen),
+        "busiest_requests_s": round_figure(standing.burden.requests_s),
+        "busiest_of_session_limit": round_figure(standing.burden.of_limit),
+        "busiest_of_most_seen": round_figure(standing.burden.of_seen),
         "votes_up": standing.votes_up,
         "majority": standing.majority,
         "electable": standing.electable,
         "app_servers_tolerated": max(0, standing.serving - 1),
         "members_tolerated": standing.members,
     }
-
-
-def _rounded(value: float | None) -> float | None:
-    return None if value is None else round(value, 3)

@@ -53,7 +53,7 @@ def status_document(snapshot: Snapshot) -> dict[str, Any]:
 def service_document(snapshot: Snapshot) -> dict[str, Any]:
     """The verdict and both answers, as `status`, `check` and `fleet` print them."""
     answers = {
-        name: {"result": str(answer.result), "evidence": answer.evidence, "age_s": _rounded(answer.age_s)}
+        name: {"result": str(answer.result), "evidence": answer.evidence, "age_s": round_figure(answer.age_s)}
         for name, answer in snapshot.service.answers.items()
     }
     return {"verdict": str(verdict(snapshot).condition), "service": answers}
@@ -97,8 +97,8 @@ def _app_server(server: AppServer) -> dict[str, Any]:
         "domain": server.domain,
         "health": str(server.health),
         "reason": server.reason,
-        "latency_ms": _rounded(server.latency_ms),
-        "age_s": _rounded(server.age_s),
+        "latency_ms": round_figure(server.latency_ms),
+        "age_s": round_figure(server.age_s),
         "pools": [
             {
                 "balancer": pool.balancer,
@@ -128,7 +128,7 @@ def _balancer(balancer: Balancer) -> dict[str, Any]:
         "reason": balancer.reason,
         "version": balancer.version,
         "uptime_s": balancer.uptime_s,
-        "age_s": _rounded(balancer.age_s),
+        "age_s": round_figure(balancer.age_s),
     }
 
 
@@ -137,8 +137,8 @@ def _probe(probe: Probe) -> dict[str, Any]:
         "name": probe.name,
         "result": str(probe.result),
         "reason": probe.reason,
-        "latency_ms": _rounded(probe.latency_ms),
-        "age_s": _rounded(probe.age_s),
+        "latency_ms": round_figure(probe.latency_ms),
+        "age_s": round_figure(probe.age_s),
     }
 
 
@@ -153,8 +153,8 @@ def _member(member: Member) -> dict[str, Any]:
         "reason": member.reason,
         "votes": member.votes,
         "priority": member.priority,
-        "lag_s": _rounded(member.lag_s),
-        "ping_ms": _rounded(member.ping_ms),
+        "lag_s": round_figure(member.lag_s),
+        "ping_ms": round_figure(member.ping_ms),
         "sync_source": member.sync_source,
         "progress": progress
         and {
@@ -164,7 +164,7 @@ def _member(member: Member) -> dict[str, Any]:
             "remaining_s": progress.remaining_s,
         },
         "version": member.version,
-        "age_s": _rounded(member.age_s),
+        "age_s": round_figure(member.age_s),
     }
 
 
@@ -180,7 +180,7 @@ def _node(node: Node) -> dict[str, Any]:
         "load1": node.load1,
         "health": str(node.health),
         "reason": node.reason,
-        "age_s": _rounded(node.age_s),
+        "age_s": round_figure(node.age_s),
     }
 
 
@@ -191,7 +191,7 @@ def _lease(lease: Lease) -> dict[str, Any]:
         "says": lease.says,
         "reason": lease.reason,
         "fence": lease.fence,
-        "left_s": _rounded(lease.left_s),
+        "left_s": round_figure(lease.left_s),
     }
 
 
@@ -201,10 +201,12 @@ def _hold(hold: Hold) -> dict[str, Any]:
         "admin": str(hold.admin),
         "owner": hold.owner,
         "reason": hold.reason,
+        "says": hold.describe(),
         "since": hold.since.isoformat(),
         "until": hold.until and hold.until.isoformat(),
     }
 
 
-def _rounded(value: float | None) -> float | None:
+def round_figure(value: float | None) -> float | None:
+    """Three decimal places, as in all documents."""
     return None if value is None else round(value, 3)

@@ -1,0 +1,164 @@
+"""The facts about one application server, load balancer, member or node."""
+
+from collections.abc import Sequence
+
+from console.change.nodes.proofs import size_words
+from console.cluster.analysis.oplog import reach_s
+from console.cluster.base.bytesize import amount
+from console.cluster.base.duration import span
+from console.cluster.base.times import format_date, format_time
+from console.cluster.diagnoses.progress import progress_words
+from console.cluster.snapshot import AppServer, Balancer, Member, Node, PoolMember, Route, Snapshot, SpareMember
+from console.cluster.text import count
+from console.presentation.rows import Row, Section, format_number, format_value, list_facts, make_remark
+from console.presentation.states import (
+    HEALTH_STATUS,
+    SPARE_STATUS,
+    format_age,
+    present_entry,
+    present_peers,
+    rate_member,
+)
+
+Part = AppServer | Balancer | Member | SpareMember | Node
+
+
+def list_parts(snapshot: Snapshot) -> dict[str, Sequence[Part]]:
+    """Everything that has facts, by tier; an application server is also a node."""
+    return {
+        "app": (*snapshot.app_servers, *snapshot.spare_servers),
+        "balancer": snapshot.balancers,
+        "replica_set": (*snapshot.replica_set.members, *snapshot.spare_members),
+        "node": snapshot.nodes,
+    }
+
+
+def present_node(snapshot: Snapshot, tier: str, name: str) -> list[Section]:
+    """Its own facts, then what others report about it; empty if the tier has nothing of this name."""
+    match next((part for part in list_parts(snapshot)[tier] if part.name == name), None):
+        case AppServer() as server:
+            return _present_server(server, snapshot)
+        case Balancer() as balancer:
+            return [_present_balancer(balancer, snapshot)]
+        case Member() as member:
+            reports = present_peers(member) or [make_remark("no reports")]
+            return [_present_member(member), Section("State reported by other members", reports)]
+        case SpareMember() as spare:
+            reached = list_facts(dict(spare.reached_by)) or [make_remark("not tested yet")]
+            return [_present_spare(spare), Section("Reachable from the members' hosts", reached)]
+        case Node() as node:
+            return [_present_host(node)]
+    return []
+
+
+def _collect_facts(part: Part, health_label: str, facts: dict[str, object], *first: Row) -> Section:
+    health = Row(health_label, part.reason, HEALTH_STATUS[part.health])
+    place = {"address": part.address, "failure domain": part.domain or "not declared"}
+    return Section("Facts", [*first, health, *list_facts({**place, **facts, "last seen": format_age(part.age_s)})])
+
+
+def _present_server(server: AppServer, snapshot: Snapshot) -> list[Section]:
+    facts: dict[str, object] = {
+        "hold": next((hold.describe(snapshot.at) for hold in snapshot.holds if hold.target == server.name), None),
+        "latency": format_number(server.latency_ms, "{:.0f} ms"),
+        "database": server.database,
+    }
+    entries = [present_entry(entry, _describe_entry(entry)) for entry in server.pools]
+    backends = Section("Backends", entries or [make_remark("in no backend: a spare, or not added yet")])
+    return [_collect_facts(server, "health", facts), backends]
+
+
+def _describe_entry(entry: PoolMember) -> str:
+    facts = [
+        *_list_problems(entry),
+        "sessions unknown" if entry.sessions is None else f"{count(entry.sessions, 'session')}, {entry.queue} queued",
+        format_number(entry.limit, "limit {}", ""),
+        f"weight {entry.weight}",
+        "sticky sessions" if entry.sticky else "",
+        "gone after a reload" if entry.dynamic else "",
+    ]
+    return f"{', '.join(filter(None, facts))}; check: "
+
+
+def _list_problems(part: PoolMember | Route) -> list[str]:
+    if not part.fault or not (traffic := part.traffic):
+        return []
+    failed = f"{traffic.failed} of {traffic.failed + traffic.succeeded} requests failed in {traffic.over_s:.0f} s"
+    return [failed if traffic.failed else f"{traffic.unanswered} requests without an answer"]
+
+
+def _describe_frontend(route: Route) -> str:
+    state = "closed" if route.closed else "saturated" if route.saturated else "open"
+    used = [] if route.limit is None else [f"{format_value(route.sessions)} of {route.limit} connections"]
+    return f"{route.name}: {', '.join((state, *used, *_list_problems(route)))}"
+
+
+def _present_balancer(balancer: Balancer, snapshot: Snapshot) -> Section:
+    refusal = f"no: {balancer.writable_reason or 'the connection is read-only'}"
+    servers = (server for server in snapshot.app_servers if any(p.balancer == balancer.name for p in server.pools))
+    facts: dict[str, object] = {
+        "plugin": f"{balancer.plugin} {balancer.version}",
+        "up for": "unknown" if balancer.uptime_s is None else span(balancer.uptime_s),
+        "process ID": format_value(balancer.process_id),
+        "reloads seen": balancer.reloads,
+        "allows changes": refusal if balancer.writable is False else format_value(balancer.writable),
+        "frontends": "; ".join(map(_describe_frontend, balancer.facts.frontends)),
+        "backends": balancer.backends,
+        "servers": [server.name for server in servers],
+    }
+    return _collect_facts(balancer, "health", facts)
+
+
+def _present_member(member: Member) -> Section:
+    facts: dict[str, object] = {
+        "vote": f"{member.votes}, priority {member.priority:g}{', hidden' if member.hidden else ''}",
+        "tags": ", ".join(map("=".join, member.tags)),
+        "replication": format_number(member.lag_s, "{:.0f} s behind the Primary"),
+        "delayed by": span(member.delay_s) if member.delay_s else None,
+        "initial sync": progress_words(member.progress),
+        "oplog window": "unknown" if (window_s := reach_s(member)) is None else span(window_s),
+        "syncs from": member.sync_source or "none",
+        "sees as Primary": member.believes_primary or "none",
+        "accepts writes": "no: locked for a backup" if member.backup_lock else member.writable,
+        "index builds": member.index_builds or None,
+        "connections": member.connections and f"{member.connections.used} of {member.connections.limit}",
+        "data": member.data_bytes and amount(member.data_bytes),
+        "cache": member.cache_bytes and amount(member.cache_bytes),
+        "certificate": member.certificate_expires_at and f"until {format_date(member.certificate_expires_at)}",
+        "elected": member.election_at and format_time(member.election_at),
+        "term": format_value(member.term),
+        "config version": format_value(member.config_version),
+        "version": member.version or "unknown",
+        "compatibility": member.compatibility,
+    }
+    return _collect_facts(member, "connection", facts, Row("state", status=rate_member(member.state, member.health)))
+
+
+def _present_spare(spare: SpareMember) -> Section:
+    facts: dict[str, object] = {
+        "belongs to": spare.set_name or "no replica set",
+        "awaits a config": format_value(spare.awaits_config),
+        "empty": format_value(spare.empty),
+        "version": spare.version or "unknown",
+        "clock difference": format_number(spare.clock_skew_s, "{:.1f} s"),
+    }
+    return _collect_facts(spare, "connection", facts, Row("state", status=SPARE_STATUS))
+
+
+def _present_host(node: Node) -> Section:
+    facts: dict[str, object] = {
+        "roles": node.roles,
+        "cpus": format_value(node.cpus),
+        "load": format_number(node.load1, "{:.2f}"),
+        "memory": _describe_usage(node.memory_used_bytes, node.memory_bytes),
+        "disk": _describe_usage(node.disk_used_bytes, node.disk_bytes),
+        "service": node.service_says,
+        "limits": size_words(node.size) if node.size else node.size_reason,
+        "largest size": size_words(node.size_most),
+    }
+    return _collect_facts(node, "host", facts)
+
+
+def _describe_usage(used_bytes: int | None, total_bytes: int | None) -> str:
+    used = "?" if used_bytes is None else amount(used_bytes)
+    return "unknown" if total_bytes is None else f"{used} of {amount(total_bytes)} used"

@@ -1,0 +1,58 @@
+"""A plan: its result, notes, checks and steps."""
+
+from console.change.model.plan import Check, Plan, Step
+from console.cluster.analysis.whatif import Grade, Impact
+from console.presentation.rows import Level, Row, Section, Status, make_remark
+
+CHECK_LEVELS = {"failed": Level.FAILED, "warning": Level.WARNING, "ok": Level.OK}
+"""By `Check.result`, in the order in which checks are shown."""
+GRADE_LEVELS = {Grade.SAFE: Level.OK, Grade.DEGRADED: Level.WARNING, Grade.UNSAFE: Level.FAILED}
+
+
+def present_impact(impact: Impact, *, warned: bool) -> Row:
+    """The grade and its reason; with a failed check it is never called safe."""
+    if warned and impact.grade is Grade.SAFE:
+        return Row("impact", impact.says, Status("warning", Level.WARNING))
+    return Row("impact", impact.says, Status(str(impact.grade), GRADE_LEVELS[impact.grade]))
+
+
+def present_result(plan: Plan) -> Row:
+    """Refused, no change needed, or the impact."""
+    if plan.refusals:
+        return Row("result", plan.refusals[0].describe(), Status("refused", Level.FAILED))
+    if not plan.steps:
+        reason = f"{plan.target or 'the cluster'} is already in the requested state"
+        return Row("result", reason, Status("no change needed", Level.OK))
+    return present_impact(plan.impact, warned=plan.warned)
+
+
+def present_notes(plan: Plan) -> list[Row]:
+    """What to know before confirming."""
+    return [Row("", note, Status("note", Level.WARNING)) for note in plan.notes]
+
+
+def present_check(check: Check) -> Row:
+    """Its result, with the value that was found and the one that is expected."""
+    return Row("", check.describe(), Status(check.result, CHECK_LEVELS[check.result]))
+
+
+def present_plan(plan: Plan) -> tuple[Section, Section]:
+    """The checks, failed ones first, and the steps."""
+    checks = [present_check(check) for result in CHECK_LEVELS for check in plan.checks if check.result == result]
+    steps = [_present_step(number, step) for number, step in enumerate(plan.steps, 1)]
+    return Section("Checks", checks), Section("Steps", steps or [make_remark("none")])
+
+
+def describe_rollback(step: Step) -> str:
+    """What holds after its rollback, or why it has none."""
+    return step.undone.says if step.undone else step.undo_says
+
+
+def _present_step(number: int, step: Step) -> Row:
+    details = [
+        *([Row("only if", step.expects.says)] if step.expects else []),
+        *(Row("command", command) for command in step.command.splitlines()),
+        Row("proof", f"{step.proof.says} (within {step.patience_s:g} s)"),
+        Row("rollback", describe_rollback(step) or "none"),
+    ]
+    return Row(str(number), step.does, details=details)

@@ -1,0 +1,80 @@
+"""A runbook: its purpose, its stages, and the results of a dry run."""
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from console.change.model.action import Value
+from console.change.runbook import Runbook
+from console.change.runbook.dry_run import DryStage
+from console.change.runbook.format import TARGET, StageTable, filled
+from console.presentation.plans import present_result
+from console.presentation.rows import Level, Row, Status, make_remark
+
+DRY_STATUS = {
+    "ok": Status("ok", Level.OK),
+    "asked": Status("needs input", Level.CHANGING),
+    "so already": Status("no change", Level.OK),
+    "left out": Status("omitted", Level.OFF),
+    "refused": Status("refused", Level.FAILED),
+    "not reached": Status("not reached", Level.QUIET),
+}
+"""By `DryStage.word`."""
+
+
+def present_purpose(runbook: Runbook) -> list[Row]:
+    """Its purpose, when to use it and when not, and what it does not do."""
+    table = runbook.table
+    limits = {"use when": table.use_when, "not when": table.not_when, "will not": table.will_not}
+    return [Row("", table.purpose, details=[Row(label, text) for label, texts in limits.items() for text in texts])]
+
+
+def describe_stage(stage: StageTable) -> str:
+    """What a stage does."""
+    return {
+        "action": f"{stage.action} {stage.on}".strip(),
+        "check": f"check: {stage.check}",
+        "wait": f"wait for: {stage.wait}, up to {stage.patience_s:g} s",
+        "question": f"question: {stage.question}",
+        "manual": f"manual step: {stage.manual}",
+        "each": f"for {stage.each}, one at a time",
+    }[stage.kind]
+
+
+def present_stages(
+    stages: Sequence[StageTable], values: Mapping[str, Value], results: Mapping[str, Sequence[Row]], prefix: str = ""
+) -> list[Row]:
+    """Every stage with its explanation, and with the `results` that have its number."""
+    rows = []
+    for position, stage in enumerate(stages, 1):
+        number = f"{prefix}{position}"
+        name = "" if stage.name == stage.check else f"{stage.name}: "  # many checks are named like their condition
+        only = f", only {chosen}" if (chosen := filled(stage.only, values)) else ""
+        details = [make_remark(filled(stage.says, values))] if stage.says else []
+        details += results.get(number, ())
+        if not any(row.status == DRY_STATUS["left out"] for row in details):
+            details += present_stages(stage.stages, {**values, TARGET: "each target"}, results, f"{number}.")
+        rows.append(Row(number, filled(f"{name}{describe_stage(stage)}{only}", values), details=details))
+    return rows
+
+
+def present_dry_stage(stage: DryStage) -> Row:
+    """The predicted result of one stage; a plan has the same result as on its own."""
+    if stage.word == "ok" and stage.plan is not None:
+        return Row("", f"{stage.plan.title}: {stage.plan.impact.says}", present_result(stage.plan).status)
+    return Row("", stage.says, DRY_STATUS[stage.word])
+
+
+def group_dry_stages(stages: Iterable[DryStage]) -> dict[str, list[Row]]:
+    """The results by the number of their stage; equal results for several targets are listed once."""
+    results: dict[str, dict[Row, None]] = {}
+    for stage in stages:
+        row = present_dry_stage(stage)
+        if stage.word == "asked" and "/" in stage.key:
+            row = row._replace(value="for each target")  # the question is in the row above
+        results.setdefault(format_stage_number(stage.key), {})[row] = None
+    return {number: list(rows) for number, rows in results.items()}
+
+
+def format_stage_number(key: str) -> str:
+    """The number of a stage in its file: `4.1` for `4/app1/1`."""
+    outer, _, rest = key.partition("/")
+    return f"{outer}.{rest.rpartition('/')[2]}" if rest else outer

@@ -1,0 +1,49 @@
+"""The base of views that list items in one table, and describe the selected one below it."""
+
+from collections.abc import Mapping
+from typing import ClassVar, Generic, TypeVar
+
+from textual.app import ComposeResult
+from textual.content import Content
+
+from console.tui.view import View
+from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.table import Table
+
+Item = TypeVar("Item")
+
+
+class ListView(View[None], Generic[Item]):
+    """A table of `items`, by the keys of their rows."""
+
+    items: Mapping[str, Item] = {}
+    open_action: ClassVar[str] = "detail"
+    """The action for a click on the selected row."""
+
+    @property
+    def selected_item(self) -> Item | None:
+        """The item of the selected row."""
+        return self.items.get(self.query_one(Table).selected or "") if self.is_mounted else None
+
+    def compose_list(self) -> ComposeResult:
+        """The table, the description, and the last lines of the screen."""
+        yield Table("records")
+        yield TextBlock(self._draw_selected, id="whole")
+        yield from self.foot()
+
+    def draw_item(self, item: Item, width: int) -> list[Content]:
+        """The description of an item."""
+        raise NotImplementedError
+
+    def on_table_moved(self) -> None:
+        """Describe the selected item, and offer its keys."""
+        self.query_one("#whole", TextBlock).draw_again()
+        self.query_one(KeyBar).redraw()
+
+    async def on_table_opened(self) -> None:
+        """Open the item on a second click."""
+        await self.run_action(self.open_action)
+
+    def _draw_selected(self, width: int) -> list[Content]:
+        # A block without lines has no width, which the first item needs.
+        return [Content("")] if self.selected_item is None else self.draw_item(self.selected_item, width)

@@ -1,0 +1,37 @@
+"""Draws the rows of `console.presentation` on the screen."""
+
+from collections.abc import Iterable, Sequence
+
+from rich.cells import cell_len
+from textual.content import Content
+
+from console.presentation.rows import Row, Section
+from console.tui.widgets.styled_text import QUIET, STRONG, Cell, heading, padded, paragraph
+from console.tui.widgets.symbols import mark_status
+
+MAX_LABEL_WIDTH = 18
+MIN_STATUS_WIDTH = 10
+"""Fits `■ critical`, so that values do not move when a status changes."""
+
+
+def draw_rows(rows: Sequence[Row], width: int, indent: int = 2) -> list[Content]:
+    """Labels, states and values in columns; a repeated label is written once."""
+    label_width = min(MAX_LABEL_WIDTH, max((cell_len(row.label) + 2 for row in rows if row.label), default=0))
+    status_width = max([MIN_STATUS_WIDTH, *(len(row.status.word) + 2 for row in rows if not row.label)])
+    lines, previous_label = [], ""
+    for label, value, status, details in rows:
+        shown_label = padded(f"{label} " if label != previous_label else "", label_width) if label else ""
+        lead, marked = [Cell(" " * indent + shown_label, QUIET)], mark_status(status)
+        if status.word:
+            lead.append(Cell(f"{marked.text:<{status_width}}  ", marked.style))
+        style = STRONG if details else "" if status.word else marked.style
+        crowded = sum(len(cell.text) for cell in lead) > width // 2
+        lines.append(paragraph(lead, value, width, style, indent=indent + 2 if crowded else None))
+        lines += draw_rows(details, width, indent + (len(shown_label) if value else 2))
+        previous_label = label
+    return lines
+
+
+def draw_sections(sections: Iterable[Section], width: int) -> list[Content]:
+    """The rows of each section below its title in capitals."""
+    return [drawn for title, rows in sections for drawn in (heading(title.upper(), width), *draw_rows(rows, width))]
