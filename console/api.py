@@ -2,6 +2,12 @@
 
 # isort: skip_file
 
+from console.cluster.base.reason import (
+    Reason as Reason,
+    ReasonCode as ReasonCode,
+    classify as classify,
+    describe_timeout as describe_timeout,
+)
 from console.cluster.base.immutable import Immutable as Immutable
 from console.cluster.configuration import difference as difference
 from console.cluster.layout import BalancerLine as BalancerLine, Layout as Layout, NodeLine as NodeLine

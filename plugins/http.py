@@ -87,7 +87,7 @@ class Requests:
                     limit_bytes=BODY_LIMIT_BYTES,
                 )
         except TimeoutError:
-            raise Unfit(f"no answer within {where.deadline_s:g} s", api.Health.UNKNOWN) from None
+            raise Unfit(api.describe_timeout(where.deadline_s), api.Health.UNKNOWN) from None
         except OSError as error:
             raise transport_problem(error, address) from None
         except ValueError:  # of the resolver, for an address that is no host name
@@ -190,7 +190,8 @@ def unfit_view(server: str, problem: Unfit, *, hide: Collection[str] = ()) -> ap
     reason = str(problem)
     for secret in hide:
         reason = reason.replace(secret, "***")
-    return api.HealthView(server=server, health=problem.health, reason=api.clean(reason))
+    reason = api.Reason(api.clean(reason), api.classify(str(problem)).code)
+    return api.HealthView(server=server, health=problem.health, reason=reason)
 
 
 PROVIDES = {"health": HTTP}

@@ -9,7 +9,19 @@ from urllib.parse import quote
 
 from msgspec.structs import replace
 
-from console.api import GB, Context, Health, HealthView, Need, RawDocument, Secret, Sizing, SizingRow
+from console.api import (
+    GB,
+    Context,
+    Health,
+    HealthView,
+    Need,
+    RawDocument,
+    Reason,
+    ReasonCode,
+    Secret,
+    Sizing,
+    SizingRow,
+)
 from plugins.http import Answer, Requests, Unfit, Where, raw_answer, unfit_view
 
 JSON_TYPE = "application/json"
@@ -86,12 +98,12 @@ class Passwork:
 def judge(answer: Answer) -> None:
     """Raises Unfit if the answer reports a problem."""
     if answer.status in TOKEN_REFUSED:
-        raise Unfit(f"the token was refused (HTTP {answer.status})", Health.UNKNOWN)
+        raise Unfit(Reason(f"the token was refused (HTTP {answer.status})", ReasonCode.TOKEN_REFUSED), Health.UNKNOWN)
     if answer.status != 200:
-        said = [answer.unexpected()]
+        said: list[str] = [answer.unexpected()]
         with suppress(Unfit):  # the body may still contain the failed states
             said += failing(answer)
-        raise Unfit("; ".join(said))
+        raise Unfit(Reason("; ".join(said), answer.unexpected().code))
     if said := failing(answer):
         raise Unfit("; ".join(said))
 

@@ -6,7 +6,7 @@ from contextlib import suppress
 
 import msgspec
 
-from console.api import Context, Health, HealthView, open_connection
+from console.api import Context, Health, HealthView, describe_timeout, open_connection
 from plugins.http import Unfit, transport_problem, unfit_view
 
 
@@ -34,7 +34,7 @@ class TCP:
             async with asyncio.timeout(self._settings.deadline_s):
                 _, writer = await open_connection(address, port or self._settings.port)
         except TimeoutError:
-            return unfit_view(server, Unfit(f"no answer within {self._settings.deadline_s:g} s", Health.UNKNOWN))
+            return unfit_view(server, Unfit(describe_timeout(self._settings.deadline_s), Health.UNKNOWN))
         except OSError as error:
             return unfit_view(server, transport_problem(error, address))
         except ValueError:  # of the resolver, for an address that is no host name

@@ -13,6 +13,7 @@ from typing import Any, TypeVar, get_args, get_origin
 from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable, types
+from console.cluster.base.reason import Reason
 
 LIMIT = 200
 """The most characters of one text that are kept."""
@@ -115,7 +116,9 @@ def _unchanged(value: Any) -> Any:
 
 
 def _cleaned_text(text: str) -> str:
-    return text if _is_safe(text) else clean(text)
+    if _is_safe(text):
+        return text
+    return Reason(clean(text), text.code) if isinstance(text, Reason) else clean(text)
 
 
 def _cleaned_tuple(values: tuple[Any, ...]) -> tuple[Any, ...]:

@@ -3,6 +3,7 @@
 import os
 from pathlib import Path
 
+from console.cluster.base.reason import Reason
 from console.ports.system.files import read_limited
 from console.ports.toml.textfile import decode_text
 
@@ -73,7 +74,7 @@ def copy_safe_environment() -> dict[str, str]:
 def _from_environment(name: str) -> Secret:
     _VARIABLES.add(name)
     if not (value := os.environ.get(name)):
-        raise ValueError(f"environment variable {name} is not set; export it before starting")
+        raise ValueError(Reason(f"environment variable {name} is not set", fix="export it before starting"))
     return Secret(value)
 
 
@@ -86,7 +87,7 @@ def _from_file(path: Path) -> Secret:
     except ValueError as error:
         raise ValueError(f"secret file {path}: {error}") from None
     if exposed:
-        raise ValueError(f"secret file {path} is readable by other users; run `chmod 600 {path}`")
+        raise ValueError(Reason(f"secret file {path} is readable by other users", fix=f"run `chmod 600 {path}`"))
     if not value:
         raise ValueError(f"secret file {path} is empty")
     return Secret(value)
@@ -102,5 +103,5 @@ def _from_keyring(name: str) -> Secret:
     except KeyringError as error:
         raise ValueError(f"{name} cannot be read from the keyring: {error}") from None
     if not value:
-        raise ValueError(f"the keyring has no entry {name}; set it with: keyring set {service} {user}")
+        raise ValueError(Reason(f"the keyring has no entry {name}", fix=f"set it with: keyring set {service} {user}"))
     return Secret(value)

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from console.api import BalancerView, Context, Health, LineChange, OldWorkers, Permission, RawDocument, Use
+from console.api import BalancerView, Context, Health, LineChange, OldWorkers, Permission, RawDocument, Reason, Use
 from plugins._shared.host.local import LocalShell
 
 from .answers import ParseError, Process, Row, States, complete, parse_info, parse_stat, parse_states, split_answers
@@ -26,7 +26,9 @@ from .workers import read_old_workers
 CONFIG_EVERY_S = 30.0
 STATE = "show info; show servers state; show stat -1 7 -1"
 """One connection for the whole state; of the statistics, frontends (1), backends (2) and servers (4)."""
-ONLY_READS = "the stats socket does not have admin level: add `level admin` to the `stats socket` line"
+ONLY_READS = Reason(
+    "the stats socket does not have admin level", fix="add `level admin` to the `stats socket` line", separator=": "
+)
 
 
 class HAProxy(ServerCommands):

@@ -7,7 +7,18 @@ from asyncio import StreamReader, StreamWriter
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
-from console.api import Health, Refused, Shell, ShellError, Shells, open_connection, parse_digits
+from console.api import (
+    Health,
+    Reason,
+    ReasonCode,
+    Refused,
+    Shell,
+    ShellError,
+    Shells,
+    describe_timeout,
+    open_connection,
+    parse_digits,
+)
 
 ANSWER_LIMIT_BYTES = 8 * 1024 * 1024
 CHUNK_BYTES = 65536
@@ -111,7 +122,7 @@ class Runtime:
                 await writer.drain()
                 return await _read_all(reader)
         except TimeoutError:
-            late = f"no answer within {self._deadline_s:g} s"
+            late = describe_timeout(self._deadline_s)
             raise (NotAnswered(late) if sent else NotReached(late)) from None
         except (NotReached, NotAnswered):
             raise
@@ -135,19 +146,16 @@ class Runtime:
             case ShellError():
                 return NotReached(str(error), may_be_stopped=True)
             case FileNotFoundError():
-                return NotReached(
-                    f"no such socket {self.where}: compare `socket` with the `stats socket` line in haproxy.cfg",
-                    may_be_stopped=True,
-                )
+                message = f"no such socket {self.where}: compare `socket` with the `stats socket` line in haproxy.cfg"
+                return NotReached(Reason(message, ReasonCode.NO_SUCH_FILE), may_be_stopped=True)
             case PermissionError():
-                return NotReached(
-                    f"permission denied on {self.where}: add this user to the group of the socket, "
-                    "or set `mode` on the `stats socket` line"
-                )
+                fix = "add this user to the group of the socket, or set `mode` on the `stats socket` line"
+                return NotReached(Reason(f"permission denied on {self.where}: {fix}", ReasonCode.PERMISSION_DENIED))
             case ConnectionRefusedError():
-                return NotReached(f"connection refused on {self.where}", Health.DOWN, may_be_stopped=True)
+                reason = Reason(f"connection refused on {self.where}", ReasonCode.CONNECTION_REFUSED)
+                return NotReached(reason, Health.DOWN, may_be_stopped=True)
             case socket.gaierror():
-                return NotReached(f"host name {self._host} cannot be resolved")
+                return NotReached(Reason(f"host name {self._host} cannot be resolved", ReasonCode.UNRESOLVED_NAME))
         return NotReached(f"cannot open {self.where}: {getattr(error, 'strerror', None) or error}")
 
 
@@ -160,5 +168,5 @@ async def _read_all(reader: StreamReader) -> str:
             raise NotAnswered(f"the answer is larger than {ANSWER_LIMIT_BYTES // 1024**2} MiB")
         chunks.append(chunk)
     if not chunks:
-        raise NotAnswered("HAProxy closed the connection without an answer")
+        raise NotAnswered(Reason("HAProxy closed the connection without an answer", ReasonCode.CONNECTION_CLOSED))
     return b"".join(chunks).decode("utf-8", "replace")

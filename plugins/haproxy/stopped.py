@@ -9,7 +9,7 @@ import time
 from collections.abc import Mapping
 from pathlib import PurePosixPath
 
-from console.api import Health, Shell, ShellError
+from console.api import Health, Reason, ReasonCode, Shell, ShellError, classify
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.processes import HostProcess, ProcessesUnknown, find_values, list_processes, resolve_paths
 
@@ -75,7 +75,7 @@ class StopDetector:
             return NotReached(self._describe_listener(facts) or str(failure))
         matches = [_uses_config(process, self._config, real) for process in processes]
         if any(matches):
-            return NotReached(f"HAProxy is running, but: {failure}")
+            return NotReached(classify(str(failure)).add_context("HAProxy is running, but"))
         if failure.health is Health.DOWN:
             return failure
         if "socket" in facts and not any(p.in_container for p in processes) and all(n[0] in "/@" for n in listeners):
@@ -99,7 +99,9 @@ class StopDetector:
         if "socket" not in facts and "searchable" in facts:
             return f"HAProxy is running, but its socket {path} was deleted: reload HAProxy to create it again"
         if "writable" not in facts and "directory" in facts:
-            return f"permission denied on {path}: add this user to the group of the socket"
+            return Reason(
+                f"permission denied on {path}: add this user to the group of the socket", ReasonCode.PERMISSION_DENIED
+            )
         if "writable" in facts and not self._runtime.local:
             return (
                 f"HAProxy is running, but sshd does not forward to {path}: check `AllowStreamLocalForwarding`, "

@@ -6,7 +6,19 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from console.api import MALFORMED, Admin, BalancerView, Context, Health, OldWorkers, Permission, Refused, Unclear, Use
+from console.api import (
+    MALFORMED,
+    Admin,
+    BalancerView,
+    Context,
+    Health,
+    OldWorkers,
+    Permission,
+    Refused,
+    Unclear,
+    Use,
+    classify,
+)
 from plugins._shared.http.api import Api, Where, said
 from plugins._shared.http.settings import Unfit
 from plugins.haproxy.runtime import safe_address, safe_name
@@ -69,7 +81,7 @@ class DataPlane:
             )
         except Unfit as problem:
             # HAProxy itself may still run without its API.
-            reason = f"cannot read the Data Plane API: {problem}"
+            reason: str = classify(str(problem)).add_context("cannot read the Data Plane API")
         except MALFORMED as problem:
             reason = f"unexpected answer from the Data Plane API: {problem!r}"
         return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)

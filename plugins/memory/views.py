@@ -9,7 +9,11 @@ from .world import BACKENDS, OPTIONS, Balancer, Place, World, weight_in
 
 GIB = 2**30
 NO_DRAIN = "drain is not supported"
-REASONS = {api.Health.UP: "", api.Health.DOWN: "connection refused", api.Health.UNKNOWN: "no answer within 2 s"}
+REASONS = {
+    api.Health.UP: "",
+    api.Health.DOWN: api.Reason("connection refused", api.ReasonCode.CONNECTION_REFUSED),
+    api.Health.UNKNOWN: api.describe_timeout(2),
+}
 CHECKS = {api.Health.UP: "L7OK/200 in 3 ms", api.Health.DOWN: "L4CON in 0 ms", api.Health.UNKNOWN: "L4TOUT in 2001 ms"}
 
 

@@ -187,7 +187,8 @@ class Port:
 
     def document(self, view: object) -> tuple[RawDocument, ...]:
         """The observation as a raw document, because a world in memory has no raw answers."""
-        return (RawDocument(title=f"{type(view).__name__} of {self.name}", text=json_text(msgspec.to_builtins(view))),)
+        text = json_text(msgspec.to_builtins(view, enc_hook=str.__str__))
+        return (RawDocument(title=f"{type(view).__name__} of {self.name}", text=text),)
 
     async def close(self) -> None:
         """Nothing to close."""

@@ -12,7 +12,6 @@ from . import uri as uris
 from .client import Client, Login
 from .copy import MongoCopy
 from .discovery import WrittenAddress
-from .errors import UNRESOLVED
 from .handover import Follower, commands, line_up, require_primary, step_down
 from .lease import DEADLINE_S as LEASE_DEADLINE_S
 from .lease import MongoLease
@@ -199,7 +198,9 @@ class MongoDB(Reconfiguring):
         for line in view.config:
             if address := self._configured(line.address):
                 self._watch(address)
-        if view.itself.reason == UNRESOLVED and (node := self._find_node(view.address)):
+        if api.classify(view.itself.reason).code is api.ReasonCode.UNRESOLVED_NAME and (
+            node := self._find_node(view.address)
+        ):
             self._watch(address_of(node, self._uri.port))
         for queue in self._queues:
             queue.put_nowait(view)

@@ -13,7 +13,7 @@ from pymongo.errors import (
     PyMongoError,
 )
 
-from console.api import Health, Refused, Unclear
+from console.api import Health, Reason, ReasonCode, Refused, Unclear, describe_timeout
 
 AUTHENTICATION_FAILED = 18
 UNAUTHORIZED = 13
@@ -25,14 +25,10 @@ NOT_SECONDARY = 95
 NOT_PRIMARY = (10107, 13435, 10058)
 CALL_ERRORS = (PyMongoError, OSError, RuntimeError)
 """The errors of a call; RuntimeError: PyMongo's pool timed out on an overloaded machine."""
-CLOSED = "connection closed"
-REJECTED = "TLS: the certificate of the member was rejected"
-EXPIRED = f"{REJECTED}: certificate has expired"
 NO_SUCH_NAME = ("[errno -", "nodename nor servname", "name resolution")
 """Parts of getaddrinfo's messages; its error numbers are negative on Linux."""
 ADDRESS = re.compile(r"(?<![\w.-])(?!_ssl\.c:)[\w.-]+:\d+\b|\('[^']*', \d+\)")
 """`host:port` or `('host', port)` in a message; a name may contain any word, such as "ssl" in "expresslane"."""
-UNRESOLVED = "the host name cannot be resolved from this machine"
 RECONFIGURE_REFUSALS = {
     UNAUTHORIZED: "MongoDB refused the operator's credentials",
     AUTHENTICATION_FAILED: "MongoDB refused the operator's credentials",
@@ -54,15 +50,16 @@ def connection_problem(error: BaseException, deadline_s: float) -> tuple[Health,
     text = " ".join(str(cause).partition(" (configured timeouts")[0] for cause in causes).lower()
     text = ADDRESS.sub("", text)
     if any(isinstance(cause, socket.gaierror) for cause in causes) or any(words in text for words in NO_SUCH_NAME):
-        return Health.UNKNOWN, UNRESOLVED
+        return Health.UNKNOWN, Reason("the host name cannot be resolved from this machine", ReasonCode.UNRESOLVED_NAME)
     if "eof occurred" not in text and ("ssl" in text or "certificate" in text):
-        return Health.UNKNOWN, _tls_problem(text)
+        code = ReasonCode.CERTIFICATE_EXPIRED if "verify failed: certificate has expired" in text else ReasonCode.TLS
+        return Health.UNKNOWN, Reason(_tls_problem(text), code)
     if "refused" in text or f"[errno {ECONNREFUSED}]" in text:  # asyncio reports only that its call failed
-        return Health.DOWN, "connection refused"
+        return Health.DOWN, Reason("connection refused", ReasonCode.CONNECTION_REFUSED)
     if any(word in text for word in ("closed", "reset", "broken pipe", "eof occurred", f"[errno {ECONNRESET}]")):
-        return Health.DOWN, CLOSED
+        return Health.DOWN, Reason("connection closed", ReasonCode.CONNECTION_CLOSED)
     if _is_timeout(error) or "timed out" in text or "timeout" in text:
-        return Health.UNKNOWN, f"no answer within {deadline_s:g} s"
+        return Health.UNKNOWN, describe_timeout(deadline_s)
     return Health.UNKNOWN, f"cannot query the member: {error_message(error).split(', Timeout')[0]}"
 
 
@@ -70,7 +67,7 @@ def _tls_problem(text: str) -> str:
     """The message of OpenSSL, without its source locations."""
     _, failed, why = text.partition("certificate verify failed: ")
     if failed:
-        return f"{REJECTED}: {why.partition(' (_ssl')[0]}"
+        return f"TLS: the certificate of the member was rejected: {why.partition(' (_ssl')[0]}"
     if "alert" in text:
         return f"TLS: the member rejected the client certificate: {text.partition('alert ')[2].partition(' (_ssl')[0]}"
     return "TLS: the handshake failed; the member may not use TLS"
@@ -82,11 +79,13 @@ def command_problem(error: PyMongoError, user: str) -> str:
         return f"{error}"
     code = error_code(error)
     if code == UNAUTHORIZED and not user:
-        return "MongoDB requires a login: add username and password to [replica_set]"
+        return Reason("MongoDB requires a login: add username and password to [replica_set]", ReasonCode.LOGIN_REQUIRED)
     if code == AUTHENTICATION_FAILED:
         return refused_login(error, user)
     if code == UNAUTHORIZED:
-        return f"the user '{user}' may not read the status: grant it the role clusterMonitor"
+        return Reason(
+            f"the user '{user}' may not read the status: grant it the role clusterMonitor", ReasonCode.MISSING_ROLE
+        )
     return error_message(error)
 
 
@@ -100,7 +99,7 @@ def refused_login(error: BaseException, user: str) -> str:
     words = error_message(error)
     if words.rstrip(".") == "Authentication failed":
         words = "wrong password, or no such user in the authSource database"
-    return f"MongoDB refused the user '{user}': {words}"
+    return Reason(f"MongoDB refused the user '{user}': {words}", ReasonCode.LOGIN_REFUSED)
 
 
 def is_connection_problem(error: BaseException) -> bool:

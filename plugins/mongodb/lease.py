@@ -15,7 +15,7 @@ from pymongo.errors import PyMongoError, ServerSelectionTimeoutError
 from pymongo.read_concern import ReadConcern
 from pymongo.write_concern import WriteConcern
 
-from console.api import MALFORMED, Approval, Claim, Health, Hold, LeaseState, LeaseView, Refused, Unclear
+from console.api import MALFORMED, Approval, Claim, Health, Hold, LeaseState, LeaseView, Reason, Refused, Unclear
 
 from .client import Client
 from .errors import (
@@ -240,9 +240,8 @@ class MongoLease:
             return Refused(refused_login(error, self._user))
         if code == UNAUTHORIZED:
             grant = self._build_grant()
-            return Refused(
-                f"user '{self._user}' may not write the lease; run on the Primary, as an administrator: {grant}"
-            )
+            problem = f"user '{self._user}' may not write the lease; run on the Primary, as an administrator"
+            return Refused(Reason(problem, fix=grant, separator=": "))
         if code in NOT_PRIMARY:
             return Refused(f"{address} is no longer Primary")
         if isinstance(error, ServerSelectionTimeoutError):

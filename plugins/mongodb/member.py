@@ -15,7 +15,17 @@ from pymongo.monitoring import (
     ServerHeartbeatSucceededEvent,
 )
 
-from console.api import MALFORMED, Health, MemberView, Pace, WriteProbe, strip_measurements
+from console.api import (
+    MALFORMED,
+    Health,
+    MemberView,
+    Pace,
+    Reason,
+    ReasonCode,
+    WriteProbe,
+    classify,
+    strip_measurements,
+)
 
 from .answers import MemberAnswers
 from .client import Calls, Login, Options, measured_ping_ms
@@ -23,8 +33,6 @@ from .configuration import Document
 from .documents import Facts, member_view, process_id, term, unseen, with_problem, writable
 from .errors import (
     CALL_ERRORS,
-    CLOSED,
-    EXPIRED,
     command_problem,
     connection_problem,
     is_connection_problem,
@@ -66,7 +74,7 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
         """Set by a pushed change, and by the end."""
         self._closing = False
         self._measuring = Measuring(MEASUREMENTS, lambda: monitoring_grant(login, options))
-        self._unreachable: tuple[Health, str] | None = (Health.UNKNOWN, "not read yet")
+        self._unreachable: tuple[Health, str] | None = (Health.UNKNOWN, Reason("not read yet", ReasonCode.NOT_READ))
         self._untold = ""
         """Why it answers hello but not replSetGetStatus."""
         self._asked = False
@@ -154,7 +162,7 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
         # The limit closes no open connection, so it does not explain the loss of a member that was far from it.
         may_be_full = connections is None or connections.nearly_used
         closing_s = time.monotonic() - since_s if since_s is not None and may_be_full else None
-        expired = view.itself.reason == EXPIRED
+        expired = classify(view.itself.reason).code is ReasonCode.CERTIFICATE_EXPIRED
         return replace(view, itself=replace(view.itself, certificate_expired=expired, closing_s=closing_s))
 
     def started(self, event: ServerHeartbeatStartedEvent) -> None:
@@ -173,7 +181,7 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
     def failed(self, event: ServerHeartbeatFailedEvent) -> None:
         """Called as soon as a connection is closed."""
         self._unreachable = connection_problem(event.reply, self._deadline_s)
-        closed = self._unreachable[1] == CLOSED
+        closed = classify(self._unreachable[1]).code is ReasonCode.CONNECTION_CLOSED
         self._closing_since_s = (self._closing_since_s or time.monotonic()) if closed else None
         self._publish(self.view)
 
@@ -276,12 +284,12 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
 
         So does a proxy in front of a member that is down: then other members answer.
         """
-        health, reason = self._unreachable or (Health.UNKNOWN, "no answer to hello yet")
-        if reason != CLOSED or self._others_answer():
+        health, reason = self._unreachable or (Health.UNKNOWN, Reason("no answer to hello yet", ReasonCode.NO_ANSWER))
+        if classify(reason).code is not ReasonCode.CONNECTION_CLOSED or self._others_answer():
             return health, reason
         tls = any(name.startswith("tls") for name in self._options)
         hint = "reject the client certificate: check tlsCertificateKeyFile" if tls else "require TLS: add tls=true"
-        return Health.UNKNOWN, f"{CLOSED} before any answer: the member may {hint} in `uri`"
+        return Health.UNKNOWN, Reason(f"{reason} before any answer: the member may {hint} in `uri`", ReasonCode.TLS)
 
     def _refusal(self, error: BaseException) -> str:
         if unsupported := describe_unsupported((self._hello or {}).get("maxWireVersion")):

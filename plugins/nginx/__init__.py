@@ -9,7 +9,19 @@ from collections.abc import Callable, Sequence
 
 import msgspec
 
-from console.api import Admin, BalancerView, Context, Health, OldWorkers, Permission, Refused, Shell, ShellError, Use
+from console.api import (
+    Admin,
+    BalancerView,
+    Context,
+    Health,
+    OldWorkers,
+    Permission,
+    Refused,
+    Shell,
+    ShellError,
+    Use,
+    describe_timeout,
+)
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.processes import ProcessesUnknown
 from plugins._shared.text import named
@@ -87,7 +99,7 @@ class Nginx:
         except (NotSeen, ShellError) as problem:
             return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=str(problem))
         except TimeoutError:
-            reason = f"no answer within {self._settings.deadline_s:g} s"
+            reason = describe_timeout(self._settings.deadline_s)
             return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
 
     async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:

@@ -236,6 +236,5 @@ class Configuration:
 
 def said_not_loaded(files: Sequence[str]) -> str:
     """What to do about files that were changed and not loaded."""
-    return (
-        f"nginx has not loaded the changes in {', '.join(files)}: run `nginx -s reload`, or restore the file and reload"
-    )
+    fix = "run `nginx -s reload`, or restore the file and reload"
+    return api.Reason(f"nginx has not loaded the changes in {', '.join(files)}", fix=fix, separator=": ")

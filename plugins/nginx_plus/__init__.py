@@ -236,7 +236,7 @@ def _mended(answer: Answer) -> str:
     """The error, with its fix if that is known."""
     error = answer.body.get("error", {}) if isinstance(answer.body, dict) else {}
     mend = MENDS.get(str(error.get("code")), "")
-    return f"{said(answer)}{': ' if mend else ''}{mend}"
+    return api.Reason(said(answer), fix=mend, separator=": ")
 
 
 PROVIDES = {"balancer": NginxPlus}

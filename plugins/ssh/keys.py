@@ -7,7 +7,7 @@ from contextlib import asynccontextmanager, suppress
 from copy import copy
 from pathlib import Path
 
-from console.api import Immutable, read_limited
+from console.api import Immutable, Reason, read_limited
 
 from .library import asyncssh
 
@@ -133,14 +133,14 @@ def _file(path: Path, certificates: Sequence[asyncssh.SSHCertificate]) -> KeyFil
     if not private:
         return KeyFile(path=path, public=public)  # the public half of a key that an agent has
     if status.st_uid == os.geteuid() and status.st_mode & OTHERS_MAY_READ:
-        fix = f"{shown} is not used because other users can read it; run: chmod 600 {shown}"
+        fix = Reason(f"{shown} is not used because other users can read it", fix=f"run: chmod 600 {shown}")
         return KeyFile(path=path, public=public, problem=fix)
     try:
         pairs = tuple(asyncssh.load_keypairs([path], certlist=certificates))
     except (ValueError, OSError) as error:
         # asyncssh has no separate error for this.
         encrypted = str(error).startswith("Passphrase")
-        fix = f"{shown} is encrypted and not loaded in the SSH agent; run: ssh-add {shown}"
+        fix = Reason(f"{shown} is encrypted and not loaded in the SSH agent", fix=f"run: ssh-add {shown}")
         return KeyFile(path=path, public=public, problem=fix if encrypted else f"{shown} is not used: {error}")
     return KeyFile(path=path, pairs=pairs, public=pairs[0].key_public_data if pairs else public)
 

@@ -2,7 +2,7 @@
 
 import socket
 
-from console.api import ShellError
+from console.api import Reason, ReasonCode, ShellError, classify
 
 from .keys import Client, short
 from .known_hosts import Known
@@ -24,12 +24,10 @@ def connect_problem(
     place = f"{name} ({target.host} port {target.port})"
     if isinstance(error, asyncssh.Error) and TOO_MANY in error.reason.lower():
         number = len(client.offer.pairs)
-        return (
-            f"{name} refused the login after too many keys ({number} available): set IdentityFile and "
-            f"`IdentitiesOnly yes` for {name} in {short(settings.config)}"
-        )
+        fix = f"set IdentityFile and `IdentitiesOnly yes` for {name} in {short(settings.config)}"
+        return Reason(f"{name} refused the login after too many keys ({number} available)", fix=fix, separator=": ")
     if "proxy_command" in target.options and isinstance(error, asyncssh.ConnectionLost | ConnectionError):
-        return f"{name}: the ProxyCommand exited without a connection; test it with: ssh {name}"
+        return Reason(f"{name}: the ProxyCommand exited without a connection", fix=f"test it with: ssh {name}")
     match error:
         case asyncssh.HostKeyNotVerifiable():
             return _host_key(error, name, target, client.refused)
@@ -45,17 +43,21 @@ def connect_problem(
 def _network(error: Exception, name: str, place: str, target: Target) -> str:
     match error:
         case TimeoutError():
-            return f"{place}: no connection within {target.timeout_s:g} s; check that the host is up and reachable"
+            fix = "check that the host is up and reachable"
+            return Reason(f"{place}: no connection within {target.timeout_s:g} s", ReasonCode.NO_ANSWER, fix=fix)
         case socket.gaierror():
-            return f"{name}: host name {target.host} cannot be resolved; set HostName for it, or `address` of the node"
+            fix = "set HostName for it, or `address` of the node"
+            return Reason(f"{name}: host name {target.host} cannot be resolved", ReasonCode.UNRESOLVED_NAME, fix=fix)
         case ConnectionRefusedError():
-            return f"{place} refused the connection: check that sshd is running there and listens on this port"
+            fix = "check that sshd is running there and listens on this port"
+            return Reason(f"{place} refused the connection: {fix}", ReasonCode.CONNECTION_REFUSED)
     return f"{place}: {getattr(error, 'strerror', None) or error or type(error).__name__}"
 
 
 def jump_problem(problem: ShellError, name: str, target: Target | None) -> str:
     """The problem, reported as that of the jump host if there is one."""
-    return f"{name}: jump host {target.jump} failed: {problem}" if target and target.jump else str(problem)
+    reason = classify(str(problem))
+    return reason.add_context(f"{name}: jump host {target.jump} failed") if target and target.jump else reason
 
 
 def socket_problem(error: Exception, path: str) -> str:
@@ -70,27 +72,33 @@ def socket_problem(error: Exception, path: str) -> str:
 def _login(name: str, target: Target, client: Client) -> str:
     refused = f"{name} refused user {target.user}"
     if unused := client.offer.unused:
-        return f"{refused}: {unused}"
-    return f"{refused} with {client.offer}; install your public key there: ssh-copy-id {name}"
+        return classify(unused).add_context(refused)
+    return Reason(f"{refused} with {client.offer}", fix=f"install your public key there: ssh-copy-id {name}")
 
 
 def _host_key(error: asyncssh.HostKeyNotVerifiable, name: str, target: Target, key: asyncssh.SSHKey | None) -> str:
     if "revoked" in error.reason:
-        return f"{name} presented a revoked host key: do not connect until you know why"
+        return Reason(f"{name} presented a revoked host key: do not connect until you know why", ReasonCode.HOST_KEY)
     if key is None:
-        return f"{name}: {error.reason}; add the authority that signed its certificate to known_hosts"
+        return Reason(
+            f"{name}: {error.reason}",
+            ReasonCode.HOST_KEY,
+            fix="add the authority that signed its certificate to known_hosts",
+        )
     if target.known.keys:
-        return (
+        return Reason(
             f"the host key of {name} CHANGED to {key.get_fingerprint()} and does not match known_hosts: "
-            f"find out why; only if the change is expected, run: {forget(target.known)}"
+            f"find out why; only if the change is expected, run: {forget(target.known)}",
+            ReasonCode.HOST_KEY,
         )
     strict = target.configuration.value("stricthostkeychecking")
     ignored = (
         f"StrictHostKeyChecking {'no' if strict == 'false' else strict} is ignored; " if strict in UNCHECKED else ""
     )
-    return (
+    return Reason(
         f"the host key of {name} is not in known_hosts ({key.get_fingerprint()}): {ignored}check it on the host, "
-        f"then: watchkeeper hosts trust {name}"
+        f"then: watchkeeper hosts trust {name}",
+        ReasonCode.HOST_KEY,
     )
 
 

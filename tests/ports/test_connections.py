@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from console.cluster.base.reason import Reason, ReasonCode
 from console.cluster.snapshot import Health
 from console.ports.connections import Row, TrialResult, connection_test
 from console.ports.connections.balancers import _may_change
-from console.ports.connections.fix_hints import MENDS, mend
 from console.ports.connections.hosts import reached
 from console.ports.connections.replica_set import _right, _same_set
 from console.ports.connections.row import Attempt, Failed, Skipped, Trial
@@ -223,7 +223,11 @@ async def test_no_login_to_a_host_with_an_unknown_key(tmp_path: Path) -> None:
 
 
 async def test_a_read_only_balancer_is_shown_with_the_setting_that_allows_changes() -> None:
-    view = replace(balancer_view(world("connections-reads"), "lb1"), writable=False, writable_reason="read only: do so")
+    view = replace(
+        balancer_view(world("connections-reads"), "lb1"),
+        writable=False,
+        writable_reason=Reason("read only", fix="do so"),
+    )
     with pytest.raises(Failed) as only_reads:
         await _may_change(view)
     assert only_reads.value.mend == "do so"
@@ -279,12 +283,13 @@ async def test_a_plugin_that_raises_is_one_failed_row() -> None:
         ("an unknown error", "look"),
     ],
 )
-def test_each_kind_of_problem_has_its_own_fix(why: str, does: str) -> None:
-    assert does in mend(why, "look at it")
+def test_a_plain_text_of_an_older_plugin_gets_its_fix(why: str, does: str) -> None:
+    assert does in Failed(why, otherwise="look at it").mend
 
 
-def test_every_fix_is_selected_by_some_error_text() -> None:
-    assert len({says for _, says in MENDS}) == len(MENDS)
+def test_the_code_selects_the_fix_whatever_the_text_says() -> None:
+    assert "DNS" in Failed(Reason("certificate-closed.example ist unbekannt", ReasonCode.UNRESOLVED_NAME)).mend
+    assert Failed(Reason("redirect to /closed"), otherwise="read the log").mend == "read the log"
 
 
 async def test_each_probe_has_a_row(tmp_path: Path) -> None:

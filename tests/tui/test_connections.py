@@ -19,7 +19,14 @@ MEND = "Compare its key with the one on the host itself, then: watchkeeper hosts
 
 
 def row(subject: str, verdict: TrialResult, mend: str = "") -> Row:
-    return Row(subject=subject, what="answers", verdict=verdict, says=f"{subject} says so", mend=mend)
+    return Row(
+        subject=subject,
+        what="answers",
+        verdict=verdict,
+        says=f"{subject} says so",
+        mend=mend,
+        command=mend.partition("then: ")[2],
+    )
 
 
 class Trying(StillSession):

@@ -54,7 +54,7 @@ def _plain(value: Any) -> Any:
         return [_plain(item) for item in value]
     if isinstance(value, Mapping):
         return {key: _plain(item) for key, item in value.items()}
-    return msgspec.to_builtins(value)
+    return msgspec.to_builtins(value, enc_hook=str.__str__)  # a Reason as plain text
 
 
 def _with_attributes(data: Any) -> Any:

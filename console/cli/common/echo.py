@@ -19,7 +19,7 @@ def echo(text: str = "", *, err: bool = False, nl: bool = True) -> None:
 
 def echo_json(document: object) -> None:
     """Print one JSON document on one line, and flush it."""
-    echo_encoded(msgspec.json.encode(document).decode())
+    echo_encoded(msgspec.json.encode(document, enc_hook=str.__str__).decode())  # a Reason as plain text
 
 
 def echo_encoded(document: str) -> None:

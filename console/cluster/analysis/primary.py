@@ -1,7 +1,6 @@
 """Why the Primary of the replica set is unknown."""
 
-import re
-
+from console.cluster.base.reason import ReasonCode, classify
 from console.cluster.snapshot import Health, ReplicaSet
 from console.cluster.text import form, join_names
 
@@ -12,14 +11,11 @@ def votes_up(replica_set: ReplicaSet) -> str:
     return f"{up} of {replica_set.votes} votes {form(up, 'is', 'are')} up"
 
 
-LOGIN = re.compile("requires a login|refused the user")
-"""In the reason of a member that answers, but not to this user."""
-
-
 def refused_login(replica_set: ReplicaSet) -> str:
     """Why no lost member can be read, if each refuses the login in the cluster file; otherwise empty."""
     reasons = [member.reason for member in replica_set.members if member.health is not Health.UP]
-    return reasons[0] if reasons and all(map(LOGIN.search, reasons)) else ""
+    codes = {classify(reason).code for reason in reasons}
+    return reasons[0] if codes and codes <= {ReasonCode.LOGIN_REQUIRED, ReasonCode.LOGIN_REFUSED} else ""
 
 
 def why_unknown(replica_set: ReplicaSet) -> str:

@@ -2,10 +2,12 @@
 
 from typing import Protocol
 
+from console.cluster.base.reason import Reason, ReasonCode, classify
+
 FRESH_S = 5.0
 """An observation older than this does not allow a change."""
 
-NOT_LOOKED_AT = "not read yet"
+NOT_LOOKED_AT = Reason("not read yet", ReasonCode.NOT_READ)
 """The reason of every unknown state until the first read has ended."""
 
 
@@ -20,7 +22,7 @@ class Seen(Protocol):
 
 def awaited(thing: Seen) -> bool:
     """Its first read has not ended yet."""
-    return thing.reason == NOT_LOOKED_AT
+    return classify(thing.reason).code is ReasonCode.NOT_READ
 
 
 def reason_of(thing: Seen) -> str:

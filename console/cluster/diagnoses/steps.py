@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 
 from console.cluster.analysis.primary import refused_login
+from console.cluster.base.reason import ReasonCode, classify
 from console.cluster.diagnoses.finding import NextStep
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, ServiceState, Severity, Snapshot
 
@@ -14,7 +15,7 @@ def correct_login(_: Finding, snapshot: Snapshot) -> NextStep | None:
 
 def correct_health_path(_: Finding, snapshot: Snapshot) -> NextStep | None:
     """Correct the cluster file, if no server has the path of the health check."""
-    missing = all(server.reason == "HTTP 404" for server in snapshot.app_servers)
+    missing = all(classify(server.reason).code is ReasonCode.HTTP_NOT_FOUND for server in snapshot.app_servers)
     return NextStep(says="correct `path` in [health]") if missing else None
 
 

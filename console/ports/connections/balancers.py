@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from functools import partial
 
+from console.cluster.base.reason import ReasonCode, classify
 from console.cluster.base.times import format_date
 from console.cluster.identity import Nodes, pools, split
 from console.cluster.layout import NodeLine
@@ -47,7 +48,8 @@ async def _well(health: HealthCheck | None, node: NodeLine) -> str:
         raise Skipped("not tested: the cluster file has no [health] table")
     view = await health.look(node.name, node.address, node.check_port)
     if view.health is not Health.UP:
-        raise Failed(view.reason or str(view.health), otherwise=WRONG_PATH if "HTTP 4" in view.reason else LOOK_AT_IT)
+        rejected = classify(view.reason).code in (ReasonCode.HTTP_NOT_FOUND, ReasonCode.HTTP_CLIENT_ERROR)
+        raise Failed(view.reason or str(view.health), otherwise=WRONG_PATH if rejected else LOOK_AT_IT)
     return "healthy" + (f", answered in {view.latency_ms:.0f} ms" if view.latency_ms is not None else "")
 
 
@@ -78,7 +80,7 @@ async def _may_change(view: BalancerView, others: Iterable[BalancerView] = ()) -
         raise Skipped("unknown: it does not report whether changes are allowed")
     if not view.writable:
         why = view.writable_reason or "the connection is read-only"
-        raise Failed(why, why.rpartition(": ")[2] if ": " in why else "Give the connection the right to make changes")
+        raise Failed(why, classify(why).fix or "Give the connection the right to make changes")
     return "changes are allowed"
 
 

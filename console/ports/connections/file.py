@@ -8,6 +8,7 @@ from typing import Any
 
 import msgspec
 
+from console.cluster.base.reason import classify
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.connections.row import Failed
 from console.ports.instances import PluginInstances
@@ -35,10 +36,10 @@ class Found:
         try:
             self.file = await asyncio.to_thread(ClusterFile.read, self._path, self._plugins)
         except ClusterFileError as mistake:
-            readable = os.access(self._path, os.R_OK)
-            edit = f"Edit {self._path}, then: watchkeeper config check"
+            if os.access(self._path, os.R_OK):
+                raise Failed(str(mistake), f"Edit {self._path}", command="watchkeeper config check") from None
             back = f"Restore {self._path} and make it readable for this user, or give another file with --cluster"
-            raise Failed(str(mistake), edit if readable else back) from None
+            raise Failed(str(mistake), back) from None
         return f"{self._path} is valid"
 
     async def usable(self) -> str:
@@ -47,7 +48,7 @@ class Found:
         try:
             self.reach = await asyncio.to_thread(PluginInstances.of, self.file)
         except ClusterFileError as mistake:
-            raise Failed(str(mistake), f"Edit {self._path}, then: watchkeeper config check") from None
+            raise Failed(str(mistake), f"Edit {self._path}", command="watchkeeper config check") from None
         return "the settings of every plugin are valid"
 
 
@@ -74,9 +75,9 @@ async def resolved(reference: object) -> str:
     try:
         await asyncio.to_thread(resolve, reference)
     except ValueError as problem:
-        says, _, mends = str(problem).partition("; ")
-        fix = f"{mends[:1].upper()}{mends[1:]}" or "Create it, or refer to another secret in the cluster file"
-        raise Failed(says, fix) from None
+        reason = classify(str(problem))
+        fix = f"{reason.fix[:1].upper()}{reason.fix[1:]}" or "Create it, or refer to another secret in the cluster file"
+        raise Failed(reason.problem, fix) from None
     return "found (not shown)"
 
 

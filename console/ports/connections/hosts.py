@@ -6,6 +6,7 @@ import time
 from collections.abc import Mapping
 from functools import partial
 
+from console.cluster.base.reason import Reason, ReasonCode, classify
 from console.cluster.text import parse_digits
 from console.ports.connections.row import Attempt, Failed, Skipped, Trial, TrialResult, Tries
 from console.ports.inspection.hosts import Hops, forbidden, hops, round_trip_ms
@@ -74,7 +75,7 @@ async def _resolves(address: str) -> str:
     try:
         found = await asyncio.get_running_loop().getaddrinfo(address, None, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError):
-        raise Failed(f"name {address} cannot be resolved") from None
+        raise Failed(Reason(f"name {address} cannot be resolved", ReasonCode.UNRESOLVED_NAME)) from None
     return ", ".join(dict.fromkeys(str(one[4][0]) for one in found))
 
 
@@ -82,8 +83,10 @@ async def _listens(address: str, port: int) -> str:
     try:
         _, writer = await open_connection(address, port)
     except OSError as error:
-        says = "connection refused" if isinstance(error, ConnectionRefusedError) else error.strerror or str(error)
-        raise Failed(f"port {port} of {address}: {says}", otherwise="Check the firewalls in between") from None
+        refused = Reason("connection refused", ReasonCode.CONNECTION_REFUSED)
+        cause = refused if isinstance(error, ConnectionRefusedError) else classify(error.strerror or str(error))
+        reason = cause.add_context(f"port {port} of {address}")
+        raise Failed(reason, otherwise="Check the firewalls in between") from None
     writer.close()
     return f"port {port} answers"
 
@@ -106,10 +109,9 @@ async def _login(shell: Shell) -> str:
     try:
         return f"answers in {await round_trip_ms(shell):.0f} ms"
     except ShellError as problem:
-        # What the plugin knows about the fix is at the end of its sentence.
-        says, separator, fix = str(problem).rpartition("; ")
+        reason = classify(str(problem))
         otherwise = "Add this user's key there, or set another username in the [shell] table"
-        raise Failed(says if separator else fix, fix if separator else "", otherwise) from None
+        raise Failed(Reason(reason.problem, reason.code), reason.fix, otherwise) from None
 
 
 async def _clock(shell: Shell) -> str:

@@ -3,6 +3,7 @@
 from collections import Counter
 from functools import partial
 
+from console.cluster.base.reason import classify
 from console.cluster.identity import Nodes, split
 from console.cluster.snapshot import Health
 from console.cluster.views import MemberView
@@ -93,6 +94,6 @@ async def _lease(trial: Trial, port: KeepsLease) -> None:
 async def _kept(port: KeepsLease) -> str:
     view = await port.lease.look()
     if view.health is not Health.UP:
-        _, _, mends = view.reason.partition(": ")
-        raise Failed(view.reason or "it cannot be read", otherwise=mends or "Check the rights of the configured users")
+        fix = classify(view.reason).fix
+        raise Failed(view.reason or "it cannot be read", otherwise=fix or "Check the rights of the configured users")
     return "can be read"

@@ -8,6 +8,7 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
+from console.cluster.base.reason import describe_timeout
 from console.cluster.layout import Layout
 from console.cluster.snapshot import Health, ServiceState, SpareMember
 from console.cluster.views import BalancerView, HealthView, HostView, LeaseView, ServiceView, SizeView, SpareView, View
@@ -100,7 +101,7 @@ class Source:
                     if self.looked_at_s < 0 and getattr(view, "health", None) is Health.UNKNOWN:
                         view = await self._look()  # at the start, this machine may be the cause of a missed deadline
             except TimeoutError:
-                view = self._broken(f"no answer within {LOOK_LIMIT_S:g} s")
+                view = self._broken(describe_timeout(LOOK_LIMIT_S))
             except WrongResult as wrong:
                 view = self._broken(str(wrong))
             except Exception as broken:  # noqa: BLE001 - a plugin may raise anything; it must not end the watch

@@ -90,7 +90,7 @@ class ConnectionsScreen(ListView[Tried]):
     def copied(self) -> str:
         """The fix of the selected row, if possible as a command; its message if there is no fix."""
         one = self.selected_item
-        return one.mend.rpartition("then: ")[2] or one.says if one else ""
+        return one.command or one.mend or one.says if one else ""
 
     async def _try(self) -> None:
         async with self._one:  # the previous test has closed its connections

@@ -49,11 +49,13 @@ class TextFile(api.Immutable):
                 if not found:
                     return ""
                 allowed = await sudoers_line(self._tried, found[0]) or sudoers_rule(found[0])
-                return f"sudo requires a password for '{shlex.join(found[0])}'; add `{allowed}` to sudoers"
+                return api.Reason(
+                    f"sudo requires a password for '{shlex.join(found[0])}'", fix=f"add `{allowed}` to sudoers"
+                )
             for argv in (("test", "-w", target), ("test", "-w", str(PurePosixPath(target).parent))):
                 if (await self._tried(argv)).status:
-                    says = "'{}' failed: this user has no write permission; set `sudo = true` if sudo is allowed there"
-                    return says.format(shlex.join(argv))
+                    fix = "set `sudo = true` if sudo is allowed there"
+                    return api.Reason(f"'{shlex.join(argv)}' failed: this user has no write permission", fix=fix)
         except (api.Refused, api.ShellError) as problem:
             return str(problem)
         return ""

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import Any
 from urllib.parse import quote, urlsplit
 
-from console.api import Health, Immutable, Refused, Secret, Unclear, clean
+from console.api import Health, Immutable, Reason, ReasonCode, Refused, Secret, Unclear, clean
 from plugins._shared.http.client import Client
 from plugins._shared.http.settings import Endpoint, Unfit
 
@@ -56,7 +56,8 @@ class Api:
         """Read one resource. Raises Unfit."""
         answer = await self._ask("GET", path, query)
         if answer.status in (401, 403):
-            raise Unfit(f"{said(answer)}: check the credentials in the cluster file", Health.UNKNOWN)
+            reason = Reason(f"{said(answer)}: check the credentials in the cluster file", ReasonCode.LOGIN_REFUSED)
+            raise Unfit(reason, Health.UNKNOWN)
         if not answer.ok:
             raise Unfit(f"{'/'.join(path)}: {said(answer)}", Health.UNKNOWN)
         return answer.body

@@ -8,7 +8,7 @@ from typing import Any
 
 import httpx
 
-from console.api import Health
+from console.api import Health, describe_timeout
 from plugins._shared.http.settings import BODY_LIMIT_BYTES, Answer, Connection, Unfit, transport_problem, trust
 
 NOTHING: Mapping[str, str] = {}
@@ -59,7 +59,7 @@ class Client:
             ):
                 raw = await self._bounded(found) if read else b""
         except TimeoutError:
-            raise Unfit(f"no answer within {self._deadline_s:g} s", Health.UNKNOWN) from None
+            raise Unfit(describe_timeout(self._deadline_s), Health.UNKNOWN) from None
         except (httpx.HTTPError, OSError) as error:
             problem = transport_problem(error, request.url.host)
             if isinstance(error, httpx.RemoteProtocolError):

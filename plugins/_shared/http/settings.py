@@ -9,9 +9,10 @@ from urllib.parse import urlsplit
 
 import msgspec
 
-from console.api import Health, Immutable, Secret
+from console.api import Health, Immutable, Reason, ReasonCode, Secret
 
 BODY_LIMIT_BYTES = 64 * 1024
+STATUS_REASONS = {401: ReasonCode.HTTP_DENIED, 403: ReasonCode.HTTP_DENIED, 404: ReasonCode.HTTP_NOT_FOUND}
 LOCAL = ("127.0.0.1", "::1", "localhost")
 
 
@@ -77,13 +78,14 @@ class Answer(Immutable):
             raise Unfit(f"more than {self.limit_bytes // 1024} KiB")
         return self.raw
 
-    def unexpected(self) -> str:
+    def unexpected(self) -> Reason:
         """The status as shown to operators."""
         location = self.headers.get("location", "")
         if 300 <= self.status < 400 and location:
             # Without the query, which may repeat a token.
-            return f"redirect to {location.partition('?')[0]} (not followed)"
-        return f"HTTP {self.status}"
+            return Reason(f"redirect to {location.partition('?')[0]} (not followed)")
+        code = ReasonCode.HTTP_CLIENT_ERROR if 400 <= self.status < 500 else ReasonCode.OTHER
+        return Reason(f"HTTP {self.status}", STATUS_REASONS.get(self.status, code))
 
 
 def trust(scheme: str, ca_file: str) -> ssl.SSLContext:
@@ -102,15 +104,15 @@ def transport_problem(error: Exception, host: str) -> Unfit:
     for cause in _causes(error):
         match cause:
             case socket.gaierror():
-                return Unfit(f"name {host} cannot be resolved", Health.UNKNOWN)
+                return Unfit(Reason(f"name {host} cannot be resolved", ReasonCode.UNRESOLVED_NAME), Health.UNKNOWN)
             case ssl.SSLCertVerificationError():
-                return Unfit(f"TLS: {cause.verify_message}", Health.UNKNOWN)
+                return Unfit(Reason(f"TLS: {cause.verify_message}", ReasonCode.TLS), Health.UNKNOWN)
             case ssl.SSLError():
-                return Unfit(f"TLS: {cause.reason or cause}", Health.UNKNOWN)
+                return Unfit(Reason(f"TLS: {cause.reason or cause}", ReasonCode.TLS), Health.UNKNOWN)
             case ConnectionRefusedError():
-                return Unfit("connection refused")
+                return Unfit(Reason("connection refused", ReasonCode.CONNECTION_REFUSED))
             case ConnectionError():
-                return Unfit("connection closed")
+                return Unfit(Reason("connection closed", ReasonCode.CONNECTION_CLOSED))
             case OSError() if cause.strerror:
                 return Unfit(f"cannot connect: {cause.strerror}", Health.UNKNOWN)
     return Unfit(f"request failed: {type(error).__name__}", Health.UNKNOWN)

@@ -4,12 +4,16 @@ import asyncio
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
+from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation
+from console.change.engine.service_guard import ServiceGuard
 from console.change.model.events import Outcome
-from console.cluster.snapshot import Admin, Result, ServiceState
+from console.cli.commands.change import followed
+from console.cluster.snapshot import Admin, Answer, Result, Service, ServiceState
 from console.session import Session
 from plugins.memory import World
 from tests.change.memory_session import memory_session
@@ -45,6 +49,7 @@ async def test_errors_after_the_drain_stop_a_restart_which_can_be_rolled_back(tm
         world.set_sessions("app2", sessions)
         run = session.start(session.plan("restart", "app2"), YES)
         assert await run.finished() is Outcome.PARTIAL
+        assert await followed(run, as_json=True) == 5
         assert run.events[-1].says.startswith("service got worse after step ")
         assert f"journal undo {run.id}" in run.events[-1].says
         node = (await session.look("app2")).node("app2")
@@ -96,3 +101,30 @@ async def test_the_rollback_of_a_start_waits_for_requests_in_flight(tmp_path: Pa
         assert rollback.outcome is None
         world.set_sessions("app2", 0)
         assert await rollback.finished() is Outcome.DONE
+
+
+@pytest.mark.parametrize(
+    ("seconds", "reported_at"),
+    [
+        ("xx......x", 8),  # a new failure after the recovery
+        ("xx...xxxxxxxx.", None),  # the counters show the same interruption late
+        ("............xx.", None),  # the interruption begins late
+        ("x" * 40, 35),
+    ],
+)
+async def test_an_interruption_is_tolerated_until_service_has_recovered(
+    tmp_path: Path, seconds: str, reported_at: int | None
+) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        run = session.start(session.plan("drain", "app2"), YES)
+        await run.finished()
+        guard, snapshot = ServiceGuard(run, session.watch), session.snapshot
+    reports = []
+    with patch("time.monotonic", return_value=0) as clock:
+        guard.expect_interruption()
+        for second, state in enumerate(seconds):
+            clock.return_value = second
+            service = Service(requests=Answer(result=Result.NO if state == "x" else Result.YES))
+            if guard.find_harm(replace(snapshot, service=service)):
+                reports.append(second)
+    assert min(reports, default=None) == reported_at

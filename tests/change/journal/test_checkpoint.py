@@ -5,6 +5,8 @@ import json
 import random
 import shutil
 import sqlite3
+import subprocess
+import sys
 import tracemalloc
 from collections.abc import Iterator
 from contextlib import closing
@@ -15,6 +17,7 @@ import pytest
 from console.change.journal import Journal, checkpoint, confirmed_plan, export, verify
 from console.change.journal.unfinished import unfinished
 from console.change.runbook.progress import progress, read_changes, read_progress
+from plugins.memory import cluster_file
 from tests.change.journal.long_journal import append_bodies, repeat_run
 
 ROOT = Path(__file__).parents[3]
@@ -181,3 +184,13 @@ def test_verify_reports_a_checkpoint_that_hides_a_run(journal: Journal, tmp_path
     result = verify(journal.path)
     assert result.exit_code == 1
     assert "may hide interrupted runs" in result.problems[0].says
+
+
+def test_the_first_read_of_a_long_journal_is_announced_on_stderr(journal: Journal, tmp_path: Path) -> None:
+    repeat_run(journal.path, [{"event.kind": "plan.confirmed"}, {"event.kind": "plan.finished"}], 20_000)
+    (tmp_path / "c.toml").write_text(cluster_file())
+    command = [sys.executable, "-m", "console", "--cluster", str(tmp_path / "c.toml"), "--state-dir", str(tmp_path)]
+    command += ["run", "ready", "app2", "--yes", "--reason", "a test"]
+    first, second = (subprocess.run(command, capture_output=True, text=True, check=True) for _ in range(2))
+    assert first.stderr.count("Reading 20000 journal records") == 1
+    assert "journal records" not in first.stdout + second.stderr

@@ -113,6 +113,9 @@ async def test_an_interrupted_run_continues_without_it(
         await finish(run, Outcome.PARTIAL)
         world.kill("lb2")
         await session.look("app2")
+        commands = "\n".join(step.command for step in session.interrupted_plan(run.id).steps)
+        assert "lb1: " in commands
+        assert "lb2: " not in commands
         assert "Type app2" in await finish(getattr(session, verb)(run.id, UNTYPED), Outcome.REFUSED)
         await finish(getattr(session, verb)(run.id, TYPED))
         assert world.balancers["lb1"].admins["app", "app2"] is admin

@@ -17,7 +17,6 @@ from console.cluster.snapshot import Health, MemberState
 from console.ports.protocols import Refused, Unclear
 from plugins.mongodb.documents import Facts, member_view, oplog_full_s, oplog_window_s, term, unseen, write_concern
 from plugins.mongodb.errors import (
-    EXPIRED,
     command_problem,
     connection_problem,
     is_connection_problem,
@@ -303,7 +302,10 @@ def test_an_oplog_that_has_lost_its_size_in_a_crash_is_not_taken_for_full(size: 
     [
         ("[Errno 111] Connect call failed ('127.0.1.2', 27017)", "connection refused"),
         ("timed out", "no answer within 1.5 s"),
-        ("[SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: certificate has expired (_ssl.c:992)", EXPIRED),
+        (
+            "[SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: certificate has expired (_ssl.c:992)",
+            "TLS: the certificate of the member was rejected: certificate has expired",
+        ),
     ],
 )
 def test_words_in_a_host_name_do_not_change_the_reason(host: str, message: str, reason: str) -> None:

@@ -1,0 +1,87 @@
+"""Why something cannot be read or changed: a message for people, with a code for decisions."""
+
+from enum import StrEnum, auto
+from functools import lru_cache
+from typing import Self
+
+
+class ReasonCode(StrEnum):
+    """The kinds of failure that the console distinguishes."""
+
+    OTHER = auto()
+    NOT_READ = auto()
+    UNRESOLVED_NAME = auto()
+    CONNECTION_REFUSED = auto()
+    CONNECTION_CLOSED = auto()
+    NO_ANSWER = auto()
+    TLS = auto()
+    CERTIFICATE_EXPIRED = auto()
+    HOST_KEY = auto()
+    LOGIN_REQUIRED = auto()
+    LOGIN_REFUSED = auto()
+    TOKEN_REFUSED = auto()
+    MISSING_ROLE = auto()
+    PERMISSION_DENIED = auto()
+    NO_SUCH_FILE = auto()
+    HTTP_DENIED = auto()
+    HTTP_NOT_FOUND = auto()
+    HTTP_CLIENT_ERROR = auto()
+
+
+class Reason(str):
+    """A message with its code and its parts. It is a string, so it fits every `reason` field and every exception."""
+
+    __slots__ = ("code", "fix", "problem")
+    code: ReasonCode
+    problem: str
+    fix: str
+
+    def __new__(
+        cls, problem: str, code: ReasonCode = ReasonCode.OTHER, *, fix: str = "", separator: str = "; "
+    ) -> Self:
+        """The message is the problem, followed by the fix if there is one."""
+        reason = super().__new__(cls, f"{problem}{separator}{fix}" if fix else problem)
+        reason.code, reason.problem, reason.fix = code, problem, fix
+        return reason
+
+    def __str__(self) -> Self:
+        return self  # so `str(error)` keeps the code
+
+    def add_context(self, context: str) -> "Reason":
+        """The same reason after `context` and a colon."""
+        return Reason(f"{context}: {self.problem}", self.code, fix=self.fix)
+
+
+def describe_timeout(timeout_s: float) -> Reason:
+    """The reason for a missing answer."""
+    return Reason(f"no answer within {timeout_s:g} s", ReasonCode.NO_ANSWER)
+
+
+def classify(message: str) -> Reason:
+    """A reason as it is; a plain text, as from the operating system or an older plugin, with a guessed code."""
+    return message if isinstance(message, Reason) else _guess_reason(str(message))
+
+
+_PHRASES = {
+    ReasonCode.UNRESOLVED_NAME: ("cannot be resolved", "cannot resolve", "Name or service not known"),
+    ReasonCode.LOGIN_REFUSED: ("refused the user", "wrong password"),
+    ReasonCode.TOKEN_REFUSED: ("token was refused",),
+    ReasonCode.HTTP_DENIED: ("HTTP 401", "HTTP 403"),
+    ReasonCode.LOGIN_REQUIRED: ("asks for a login", "requires a login", "the user '' "),
+    ReasonCode.MISSING_ROLE: ("may not read the status",),
+    ReasonCode.HOST_KEY: ("CHANGED", "host key"),
+    ReasonCode.PERMISSION_DENIED: ("ermission denied",),
+    ReasonCode.TLS: ("TLS", "certificate"),
+    ReasonCode.CONNECTION_REFUSED: ("refused", "closed"),
+    ReasonCode.NO_ANSWER: ("no answer", "no connection within", "not answer", "not finish", "unreachable", "No route"),
+    ReasonCode.NO_SUCH_FILE: ("no such socket", "No such file"),
+    ReasonCode.HTTP_NOT_FOUND: ("HTTP 404",),
+    ReasonCode.HTTP_CLIENT_ERROR: ("HTTP 4",),
+}
+"""The first match counts. Do not add phrases for messages of this project: give those a code."""
+
+
+@lru_cache(maxsize=256)
+def _guess_reason(text: str) -> Reason:
+    codes = (code for code, phrases in _PHRASES.items() if any(phrase in text for phrase in phrases))
+    return Reason(text, ReasonCode.NOT_READ if text == "not read yet" else next(codes, ReasonCode.OTHER))
