@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from console.change.model.action import Value
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryStage
-from console.change.runbook.format import TARGET, StageTable, filled
+from console.change.runbook.format import FIELD, TARGET, StageTable, filled
 from console.presentation.plans import present_result
 from console.presentation.rows import Level, Row, Status, make_remark
 
@@ -29,12 +29,13 @@ def present_purpose(runbook: Runbook) -> list[Row]:
 
 def describe_stage(stage: StageTable) -> str:
     """What a stage does."""
+    gap = "\n" if "\n" in (stage.question or stage.manual).strip() else " "
     return {
         "action": f"{stage.action} {stage.on}".strip(),
         "check": f"check: {stage.check}",
         "wait": f"wait for: {stage.wait}, up to {stage.patience_s:g} s",
-        "question": f"question: {stage.question}",
-        "manual": f"manual step: {stage.manual}",
+        "question": f"question:{gap}{stage.question}",
+        "manual": f"manual step:{gap}{stage.manual}",
         "each": f"for {stage.each}, one at a time",
     }[stage.kind]
 
@@ -47,7 +48,8 @@ def present_stages(
     for position, stage in enumerate(stages, 1):
         number = f"{prefix}{position}"
         name = "" if stage.name == stage.check else f"{stage.name}: "  # many checks are named like their condition
-        only = f", only {chosen}" if (chosen := filled(stage.only, values)) else ""
+        chosen = filled(stage.only, values)
+        only = f", only {chosen}" if chosen and not FIELD.search(chosen) else ""
         details = [make_remark(filled(stage.says, values))] if stage.says else []
         details += results.get(number, ())
         if not any(row.status == DRY_STATUS["left out"] for row in details):

@@ -94,7 +94,7 @@ def test_a_drain_at_the_prompt_shows_the_plan_asks_and_prints_its_events(typing:
     told = operator.read_until("reason: ")
     assert "Drain app2 on prompt-drain" in told
     assert "impact: safe" in told
-    assert "step 1  drain app2 on every load balancer" in told
+    assert "  1: drain app2 on every load balancer" in told
     operator.type("kernel update")
     operator.read_until("Type yes to confirm: ")
     operator.type("yes")

@@ -101,7 +101,7 @@ def test_manual_work_is_shown_in_the_lines_in_which_it_is_written(tmp_path: Path
         'manual = """\nDo this:\n  1. patch\n\n  2. look"""\n'
     )
     _, out, _ = watchkeeper(tmp_path, "runbook", "show", str(path))
-    assert "  1: look: manual step: Do this:\n        1. patch\n\n        2. look\n    Once.\n" in out
+    assert "  1: look: manual step:\n      Do this:\n        1. patch\n\n        2. look\n    Once.\n" in out
     _, out, _ = watchkeeper(tmp_path, "runbook", "run", str(path), "--dry-run", "--cluster", memory)
     below = " " * 4
     assert out == f"needs input 1  look: Do this:\n{below}  1. patch\n\n{below}  2. look\n"

@@ -35,7 +35,7 @@ from console.ports.protocols import Refused, Unclear
 from console.presentation.plan_json import plan_document
 from console.presentation.plans import present_impact
 from console.presentation.rows import Row, Section, list_facts, make_remark
-from console.presentation.runbooks import present_dry_stage, present_purpose, present_stages
+from console.presentation.runbooks import DRY_STATUS, present_dry_stage, present_purpose, present_stages
 from console.session import Session
 
 CONFIRM = click.option("--confirm", metavar="CLUSTER", help="Confirm the plans of all stages, with the cluster's name.")
@@ -259,8 +259,9 @@ async def _dry(found: Runbook, values: Mapping[str, Value], as_json: bool) -> in
             plan = plan_document(stage.plan) if stage.plan else None
             echo_json({"stage": stage.key, "title": stage.title, "word": stage.word, "says": stage.says, "plan": plan})
         else:
-            row = present_dry_stage(stage)
-            print_facts([Row(f"{row.status.word:<12}{stage.key}  {clean(stage.title)}", row.value)])
+            row, status = present_dry_stage(stage), DRY_STATUS[stage.word]
+            result = row.value if row.status == status else format_row(row)
+            print_facts([Row(f"{status.word:<12}{stage.key}  {clean(stage.title)}", result)])
     if (worst := together(stages)) and not as_json:
         impact = present_impact(worst, warned=any(stage.warned for stage in stages))
         echo(f"overall     worst {format_row(impact)}")

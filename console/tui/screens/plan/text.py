@@ -1,5 +1,7 @@
 """The text of a plan: its impact, its checks, and each step with command, proof and rollback."""
 
+from collections.abc import Iterator
+
 from textual.content import Content
 
 from console.change.model.plan import Plan
@@ -16,8 +18,7 @@ NUMBER = 16
 MARGIN_OF_ROWS = 24
 ROOMY = 65
 """From this width the column titles are written in full."""
-
-NOT_KNOWN = Cell("unknown", UNKNOWN)
+FIGURES = ("", "app servers serving", "capacity", "votes up", "writes possible")
 
 TEMPORARY = ("resize", "restart")
 """These put the node back into service: their impact ends with them."""
@@ -65,43 +66,20 @@ def impact_lines(impact: Impact, result: Row, width: int, then: str) -> list[Con
     states = (impact.before, impact.after, impact.after_one_more)
     titles = ("now", then, "after one more loss" if width >= ROOMY else "one more loss")
     column = max(11, min(NUMBER, (width - MARGIN_OF_ROWS - len(titles[-1])) // 2))
-    head = [Cell(f"{'':<{_margin(column)}}", QUIET), *(Cell(f"{title:<{column}}", QUIET) for title in titles)]
-    return [
-        paragraph((Cell(f"  {word.text.upper()}  ", word.style),), result.value, width, "bold"),
-        line(*head),
-        _row("app servers serving", [_serving(s) for s in states], column),
-        _row("capacity", [_capacity(s) for s in states], column),
-        _row("votes up", [_votes(s) for s in states], column),
-        _row("writes possible", [_writes(s) for s in states], column),
+    margin = MARGIN_OF_ROWS if column == NUMBER else MARGIN_OF_ROWS - 2
+    columns = [(Cell(title, QUIET), *_list_figures(state)) for title, state in zip(titles, states, strict=True)]
+    rows = [
+        line(f"  {label}".ljust(margin), *(Cell(cell.text.ljust(column), cell.style) for cell in cells))
+        for label, cells in zip(FIGURES, zip(*columns, strict=True), strict=True)
     ]
+    return [paragraph((Cell(f"  {word.text.upper()}  ", word.style),), result.value, width, "bold"), *rows]
 
 
-def _row(name: str, cells: list[Cell], column: int) -> Content:
-    head = Cell(f"  {name}".ljust(_margin(column)))
-    return line(head, *(Cell(f"{cell.text:<{column}}", cell.style) for cell in cells))
-
-
-def _margin(column: int) -> int:
-    return MARGIN_OF_ROWS if column == NUMBER else MARGIN_OF_ROWS - 2
-
-
-def _serving(state: Standing) -> Cell:
-    if not state.servers_known:
-        return NOT_KNOWN
-    return Cell(f"{state.serving} of {state.app_servers}", UP if state.serving else DOWN)
-
-
-def _capacity(state: Standing) -> Cell:
-    return Cell(f"{state.capacity:.0%}", UP if state.capacity else DOWN) if state.servers_known else NOT_KNOWN
-
-
-def _writes(state: Standing) -> Cell:
-    if state.writes_stand:
-        return Cell("yes", UP)
-    return Cell("NO", DOWN) if state.votes_known else NOT_KNOWN
-
-
-def _votes(state: Standing) -> Cell:
-    if not state.votes_known:
-        return NOT_KNOWN
-    return Cell(f"{state.votes_up}, needs {state.majority}", UP if state.votes_up >= state.majority else DOWN)
+def _list_figures(state: Standing) -> Iterator[Cell]:
+    for text, enough, known in (
+        (f"{state.serving} of {state.app_servers}", state.serving > 0, state.servers_known),
+        (f"{state.capacity:.0%}", state.capacity > 0, state.servers_known),
+        (f"{state.votes_up}, needs {state.majority}", state.votes_up >= state.majority, state.votes_known),
+        ("yes" if state.writes_stand else "NO", state.writes_stand, state.writes_stand or state.votes_known),
+    ):
+        yield Cell(text, UP if enough else DOWN) if known else Cell("unknown", UNKNOWN)

@@ -19,6 +19,7 @@ from console.tui.screens.dashboard import text as dashboard_text
 from console.tui.screens.dashboard.screen import TIERS, WIDE
 from console.tui.screens.dashboard.tables import SHEETS
 from console.tui.screens.head import titled
+from console.tui.screens.plan.parameters import field
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput
 from console.tui.screens.runbooks.offer import Offered
 from console.tui.screens.runbooks.stages import progress_lines
@@ -78,10 +79,7 @@ class RunbookRunScreen(Screen[None]):
                 yield TextBlock(self._found, id="found")
         with Vertical(id="form"):
             yield TextBlock(self._state, id="state")
-            with Horizontal(id="field-confirm", classes="field"):
-                yield TextBlock(lambda _: [line(" confirm")], fixed=True)
-                yield ConfirmInput(name="confirm", compact=True)
-                yield TextBlock(id="says-confirm", fixed=True)
+            yield from field("confirm", ConfirmInput(name="confirm", compact=True), ())
             with Horizontal(id="buttons"):
                 yield Button("No, stop the runbook", id="no", compact=True)
                 yield ConfirmButton("Yes, continue", id="go", compact=True)
@@ -188,14 +186,8 @@ class RunbookRunScreen(Screen[None]):
             self.query_one("#field-confirm").display = (
                 not self._outdated and self._offered.plan.confirm_words is not None
             )
-        for id, draw in (
-            ("title", self._title),
-            ("stages", self._stages),
-            ("text", self._page),
-            ("found", self._found),
-            ("state", self._state),
-        ):
-            self.query_one(f"#{id}", TextBlock).show(draw)
+        for id in ("title", "stages", "text", "found", "state"):
+            self.query_one(f"#{id}", TextBlock).draw_again()
         if self._feed.snapshot is not None:
             for tier in TIERS:
                 table = self.query_one(f"#{tier}", Table)
