@@ -18,6 +18,7 @@ from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.activity import Effect
 from console.ports.config.clusterfile import ClusterFile, WatchTable
 from console.ports.inspection import logs, raw
 from console.ports.inspection.logs import Log
@@ -182,7 +183,7 @@ class Session:
 
     def settle(self, plan: "Plan") -> None:
         """If a server to make ready is in service already, forget a drain that it lost in a reload."""
-        if plan.action == "ready" and not plan.steps and not plan.refusals:
+        if plan.effect is Effect.READY and not plan.steps and not plan.refusals:
             self.watch.settle(plan.target)
 
     def start(self, plan: "Plan", confirmation: "Confirmation") -> "Run":

@@ -1,13 +1,18 @@
 """The parts of the docs that are made from the project itself: keys and findings.
 
-`make documents` writes them; a test compares them.
+`make documents` writes them and the runbook schema; tests compare them.
 """
 
 from collections.abc import Callable
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 
+from console.change.model.action import Action
+from console.change.planning.registry import ACTIONS
+from console.change.runbook import schema
 from console.cluster.diagnoses.finding import DECLARATIONS
+from console.ports.protocols.declaration import CAPABILITIES
 from console.tui.key_table import as_declared
 from tests.api_reference import describe_api
 
@@ -27,18 +32,47 @@ def list_findings() -> str:
     return "\n".join(f"## {title}\n\n{head}{''.join(rows)}" for title, rows in sorted(sections.items()))
 
 
+def list_actions() -> str:
+    """One row for each action."""
+    rows = ["| action | effect | capability of the plugin |", "|---|---|---|"]
+    for action in ACTIONS:
+        target = {"app": "SERVER", "replica_set": "MEMBER"}.get(action.tier, action.tier.upper())
+        needs = ", ".join(CAPABILITIES[protocol].name for protocol in action.capabilities)
+        rows.append(f"| `{action.name} {target if action.needs_target else f'[{target}]'}` | {action.does} | {needs} |")
+    return "\n".join(rows)
+
+
+def list_options(action: Action) -> str:
+    """One row for each parameter."""
+    rows = [f"| option of `{action.name}` | default | values | meaning |", "|---|---|---|---|"]
+    for option in action.parameters:
+        default = "none" if option.default == "" else f"`{option.written(option.default)}`"
+        limits = " to ".join(option.written(limit) for limit in (option.least, option.most) if limit is not None)
+        values = ", ".join(f"`{choice}`" for choice in option.choices) or limits
+        scope = {"app": " (application servers only)", "replica_set": " (members only)"}.get(option.tier or "", "")
+        rows.append(f"| `--{option.name}` | {default} | {values} | {option.help}{scope} |")
+    return "\n".join(rows)
+
+
 GENERATED: dict[str, Callable[[], str]] = {"api": describe_api, "keys": as_declared, "findings": list_findings}
 """By the name in the comments around a part."""
 PAGES = {"api": DOCS / "plugin-api.md", "keys": DOCS / "keys.md", "findings": DOCS / "findings.md"}
+ACTION_PARTS = {"actions": list_actions} | {
+    f"options of {action.name}": partial(list_options, action) for action in ACTIONS if action.parameters
+}
+GENERATED |= ACTION_PARTS
+PAGES |= dict.fromkeys(ACTION_PARTS, DOCS / "actions.md")
 
 
 def written(name: str) -> str:
     """The text of a part's page, with the part as it should be."""
     begin, end = f"<!-- {name} -->", f"<!-- /{name} -->"
-    head, rest = PAGES[name].read_text("utf-8").split(begin)
+    head, _, rest = PAGES[name].read_text("utf-8").partition(begin)
+    assert end in rest, f"add the lines {begin} and {end} to docs/{PAGES[name].name}"
     return f"{head}{begin}\n\n{GENERATED[name]().strip()}\n\n{end}{rest.split(end)[1]}"
 
 
 if __name__ == "__main__":
     for part, page in PAGES.items():
         page.write_text(written(part), "utf-8")
+    (ROOT / "console/runbooks" / schema.FILE).write_bytes(schema.encoded())

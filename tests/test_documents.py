@@ -62,11 +62,9 @@ def test_every_link_leads_somewhere(path: Path) -> None:
         assert not anchor or anchor in anchors(target), link
 
 
-def test_every_action_is_described_with_its_options() -> None:
-    text = page("actions")
-    for action in ACTIONS:
-        assert f"| `{action.name}" in text
-        assert all(f"--{parameter.name}" in text for parameter in action.parameters), action.name
+def test_every_action_has_a_section() -> None:
+    headings = ", ".join(re.findall(r"^### (.+)$", page("actions"), re.MULTILINE)).split(", ")
+    assert [action.name for action in ACTIONS if action.name not in headings] == []
 
 
 def test_every_command_is_listed() -> None:

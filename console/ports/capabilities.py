@@ -8,7 +8,7 @@ from console.cluster.snapshot import Backend
 from console.cluster.views import BalancerView
 from console.ports.interface import lacks
 from console.ports.protocols import BalancerPort, Persists, SetsAdmin
-from console.ports.protocols.capability import CAPABILITIES, LACKS
+from console.ports.protocols.declaration import CAPABILITIES, LACKS
 
 
 def offered(port: BalancerPort, view: BalancerView) -> BalancerView:

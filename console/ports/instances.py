@@ -23,7 +23,7 @@ from console.ports.protocols import (
     Shells,
     SizePort,
 )
-from console.ports.protocols.capability import CAPABILITIES, LACKS, Provider
+from console.ports.protocols.declaration import CAPABILITIES, LACKS, Provider
 
 LOG = logging.getLogger(__name__)
 CLOSE_WITHIN_S = 10.0

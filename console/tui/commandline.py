@@ -5,7 +5,7 @@ import shlex
 from collections.abc import Sequence
 
 from console.change.model.action import Value
-from console.change.planning.registry import TARGETLESS
+from console.change.planning.registry import action_named
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import meant
 from console.ports.system.error import OperatorError
@@ -54,7 +54,7 @@ def understand(words: str, session: Session, faults: Sequence[str] = ()) -> Comm
     begun = [one for one in verbs if one.startswith(verb)] if rest else []
     if verb in verbs or len(begun) == 1:
         verb = verb if verb in verbs else begun[0]
-        if not rest.strip() and verb not in TARGETLESS:
+        if not rest.strip() and (verb not in actions or action_named(verb).needs_target):
             raise NotACommand(f"{verb} needs a target; type: {verb} NAME")
         return verb, rest.strip()
     if (command := _command(words)) is not None:

@@ -11,7 +11,7 @@ from console.ports.system.error import OperatorError
 from console.tui.terminal.internals import get_time
 
 if TYPE_CHECKING:
-    from console.change.planning.reversal import Reversal
+    from console.change.model.action import Reversal
     from console.cluster.assessment.verdict import Verdict
     from console.cluster.events.changes import ChangeTracker
     from console.cluster.snapshot import Snapshot
@@ -21,8 +21,6 @@ if TYPE_CHECKING:
 KEPT = 500
 ALMOST = 0.95
 """A snapshot is due after this part of the interval, because timers are not exact."""
-TAKES_OUT = ("drain", "maint", "stop", "remove-server", "remove-member")
-"""If one of these reverses a change, the change put something into service, and made nothing worse."""
 
 
 class Feed:
@@ -67,13 +65,17 @@ class Feed:
     @property
     def worse(self) -> str:
         """What is worse since the last change, if that may be the reason; empty if nothing is."""
+        care = self._session.aftercare() if self._session is not None else None
+        if care is None:
+            return ""
+        from console.change.planning.registry import action_named
         from console.change.reports.aftercare import AftercareResult
         from console.cluster.assessment.verdict import Condition
 
-        care = self._session.aftercare() if self._session is not None else None
-        if care is None or care.verdict is not AftercareResult.WORSE:
+        if care.verdict is not AftercareResult.WORSE:
             return ""
-        repaired = care.way_back is not None and care.way_back.action in TAKES_OUT
+        # A change that has put something into service has made nothing worse.
+        repaired = care.way_back is not None and action_named(care.way_back.action).effect.takes_out
         fails = self.verdict is not None and self.verdict.condition is not Condition.HEALTHY
         return "" if repaired or fails else care.says
 

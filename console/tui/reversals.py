@@ -1,7 +1,7 @@
 """What `b` reverses: the newest change of this console, then the one before it, as undo does elsewhere."""
 
 from console.change.engine.run import Run
-from console.change.planning.reversal import Reversal
+from console.change.model.action import Reversal
 from console.session import Session
 
 

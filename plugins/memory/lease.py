@@ -31,7 +31,7 @@ class Kept:
     def take_away(self, owner: str) -> None:
         """Grant the lease to another operator."""
         holder = api.Holder(owner=owner, run="ffff0000", says="Drain app1", reason="kernel", since=datetime.now(UTC))
-        self.state = replace(self.state, fence=self.state.fence + 1, rid="another", holder=holder)
+        self.state = replace(self.state, fence=self.state.fence + 1, rid="another", holder=holder, activity=None)
         self.expires = datetime.now(UTC) + timedelta(seconds=60)
 
 
@@ -52,7 +52,7 @@ class MemoryLease:
         if holder := self._kept.state.holder:
             about = {"owner": holder.owner, "run": holder.run, "says": holder.says, "reason": holder.reason}
             ours = state.rid == self._own_rid
-            lease = api.Lease(**about, fence=state.fence, ours=ours, left_s=state.left_s)
+            lease = api.Lease(**about, activity=state.activity, fence=state.fence, ours=ours, left_s=state.left_s)
         bars = tuple(api.Bar(address=address, until=until) for address, until in sorted(self._kept.bars.items()))
         return api.LeaseView(
             health=api.Health.UP,
@@ -69,7 +69,9 @@ class MemoryLease:
         if state.holder is None or state.holder.run in claim.takes_over:
             now = datetime.now(UTC)
             holder = api.Holder(owner=claim.owner, run=claim.run, says=claim.says, reason=claim.reason, since=now)
-            granted = replace(state, fence=state.fence + 1, rid=claim.rid, holder=holder, before=stood)
+            granted = replace(
+                state, fence=state.fence + 1, rid=claim.rid, holder=holder, before=stood, activity=claim.activity
+            )
             self._write(granted, claim.ttl_s)
             self._own_rid = claim.rid
         return self._now()

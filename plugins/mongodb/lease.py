@@ -9,6 +9,7 @@ from typing import Any
 
 from bson.codec_options import CodecOptions
 from bson.errors import BSONError
+from msgspec import to_builtins
 from pymongo import ReturnDocument
 from pymongo.asynchronous.collection import AsyncCollection
 from pymongo.errors import PyMongoError, ServerSelectionTimeoutError
@@ -107,6 +108,7 @@ class MongoLease:
             "fence": {"$add": [{"$ifNull": ["$fence", 0]}, 1]},
             "before": {"$cond": [NOBODY, None, HOLDER]},
             **{name: _as_is(getattr(claim, name)) for name in ("owner", "run", "rid", "says", "reason")},
+            "activity": _as_is(claim.activity and {**to_builtins(claim.activity), "rid": claim.rid}),
             "since": "$$NOW",
             "expires": _from_now(claim.ttl_s),
         }

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
-from console.api import Admin, Approval, Bar, Hold, Holder, Lease, LeaseState, SetChange
+from console.api import Activity, Admin, Approval, Bar, Hold, Holder, Lease, LeaseState, SetChange, read_effect
 
 APPROVAL_FIELDS = ("owner", "says", "reason", "since", "by", "agreed")
 HOLDER_FIELDS = ("owner", "run", "says", "reason", "since")
@@ -40,10 +40,19 @@ def state_of(document: Mapping[str, Any]) -> LeaseState:
         rid=str(document.get("rid") or ""),
         holder=_holder(document) if left_s > 0 else None,
         left_s=left_s,
+        activity=_read_activity(document),
         before=_holder(document.get("before")),
         last=_holder(document.get("last")),
         set_change=_set_change(document.get("set_change"), at),
     )
+
+
+def _read_activity(document: Mapping[str, Any]) -> Activity | None:
+    """An older console leaves the activity of the previous holder in the document, so the request ID must match."""
+    stored = document.get("activity")
+    if not stored or stored["rid"] != document.get("rid"):
+        return None
+    return Activity(str(stored["action"]), str(stored["target"]), read_effect(stored["effect"]))
 
 
 def _holder(document: Mapping[str, Any] | None) -> Holder | None:
@@ -67,6 +76,7 @@ def lease_of(document: Mapping[str, Any], own_rid: str) -> Lease | None:
         owner=holder.owner,
         run=holder.run,
         says=holder.says,
+        activity=state.activity,
         reason=holder.reason,
         fence=state.fence,
         ours=state.rid == own_rid,

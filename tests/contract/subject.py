@@ -8,8 +8,11 @@ from typing import Any, Generic, Literal, TypeVar
 import pytest
 
 from console.contract.behaviour import Behaviour, BehaviourResult, Outcome, Suite, run
+from console.ports.protocols.declaration import CAPABILITIES
+from tests.compat.conftest import RELEASES, read_released
 
 Subject = TypeVar("Subject")
+RELEASED_NAMES = {name for release in RELEASES for name in read_released(release, "interface")["plugin API"]}
 StandsFor = Literal["real", "replayed", "memory"]
 """The real program, documented answers, or neither."""
 
@@ -24,7 +27,7 @@ class Held(Generic[Subject]):
     """The product, such as `Proxmox VE 8`, with its version if known."""
     subject: Subject
     lacks: frozenset[type] = frozenset()
-    """Capabilities that it does not have."""
+    """Released capabilities that it does not have."""
     without: str = ""
     """A word in the names of the behaviours that it does not support."""
 
@@ -37,13 +40,19 @@ def case(make: Maker, name: str, *marks: pytest.MarkDecorator) -> Any:
     return pytest.param(make, id=name, marks=marks)
 
 
+def list_lacking(held: Held[Any]) -> frozenset[type]:
+    """No plugin may lose a released capability; a new one is required only of the cluster in memory."""
+    new = [kind for kind in CAPABILITIES if f"console.ports.protocols:{kind.__name__}" not in RELEASED_NAMES]
+    return held.lacks | {kind for kind in new if held.plugin != "memory" and not isinstance(held.subject.port, kind)}
+
+
 async def held_to(
     held: Held[Any], behaviour: Behaviour[Any], suite: Suite[Any], record: Callable[[str, object], None]
 ) -> Outcome:
     """Test one behaviour, add the result to the table, and fail unless it holds or is not offered."""
     outcome = await run(behaviour, held.subject, change=True)
     record("contract", (suite.port, held.plugin, held.stands_for, held.against, behaviour.says, str(outcome.verdict)))
-    lacking = bool(held.lacks & set(behaviour.needs)) or bool(held.without and held.without in behaviour.says)
+    lacking = bool(list_lacking(held) & set(behaviour.needs)) or bool(held.without and held.without in behaviour.says)
     assert outcome.verdict is (BehaviourResult.NOT_OFFERED if lacking else BehaviourResult.HOLDS), outcome.why
     return outcome
 

@@ -22,11 +22,13 @@ from console.cluster.snapshot import Severity
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Plugins, bundled
 from console.session import Session
-from tests.faults.killed_actions import ACTIONS, Asked, Case
+from tests.change.action_cases import list_kills
+from tests.faults.killed_actions import Asked, Case
 from tests.faults.killed_round import KillError, Measured, Round
 from tests.faults.state import State, state_of
 from tests.faults.victim import Victim
 
+ACTIONS = list_kills()
 FROZEN_S = 35.0
 """The one that stepped down is frozen for 30 s: a third one right after would find nobody who may be elected."""
 SETTLES_WITHIN_S = 20.0

@@ -40,3 +40,10 @@ def test_supported_actions_come_from_the_plugin() -> None:
     app, web = offered(able, VIEW).pools
     assert app == VIEW.pools[0]
     assert web == Backend(name="web")
+
+
+def test_a_reason_counts_in_either_field() -> None:
+    able = MemoryBalancer(MemoryBalancer.Settings(world="capabilities"), Context(name="lb1"))
+    view = replace(VIEW, pools=(*VIEW.pools, Backend(name="web", unsupported={"weights": "static-rr"})))
+    reasons = [(pool.unsupported["weights"], pool.refuses_weights) for pool in offered(able, view).pools]
+    assert reasons == [("static-rr", "static-rr")] * 2

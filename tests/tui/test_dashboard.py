@@ -6,8 +6,8 @@ from datetime import timedelta
 import pytest
 
 from console.change.engine.run import Confirmation
+from console.change.model.action import Reversal
 from console.change.model.events import Event, EventKind, Outcome
-from console.change.planning.reversal import Reversal
 from console.change.reports.aftercare import Aftercare, AftercareResult, Before
 from console.tui.app import Console
 from console.tui.screens.dashboard.running import remaining_s

@@ -11,6 +11,7 @@ from console.change.model.events import EventKind, sentences
 from console.change.model.plan import refusals
 from console.change.planning.planner import make_takeover_check
 from console.change.planning.registry import action_named
+from console.cluster.snapshot.activity import Activity
 from console.ports.protocols import Holder, Refused, Unclear
 
 ONLY_WITHOUT = "Without it you can only change app servers and load balancers, or repair the replica set"
@@ -61,6 +62,7 @@ class ClusterLock:
                 run=run.id,
                 reason=run.confirmation.reason,
                 words=lambda: ": ".join([run.plan.title, *(event.says for event in run.events[-1:])]),
+                activity=Activity(run.plan.action, run.plan.target, run.plan.effect),
                 ttl_s=self._cluster.safety.lease_ttl_s,
                 takes_over=(run.id, *self._host_lock.dead),
             )

@@ -1,14 +1,11 @@
 """Records for all consoles which servers are out of service and why, and which members cannot be elected."""
 
-from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
 from console.change.engine.cluster_lock import ClusterLock, LockLost, owner
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
-from console.change.members.operations import Freeze, StepDown
-from console.change.model.plan import Holding, Plan
-from console.change.nodes.operations import TurnService
+from console.change.model.plan import Holding
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Admin, Hold
 from console.ports.protocols import LeaseStore, Refused, Unclear
@@ -20,7 +17,7 @@ async def record_holds(run: Run, cluster: LiveCluster, lock: ClusterLock, *, rol
     If the set cannot store them, the plan is not rolled back: the journal has them.
     """
     ready = run.plan.hold is not None and run.plan.hold.admin is Admin.READY
-    if run.plan.action in ("ready", "start") and ready and not rolled_back:
+    if run.plan.effect.puts_back and ready and not rolled_back:
         cluster.watch.settle(run.plan.target)  # a drain that was lost in a reload is no longer wanted
     store = None if lock.degraded else cluster.lease_store
     held = await _record_hold(run, cluster, lock, store, rolled_back)
@@ -64,8 +61,9 @@ async def _record_hold(
 
 
 async def _record_bars(run: Run, lock: ClusterLock, store: LeaseStore | None, rolled_back: bool) -> str:
-    bars = list(_bars(run.plan, rolled_back))
-    if store is None or not bars:
+    operations = (step.undo if rolled_back else step.op for step in run.plan.steps)
+    bars = [block for operation in operations if operation for block in operation.list_election_blocks()]
+    if store is None or not bars or run.plan.effect.stops_service:  # a restart ends a freeze
         return ""
     try:
         await lock.check()
@@ -75,18 +73,6 @@ async def _record_bars(run: Run, lock: ClusterLock, store: LeaseStore | None, ro
     except (Refused, Unclear, LockLost) as problem:
         return f"; other consoles will not show which member cannot be elected: {problem}"
     return ""
-
-
-def _bars(plan: Plan, rolled_back: bool) -> Iterator[tuple[str, int]]:
-    """(address, seconds) of members that cannot be elected for that time; 0: can be elected again."""
-    ops = [step.op for step in plan.steps]
-    if any(isinstance(op, TurnService) for op in ops):
-        return  # a restart ends the freeze
-    for op in ops:
-        if isinstance(op, Freeze):
-            yield op.address, 0 if rolled_back else op.seconds
-        elif isinstance(op, StepDown) and not rolled_back:
-            yield op.address, op.period_s
 
 
 async def _existing_hold(store: LeaseStore, target: str, holding: Holding) -> Hold | None:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 
 from console.cluster.base.times import format_clock
+from console.cluster.snapshot.activity import Activity
 from console.ports.protocols import Claim, Holder, LeaseState, LeaseStore, Refused, Unclear
 
 MARGIN = 0.1
@@ -58,6 +59,7 @@ class HeldLease:
         words: Words,
         ttl_s: float,
         takes_over: Sequence[str] = (),
+        activity: Activity | None = None,
     ) -> "HeldLease":
         """Acquire the lease. Raises NotGranted, Refused or Unclear."""
         claim = Claim(
@@ -65,6 +67,7 @@ class HeldLease:
             run=run,
             rid=secrets.token_hex(8),
             says=words(),
+            activity=activity,
             reason=reason,
             ttl_s=ttl_s,
             takes_over=takes_over,

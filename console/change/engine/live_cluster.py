@@ -27,5 +27,5 @@ class LiveCluster(Immutable, kw_only=True):
         """Write one record of a run to the journal. Raises JournalError."""
         plan = run.plan
         await self.journal.append(
-            kind, run=run.id, action=plan.action, target=plan.target, plan_hash=plan.hash, **fields
+            kind, run=run.id, action=plan.action, effect=plan.effect, target=plan.target, plan_hash=plan.hash, **fields
         )

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from console.change.journal import Journal, PastChange, Record, newest, past_changes
 from console.cluster.events.timeline import Entry
+from console.cluster.snapshot.activity import Activity
 from console.cluster.text import clean
 
 STATES = {
@@ -66,6 +67,7 @@ def _entry(record: Record, change: PastChange) -> Entry:
         who=clean(record.operator) or "?",
         run=change.run,
         title=clean(change.what),
+        activity=Activity(clean(change.does), clean(change.target), change.effect),
         why=clean(change.why),
         outcome=clean(change.outcome),
     )

@@ -10,6 +10,7 @@ from console.change.journal.record import Record
 from console.change.journal.store import FILE, Journal
 from console.change.journal.unfinished import OWNED
 from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot.activity import Effect
 
 RECORDS = 2000
 """Limit for the number of records that are read."""
@@ -28,6 +29,7 @@ class PastChange(Immutable, kw_only=True):
     """Start of the run."""
     who: str
     does: str
+    effect: Effect = Effect.OTHER
     target: str = ""
     title: str = ""
     """The title of its plan, with the new values: `Resize db2 to 3 GiB`; empty if the journal has none."""
@@ -90,6 +92,8 @@ def _run(record: Record) -> str:
 
 def _past(records: list[Record]) -> PastChange:
     first = records[0]
+    # A run can begin with a record about its lease, which has no action.
+    named = next((record for record in records if record.run and record.action), first)
     start = next((record for record in reversed(records) if record.kind in STARTS), None)
     # A refused attempt to resume a run does not end it.
     ends = (r for r in reversed(records) if r.kind in ENDS and (start is None or r.kind != "refused"))
@@ -98,8 +102,9 @@ def _past(records: list[Record]) -> PastChange:
     return PastChange(
         at=first.at,
         who=first.operator,
-        does=f"runbook {runbook}" if runbook else first.action or first.kind,
-        target=first.target or "",
+        does=f"runbook {runbook}" if runbook else named.action or first.kind,
+        effect=named.effect,
+        target=named.target or "",
         title="" if runbook else next((str(r.detail["title"]) for r in records if r.detail.get("title")), ""),
         why=next((record.reason for record in records if record.reason), ""),
         outcome=_outcome(records, start, end),

@@ -17,6 +17,7 @@ import console
 from console.change.journal.body import plain
 from console.change.journal.process import identity
 from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot.activity import Effect, read_effect
 from console.ports.system.error import OperatorError
 
 SCHEMA = 1
@@ -51,6 +52,11 @@ class Record(Immutable, kw_only=True):
     def operator(self) -> str:
         """The user, with the login behind `sudo` or the web page: `root (ann)`."""
         return _named(self.who, self.body)
+
+    @property
+    def effect(self) -> Effect:
+        """What its action does to its target."""
+        return read_effect(self.body.get("event.effect"), self.action)
 
 
 def operator() -> str:

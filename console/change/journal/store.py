@@ -109,6 +109,7 @@ class Journal:
         *,
         run: str | None = None,
         action: str | None = None,
+        effect: str | None = None,
         target: str | None = None,
         step: int | None = None,
         outcome: str | None = None,
@@ -126,6 +127,7 @@ class Journal:
         given = {
             "plan.id": run,
             "event.action": action,
+            "event.effect": effect,
             "target.name": target,
             "step.no": step,
             "event.outcome": outcome,

@@ -10,14 +10,13 @@ from console.change.journal.body import was_cut
 from console.change.journal.process import alive
 from console.change.journal.record import Record
 from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot.activity import Effect
 
 ENDS = ("plan.finished", "plan.abandoned")
 BEGINS = ("plan.confirmed", "plan.resumed", "plan.undoing")
 INTENTS = ("step.intent", "step.undo")
 OWNED = (*BEGINS, *INTENTS)
 """Records that only the process of the run writes; after a resume this is another process."""
-REPLACING = ("start", "restart", "ready")
-"""Actions that put a node back into service, whatever a stopped run has left."""
 
 
 class Unfinished(Immutable, kw_only=True):
@@ -26,6 +25,7 @@ class Unfinished(Immutable, kw_only=True):
     run: str
     cluster: str
     action: str
+    effect: Effect = Effect.OTHER
     target: str
     who: str
     reason: str
@@ -110,7 +110,9 @@ def _replaces(later: Unfinished, left: Unfinished) -> bool:
     """Whether a later change has completed what a stopped run has left, so that it needs no attention."""
     same = (later.cluster, later.target) == (left.cluster, left.target)
     completed = later.ended == "done" and later.intent_kind != "step.undo"
-    return same and completed and later.action in (left.action, *REPLACING)
+    return (
+        same and completed and (later.action == left.action or later.effect.puts_back or later.effect is Effect.RESTART)
+    )
 
 
 def _runs(records: Iterable[Record]) -> list[Unfinished]:
@@ -132,6 +134,7 @@ def _unfinished(records: list[Record]) -> Unfinished:
         run=first.run or "",
         cluster=str(first.body.get("cluster", "")),
         action=first.action or "",
+        effect=first.effect,
         target=first.target or "",
         who=first.who,
         reason=first.reason or "",

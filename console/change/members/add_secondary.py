@@ -5,14 +5,15 @@ from collections.abc import Mapping
 from console.change.members import configuration as members
 from console.change.members.candidate import candidate_checks, sync_s
 from console.change.members.configuration_proofs import ConfigurationIs, Synced
-from console.change.model.action import Action, Parameter, Value
-from console.change.model.operation import Wait
-from console.change.model.plan import Check, Plan, PlanError, Step
+from console.change.model.action import Action, Parameter, Value, make_deadline_parameters, reverse_with
+from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
 from console.cluster.analysis.whatif import Impact, impact, with_member_added
-from console.cluster.base.duration import Duration, span
+from console.cluster.base.duration import span
 from console.cluster.configuration import Lines
 from console.cluster.snapshot import Snapshot, SpareMember
+from console.cluster.snapshot.activity import Effect
 from console.cluster.views import MemberConfig
+from console.ports.protocols import Reconfigures
 
 CHOICES = ("wait", "extend", "undo")
 """The possible actions if the initial sync is not finished at the deadline."""
@@ -26,21 +27,8 @@ PARAMETERS = (
         least=0,
         most=1,
     ),
-    Parameter(
-        name="deadline",
-        kind=Duration,
-        default=3600.0,
-        says="How long to wait for the initial sync",
-        least=1,
-        most=604800,
-    ),
-    Parameter(
-        name="at-deadline",
-        kind=str,
-        default="ask",
-        says="Action if the initial sync is not finished at the deadline",
-        choices=("ask", *CHOICES),
-        note=f"if it is not finished: {', '.join(('ask', *CHOICES))}",
+    *make_deadline_parameters(
+        3600.0, "How long to wait for the initial sync", "the sync is not finished", CHOICES, max_s=604800
     ),
 )
 
@@ -56,11 +44,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
         *((members.voters_check(replica_set.votes, replica_set.votes + votes),) if votes else ()),
     )
     return Plan(
-        action="add-secondary",
-        target=target,
-        parameters=parameters,
         title=f"Add {spare.name} to the replica set" + ("" if votes else " without a vote"),
-        cluster=snapshot.cluster,
         checks=checks,
         steps=_steps(snapshot, spare, votes, float(parameters["deadline"])),
         impact=_impact(snapshot, spare, votes),
@@ -94,12 +78,10 @@ def _steps(snapshot: Snapshot, spare: SpareMember, votes: int, deadline_s: float
         without_vote,
         term=snapshot.replica_set.term,
     )
-    copied = Step(
-        does=f"wait until {spare.name} has finished its initial sync and caught up",
-        op=Wait(),
-        proof=Synced(spare.name, spare.address),
-        undo_says="this step changes nothing",
-        patience_s=deadline_s,
+    copied = make_wait_step(
+        f"wait until {spare.name} has finished its initial sync and caught up",
+        Synced(spare.name, spare.address),
+        deadline_s,
         steady_s=1.0,
         asks=CHOICES,
     )
@@ -183,7 +165,10 @@ ACTION = Action(
     name="add-secondary",
     does="Add a spare member to the replica set, wait for its initial sync, then give it a vote",
     tier="replica_set",
-    plan=plan,
+    effect=Effect.ADD,
+    draft=plan,
+    reverse=reverse_with("remove-member"),
+    capabilities=(Reconfigures,),
     parameters=PARAMETERS,
     targets=_targets,
     resume_checks=_resume_checks,

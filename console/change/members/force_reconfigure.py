@@ -15,7 +15,9 @@ from console.cluster.base.freshness import FRESH_S, fresh, seen
 from console.cluster.configuration import Lines
 from console.cluster.diagnoses.replica_set import seen_up_by
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
+from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
+from console.ports.protocols import Reconfigures
 
 ELECTED_S = 60.0
 """The time limit for an election among the remaining members: an election timeout and a second attempt."""
@@ -29,11 +31,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     after = tuple(line for line in before if line.address not in gone)
     then = reduce(member_removed, (member.name for member in lost), snapshot)
     return Plan(
-        action="force-reconfigure",
-        target=target,
-        parameters=parameters,
         title=f"Force {snapshot.replica_set.name} to continue with only {join_names(_kept(snapshot, gone))}",
-        cluster=snapshot.cluster,
         checks=(
             _survivor_check(survivor),
             members.operator_check(snapshot.replica_set),
@@ -160,7 +158,10 @@ ACTION = Action(
     name="force-reconfigure",
     does="Continue with the remaining members after the loss of a majority; data may be lost",
     tier="replica_set",
-    plan=plan,
+    effect=Effect.OTHER,
+    draft=plan,
+    reverse=None,
+    capabilities=(Reconfigures,),
     targets=_targets,
     drastic=True,
     repairs=True,

@@ -2,14 +2,18 @@
 
 from collections.abc import Mapping
 
+from msgspec.structs import replace
+
 from console.change.members import configuration as members
 from console.change.members.configuration_proofs import StaysSecondary
 from console.change.members.operations import Freeze
-from console.change.model.action import Action, Parameter, Value
+from console.change.model.action import Action, Parameter, Value, reverse_with
 from console.change.model.plan import Plan, Step
 from console.cluster.analysis.whatif import impact, with_priority
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import MemberState, Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.ports.protocols import Freezes
 
 PARAMETERS = (
     Parameter(
@@ -23,14 +27,36 @@ PARAMETERS = (
 )
 
 
-def plan_freeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def plan_unfreeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """One command; its answer is the proof, because a freeze cannot be read back."""
-    seconds = int(parameters["seconds"])
-    return _plan(
-        snapshot,
-        target,
-        parameters,
-        seconds,
+    member = members.find(snapshot, target)
+    step = Step(
+        does=f"let {member.name} seek election again",
+        op=Freeze(member.address, 0),
+        proof=StaysSecondary(member.name),
+        undo_says="the remaining time of the freeze is unknown; freeze it again if needed",
+    )
+    return Plan(
+        title=f"Unfreeze {member.name}",
+        checks=(members.answers_check(member, (MemberState.SECONDARY,)), members.operator_check(snapshot.replica_set)),
+        steps=(step,),
+        impact=impact(snapshot, snapshot, tier="replica_set"),
+        fingerprint=((f"{member.name} state", str(member.state)),),
+        notes=("Whether the member is frozen cannot be read back. If it is not, this changes nothing.",),
+    )
+
+
+def plan_freeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+    """The checks and the proof of an unfreeze, whose command is the rollback."""
+    member, seconds = members.find(snapshot, target), int(parameters["seconds"])
+    unfreeze = plan_unfreeze(snapshot, target, parameters)
+    [step] = unfreeze.steps
+    does = f"prevent {member.name} from seeking election for {seconds} s"
+    return replace(
+        unfreeze,
+        title=f"Freeze {member.name} for {seconds} s",
+        steps=(replace(step, does=does, op=Freeze(member.address, seconds), undo=step.op, undo_says="end the freeze"),),
+        impact=impact(snapshot, with_priority(snapshot, member.name, 0), tier="replica_set"),
         notes=(
             f"The freeze ends after {seconds} s, or when the member restarts. A freeze cannot be read back: the only "
             "evidence is MongoDB's answer, which is recorded in the journal.",
@@ -39,55 +65,14 @@ def plan_freeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]
     )
 
 
-def plan_unfreeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
-    """One command; whether the member is frozen cannot be read back."""
-    note = "Whether the member is frozen cannot be read back. If it is not, this changes nothing."
-    return _plan(snapshot, target, parameters, 0, notes=(note,))
-
-
-def _plan(
-    snapshot: Snapshot, target: str, parameters: Mapping[str, Value], seconds: int, notes: tuple[str, ...]
-) -> Plan:
-    member = members.find(snapshot, target)
-    verb = "freeze" if seconds else "unfreeze"
-    does = (
-        f"prevent {member.name} from seeking election for {seconds} s"
-        if seconds
-        else f"let {member.name} seek election again"
-    )
-    then = with_priority(snapshot, member.name, 0) if seconds else snapshot
-    return Plan(
-        action=verb,
-        target=target,
-        parameters=parameters,
-        title=f"{verb.capitalize()} {member.name}" + (f" for {seconds} s" if seconds else ""),
-        cluster=snapshot.cluster,
-        checks=(
-            members.answers_check(member, (MemberState.SECONDARY,)),
-            members.operator_check(snapshot.replica_set),
-        ),
-        steps=(
-            Step(
-                does=does,
-                op=Freeze(member.address, seconds),
-                proof=StaysSecondary(member.name),
-                undo=Freeze(member.address, 0) if seconds else None,
-                undo_says="end the freeze"
-                if seconds
-                else "the remaining time of the freeze is unknown; freeze it again if needed",
-            ),
-        ),
-        impact=impact(snapshot, then, tier="replica_set"),
-        fingerprint=((f"{member.name} state", str(member.state)),),
-        notes=notes,
-    )
-
-
 FREEZE = Action(
     name="freeze",
     does="Prevent a secondary from seeking election for some time",
     tier="replica_set",
-    plan=plan_freeze,
+    effect=Effect.FREEZE,
+    draft=plan_freeze,
+    reverse=reverse_with("unfreeze"),
+    capabilities=(Freezes,),
     parameters=PARAMETERS,
     targets=members.secondaries,
 )
@@ -95,6 +80,9 @@ UNFREEZE = Action(
     name="unfreeze",
     does="Let a frozen secondary seek election again",
     tier="replica_set",
-    plan=plan_unfreeze,
+    effect=Effect.UNFREEZE,
+    draft=plan_unfreeze,
+    reverse=None,
+    capabilities=(Freezes,),
     targets=members.secondaries,
 )

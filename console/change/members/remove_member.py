@@ -4,11 +4,13 @@ from collections.abc import Mapping
 
 from console.change.members import configuration as members
 from console.change.members.configuration_proofs import Outside
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, Value, reverse_with
 from console.change.model.plan import Check, Plan
 from console.cluster.analysis.candidates import caught_up, list_electable
 from console.cluster.analysis.whatif import impact, member_removed, standing
 from console.cluster.snapshot import Member, Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.ports.protocols import Reconfigures
 
 
 def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
@@ -19,11 +21,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     votes = then.replica_set.votes
     weighed = impact(snapshot, then, tier="replica_set")
     return Plan(
-        action="remove-member",
-        target=target,
-        parameters=parameters,
         title=f"Remove {member.name} from the replica set",
-        cluster=snapshot.cluster,
         checks=(
             _not_primary_check(snapshot, member),
             *members.changing_checks(snapshot.replica_set, after),
@@ -91,7 +89,10 @@ ACTION = Action(
     name="remove-member",
     does="Remove a member from the replica set",
     tier="replica_set",
-    plan=plan,
+    effect=Effect.REMOVE,
+    draft=plan,
+    reverse=reverse_with("add-secondary"),
+    capabilities=(Reconfigures,),
     targets=members.secondaries,
     drastic=True,
 )

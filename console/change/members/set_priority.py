@@ -3,11 +3,20 @@
 from collections.abc import Mapping
 
 from console.change.members import configuration as members
-from console.change.model.action import Action, Parameter, Setting, Settings, Value
+from console.change.model.action import (
+    Action,
+    Parameter,
+    Reversal,
+    Setting,
+    Settings,
+    Value,
+)
 from console.change.model.plan import Check, Plan
 from console.cluster.analysis.candidates import list_electable
 from console.cluster.analysis.whatif import impact, with_priority
 from console.cluster.snapshot import Member, Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.ports.protocols import Reconfigures
 
 PARAMETERS = (
     Parameter(
@@ -34,11 +43,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
         term=snapshot.replica_set.term,
     )
     return Plan(
-        action="set-priority",
-        target=target,
-        parameters=parameters,
         title=f"Set the priority of {member.name} to {wanted:g}",
-        cluster=snapshot.cluster,
         checks=(*members.changing_checks(snapshot.replica_set, after), *_checks(snapshot, member, wanted)),
         steps=() if member.priority == wanted else (step,),
         impact=impact(snapshot, with_priority(snapshot, member.name, wanted), tier="replica_set"),
@@ -94,11 +99,21 @@ def _notes(snapshot: Snapshot, member: Member, wanted: float) -> tuple[str, ...]
     )
 
 
+def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
+    member = before.member(plan.target)
+    if member is None:
+        return None
+    return Reversal(action=plan.action, target=plan.target, parameters=(("priority", member.priority),))
+
+
 ACTION = Action(
     name="set-priority",
     does="Set the election priority of a member",
     tier="replica_set",
-    plan=plan,
+    effect=Effect.OTHER,
+    draft=plan,
+    reverse=_reverse,
+    capabilities=(Reconfigures,),
     parameters=PARAMETERS,
     settings=settings,
     targets=members.names,

@@ -6,7 +6,14 @@ from console.change.members import configuration as members
 from console.change.members import step_down_to
 from console.change.members.election_proofs import CanHandOver, NewPrimary
 from console.change.members.operations import StepDown
-from console.change.model.action import Action, Parameter, Setting, Settings, Value
+from console.change.model.action import (
+    Action,
+    Parameter,
+    Reversal,
+    Setting,
+    Settings,
+    Value,
+)
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.cluster.analysis.candidates import LAG_LIMIT_S, up_to_date, without_passing_lag
 from console.cluster.analysis.reachability import find_broken_links, list_cut_off
@@ -14,7 +21,9 @@ from console.cluster.analysis.redundancy import quorum
 from console.cluster.analysis.whatif import Candidate, electable_after_step_down, impact
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
+from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
+from console.ports.protocols import StepsDown
 
 PROOF_S = 30.0
 """The time limit for a new Primary: without a handover, an election starts after its timeout (default 10 s)."""
@@ -57,11 +66,8 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     successors = soon if to in soon and to not in eligible else eligible or soon
     steps = () if primary is None else (_step(primary, parameters, _follow(replica_set, primary, successors)),)
     made = Plan(
-        action="step-down",
         target=target or replica_set.name,
-        parameters=parameters,
         title=f"Step down {target}" if target else "Step down the Primary",
-        cluster=snapshot.cluster,
         checks=(
             members.primary_check(replica_set, target),
             members.operator_check(replica_set),
@@ -73,7 +79,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
         ),
         steps=steps,
         impact=impact(snapshot, snapshot, tier="replica_set"),
-        fingerprint=_fingerprint(replica_set),
+        fingerprint=make_fingerprint(replica_set),
         notes=_notes(replica_set, successors, parameters),
     )
     return step_down_to.in_favour_of(made, snapshot, to, candidates, soon) if to else made
@@ -178,7 +184,8 @@ def _notes(replica_set: ReplicaSet, successors: list[str], parameters: Mapping[s
     return tuple(notes)
 
 
-def _fingerprint(replica_set: ReplicaSet) -> tuple[tuple[str, str], ...]:
+def make_fingerprint(replica_set: ReplicaSet) -> tuple[tuple[str, str], ...]:
+    """The state that a plan with a step-down is valid for."""
     primary = replica_set.primary
     return (
         ("Primary", primary.name if primary else "none"),
@@ -208,13 +215,25 @@ def _settings(snapshot: Snapshot, _: str, given: Mapping[str, Value]) -> Setting
     return {"to": Setting(now="", possible=possible, shown=primary.name if primary else "none")}
 
 
+def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
+    # Only a member named in the plan is certainly Primary now: another may have lost the role again.
+    successor, primary = str(plan.parameters.get("to", "")), before.replica_set.primary
+    if not successor or primary is None:
+        return None
+    return Reversal(action=plan.action, target=successor, parameters=(("to", primary.name),))
+
+
 ACTION = Action(
     name="step-down",
     does="Step down the Primary, so that an up-to-date secondary takes over",
     tier="replica_set",
-    plan=plan,
+    effect=Effect.OTHER,
+    draft=plan,
+    reverse=_reverse,
+    capabilities=(StepsDown,),
     parameters=PARAMETERS,
     targets=_targets,
+    needs_target=False,
     settings=_settings,
     resume_checks=_resume_checks,
 )

@@ -52,7 +52,7 @@ def in_favour_of(plan: Plan, snapshot: Snapshot, to: str, candidates: list[Candi
     highest = max((m.priority for m in rivals), default=0.0)
     steps = tuple(_only_to(step, to) for step in plan.steps)
     if steps and successor.priority <= highest:
-        steps = (*_raised(snapshot, successor, highest + 1), *steps, *_restored(snapshot, successor, highest + 1))
+        steps = _raise_priority_around(steps, snapshot, successor, highest + 1)
     return replace(
         plan,
         title=f"{plan.title} in favour of {to}",
@@ -76,28 +76,17 @@ def _only_to(step: Step, to: str) -> Step:
     )
 
 
-def _raised(snapshot: Snapshot, successor: Member, priority: float) -> tuple[Step, ...]:
-    before = members.lines(snapshot)
-    return (
-        members.reconfigured(
-            f"raise the priority of {successor.name} to {priority:g} for the handover (now {successor.priority:g})",
-            f"{successor.name} has priority {priority:g}",
-            before,
-            members.with_values(before, successor.address, priority=priority),
-            term=snapshot.replica_set.term,
-        ),
-    )
-
-
-def _restored(snapshot: Snapshot, successor: Member, priority: float) -> tuple[Step, ...]:
-    after = members.lines(snapshot)
-    step = members.reconfigured(
-        f"restore the priority of {successor.name} to {successor.priority:g}",
-        f"{successor.name} has priority {successor.priority:g}",
-        members.with_values(after, successor.address, priority=priority),
-        after,
-    )
-    return (replace(step, undo=None, undone=None, undo_says="this step already restores the previous value"),)
+def _raise_priority_around(
+    steps: tuple[Step, ...], snapshot: Snapshot, member: Member, priority: float
+) -> tuple[Step, ...]:
+    name, usual, before = member.name, f"{member.priority:g}", members.lines(snapshot)
+    during, term = members.with_values(before, member.address, priority=priority), snapshot.replica_set.term
+    does = f"raise the priority of {name} to {priority:g} for the handover (now {usual})"
+    first = members.reconfigured(does, f"{name} has priority {priority:g}", before, during, term=term)
+    does = f"restore the priority of {name} to {usual}"
+    last = members.reconfigured(does, f"{name} has priority {usual}", during, before)
+    last = replace(last, undo=None, undone=None, undo_says="this step already restores the previous value")
+    return first, *steps, last
 
 
 def _able_check(candidates: list[Candidate], to: str, soon: list[str]) -> Check:

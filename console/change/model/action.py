@@ -3,6 +3,8 @@
 from collections.abc import Callable, Mapping
 from typing import Literal
 
+from msgspec.structs import replace
+
 from console.change.model.plan import Check, Plan, PlanError
 from console.cluster.base import bytesize, duration
 from console.cluster.base.bytesize import ByteSize
@@ -10,6 +12,7 @@ from console.cluster.base.duration import Duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.number import number
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.activity import Effect
 
 Value = str | int | float
 Tier = Literal["app", "balancer", "replica_set", "node"]
@@ -40,6 +43,8 @@ class Parameter(Immutable, kw_only=True):
     """Applies to targets of this tier only; None: to all."""
     applies: Callable[[Snapshot, str], bool] = lambda snapshot, target: True
     """Whether it applies to a target in the current state of the cluster."""
+    omits_default: bool = False
+    """Its default is left out of plans, so that their hashes are the same as without this parameter."""
 
     @property
     def help(self) -> str:
@@ -73,6 +78,18 @@ class Parameter(Immutable, kw_only=True):
         return (self.least is None or value >= self.least) and (self.most is None or value <= self.most)
 
 
+def make_deadline_parameters(
+    default_s: float, description: str, condition: str, choices: tuple[str, ...], max_s: float = 86400
+) -> tuple[Parameter, Parameter]:
+    """`--deadline` of a step that waits, and `--at-deadline`, which answers its question in advance."""
+    choices = ("ask", *choices)
+    question, note = f"Action if {condition} at the deadline", f"if {condition}: {', '.join(choices)}"
+    return (
+        Parameter(name="deadline", kind=Duration, default=default_s, says=description, least=1, most=max_s),
+        Parameter(name="at-deadline", kind=str, default="ask", says=question, choices=choices, note=note),
+    )
+
+
 class Setting(Immutable, kw_only=True):
     """The current value of what a parameter changes."""
 
@@ -89,13 +106,36 @@ Settings = Mapping[str, Setting]
 """By the names of their parameters."""
 
 
+class Reversal(Immutable, kw_only=True):
+    """An action with its target and parameters, ready to be planned."""
+
+    action: str
+    target: str
+    parameters: tuple[tuple[str, Value], ...] = ()
+
+    def __str__(self) -> str:
+        return " ".join((self.action, self.target, *(f"--{name} {value}" for name, value in self.parameters)))
+
+
+def reverse_with(action: str) -> Callable[[Plan, Snapshot], Reversal]:
+    """For `Action.reverse`: this action on the same target."""
+    return lambda plan, before: Reversal(action=action, target=plan.target)
+
+
 class Action(Immutable, kw_only=True):
     """One action: its description, its kind of target, and how its plan is made."""
 
     name: str
     does: str
     tier: Tier
-    plan: Callable[[Snapshot, str, Mapping[str, Value]], Plan]
+    effect: Effect
+    draft: Callable[[Snapshot, str, Mapping[str, Value]], Plan]
+    """Makes the plan for a target and the values of all parameters; `plan` adds what is declared here."""
+    reverse: Callable[[Plan, Snapshot], Reversal | None] | None
+    """Finds what restores the snapshot from before a completed plan; None: nothing does."""
+    capabilities: tuple[type, ...] = ()
+    """The protocols that the plugins of its tier must have."""
+    needs_target: bool = True
     parameters: tuple[Parameter, ...] = ()
     targets: Callable[[Snapshot], tuple[str, ...]]
     """The names of its possible targets."""
@@ -114,6 +154,16 @@ class Action(Immutable, kw_only=True):
     def needs_lease(self) -> bool:
         """Whether it is refused without the lease, whatever is confirmed."""
         return self.tier not in ("app", "balancer") and not self.repairs
+
+    def plan(self, snapshot: Snapshot, target: str, values: Mapping[str, Value]) -> Plan:
+        """Its plan, without the checks and commands that `make_plan` adds to every plan. Raises PlanError."""
+        draft = self.draft(snapshot, target, values)
+        omitted = {(parameter.name, parameter.default) for parameter in self.parameters if parameter.omits_default}
+        kept = {name: value for name, value in values.items() if (name, value) not in omitted}
+        target = draft.target or target
+        return replace(
+            draft, action=self.name, effect=self.effect, target=target, parameters=kept, cluster=snapshot.cluster
+        )
 
     def asked_of(self, snapshot: Snapshot, target: str) -> tuple[Parameter, ...]:
         """The parameters that apply to this target."""

@@ -12,11 +12,12 @@ from typing import Any
 import rfc8785
 from msgspec import field
 
-from console.change.model.operation import Op
+from console.change.model.operation import Op, Wait
 from console.change.model.proof import Proof
 from console.cluster.analysis.whatif import Grade, Impact
 from console.cluster.base.immutable import Immutable, list_compared_fields
 from console.cluster.snapshot import Admin
+from console.cluster.snapshot.activity import Effect
 from console.cluster.text import meant
 from console.ports.system.error import OperatorError
 
@@ -96,6 +97,13 @@ class Step(Immutable, kw_only=True):
     """The exact command, filled in by the plugin that would send it."""
 
 
+def make_wait_step(description: str, proof: Proof, timeout_s: float, **fields: Any) -> Step:
+    """A step that only waits for its proof, with further fields of `Step`."""
+    return Step(
+        does=description, op=Wait(), proof=proof, undo_says="this step changes nothing", patience_s=timeout_s, **fields
+    )
+
+
 class Holding(Immutable, kw_only=True):
     """The hold that is recorded for the target when its plan is done."""
 
@@ -110,11 +118,13 @@ class Holding(Immutable, kw_only=True):
 class Plan(Immutable, kw_only=True):
     """What an action would do to one target, made from one snapshot."""
 
-    action: str
-    target: str
+    action: str = ""
+    """Set by `Action.plan`, as are effect, target, parameters and cluster."""
+    effect: Effect = Effect.OTHER
+    target: str = ""
     parameters: Mapping[str, str | int | float] = field(default_factory=dict)
     title: str
-    cluster: str
+    cluster: str = ""
     checks: tuple[Check, ...] = ()
     steps: tuple[Step, ...] = ()
     impact: Impact

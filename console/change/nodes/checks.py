@@ -6,7 +6,7 @@ from console.change.members import absence
 from console.change.model.action import Value
 from console.change.model.plan import Check, Plan
 from console.change.nodes.service import NodeParts, find, step_down_plan
-from console.change.pools import servers as pool
+from console.change.pools.checks import balancer_checks, capacity_check
 from console.change.pools.down_balancers import find_skipped
 from console.cluster.base.freshness import fresh, seen
 from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
@@ -18,7 +18,7 @@ def checks(snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Value]
     away = absence.checks(snapshot, parts.member, float(parameters["absence"])) if parts.member else ()
     data = absence.check_data(snapshot, parts.node.name)
     return (
-        _service_check(parts.node),
+        check_service(parts.node, (ServiceState.RUNNING,)),
         *right_checks(parts.node),
         *_role_checks(snapshot, parts),
         *_server_checks(snapshot, parts),
@@ -32,7 +32,7 @@ def resume_checks(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """The checks before an interrupted run is resumed; a step that stops the service has its own check."""
     parts = find(snapshot, plan.target)
     return (
-        known_check(parts.node),
+        check_service(parts.node),
         *_role_checks(snapshot, parts),
         *_server_checks(snapshot, parts),
         *_primary_checks(snapshot, parts),
@@ -67,8 +67,8 @@ def _unread_checks(snapshot: Snapshot, name: str) -> Iterator[Check]:
 def _server_checks(snapshot: Snapshot, parts: NodeParts) -> tuple[Check, ...]:
     if parts.server is None:
         return ()
-    balancers = pool.balancer_checks(snapshot, parts.server)
-    return (*balancers, pool.capacity_check(snapshot, parts.server, Admin.MAINT))
+    balancers = balancer_checks(snapshot, parts.server)
+    return (*balancers, capacity_check(snapshot, parts.server, Admin.MAINT))
 
 
 def _primary_checks(snapshot: Snapshot, parts: NodeParts) -> tuple[Check, ...]:
@@ -76,12 +76,13 @@ def _primary_checks(snapshot: Snapshot, parts: NodeParts) -> tuple[Check, ...]:
     return stepped_down.checks if stepped_down else ()
 
 
-def _service_check(node: Node) -> Check:
+def check_service(node: Node, states: tuple[ServiceState, ...] = (ServiceState.RUNNING, ServiceState.STOPPED)) -> Check:
+    """The service is configured, and in one of these states."""
     return Check(
         says=f"service of {node.name}",
-        ok=node.has_service and node.service is ServiceState.RUNNING,
+        ok=node.has_service and node.service in states,
         value=node.service_says,
-        limit="running" if node.has_service else "configured with `service` in its [[nodes]] table",
+        limit=" or ".join(states) if node.has_service else "configured with `service` in its [[nodes]] table",
     )
 
 
@@ -96,14 +97,4 @@ def right_checks(node: Node) -> tuple[Check, ...]:
             value=node.service_forbidden,
             limit="yes",
         ),
-    )
-
-
-def known_check(node: Node) -> Check:
-    """Only the state of the service must be known."""
-    return Check(
-        says=f"service of {node.name}",
-        ok=node.has_service and node.service is not ServiceState.UNKNOWN,
-        value=node.service_says,
-        limit="running or stopped",
     )

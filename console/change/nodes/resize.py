@@ -5,18 +5,18 @@ from collections.abc import Callable, Mapping
 from msgspec.structs import replace
 
 from console.change.members.configuration import check_backup_lock
-from console.change.model.action import Action, Parameter, Setting, Settings, Value
-from console.change.model.operation import Wait
-from console.change.model.plan import Plan, PlanError, Step
+from console.change.model.action import Action, Parameter, Reversal, Setting, Settings, Value
+from console.change.model.plan import Plan, PlanError, Step, make_wait_step
 from console.change.nodes import checks as node_checks
 from console.change.nodes import service as node
-from console.change.nodes.operations import Resize, TurnService
+from console.change.nodes.operations import Resize
 from console.change.nodes.proofs import ServiceIs, SizeIs, size_words
 from console.change.nodes.size_checks import size_checks
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.base.bytesize import ByteSize, amount
 from console.cluster.sizing import MIB, cache_for
 from console.cluster.snapshot import ServiceState, Size, Snapshot
+from console.cluster.snapshot.activity import Effect
 
 
 def _has(field: str) -> Callable[[Snapshot, str], bool]:
@@ -65,11 +65,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     turn = not parts.node.size_live or wanted.cache_bytes is not None
     checks = node_checks.checks(snapshot, parts, parameters) if turn else check_backup_lock(snapshot.member(target))
     return Plan(
-        action="resize",
-        target=target,
-        parameters=parameters,
         title=f"Resize {target}" + (f" to {_short(wanted, parameters)}" if wanted != Size() else ""),
-        cluster=snapshot.cluster,
         checks=(*size_checks(parts.node, wanted), *checks),
         steps=_steps(snapshot, parts, parameters, wanted, turn) if wanted != Size() else (),
         impact=node.impact_of(snapshot, parts, parameters),
@@ -152,18 +148,8 @@ def _steps(
         undone=SizeIs(name, before),
         patience_s=60.0,
     )
-    steps = node.steps(snapshot, parts, parameters, (resized,), turn=turn)
-    if not turn:
-        return steps
-    started = next(number for number, step in enumerate(steps) if step.op == TurnService(name, "start"))
-    read = Step(
-        does=f"read the new size inside {name}",
-        op=Wait(),
-        proof=SizeIs(name, wanted),
-        undo_says="this step changes nothing",
-        patience_s=60.0,
-    )
-    return (*steps[: started + 1], read, *steps[started + 1 :])
+    read = make_wait_step(f"read the new size inside {name}", SizeIs(name, wanted), 60.0)
+    return node.steps(snapshot, parts, parameters, (resized,), (read,)) if turn else (resized,)
 
 
 def _notes(wanted: Size) -> tuple[str, ...]:
@@ -172,11 +158,24 @@ def _notes(wanted: Size) -> tuple[str, ...]:
     return (f"The WiredTiger cache is set to {amount(wanted.cache_bytes)} when the member starts.",)
 
 
+def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
+    node = before.node(plan.target)
+    size = (node.size if node else None) or Size()
+    was = {"memory": size.memory_bytes, "cpus": size.cpus, "cache": size.cache_bytes, "workers": size.workers}
+    given = {name for name in was if plan.parameters.get(name)}
+    if "memory" in given:  # the cache was resized with it
+        given.add("cache")
+    values = tuple((name, value) for name, value in was.items() if value is not None and name in given)
+    return Reversal(action=plan.action, target=plan.target, parameters=values) if values else None
+
+
 ACTION = Action(
     name="resize",
     does="Change the memory, CPUs, cache or workers of a node, taking it out of service if needed",
     tier="node",
-    plan=skip_down_balancers(plan),
+    effect=Effect.RESIZE,
+    draft=skip_down_balancers(plan),
+    reverse=_reverse,
     resume_checks=node_checks.resume_checks,
     parameters=PARAMETERS,
     settings=settings,

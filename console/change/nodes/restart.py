@@ -8,19 +8,16 @@ from console.change.nodes import checks as node_checks
 from console.change.nodes import service as node
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.activity import Effect
 
 
 def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """Drain the server or step down the Primary, then stop, start, verify, and put back into service."""
     parts = node.find(snapshot, target)
     return Plan(
-        action="restart",
-        target=target,
-        parameters=parameters,
         title=f"Restart {target}",
-        cluster=snapshot.cluster,
         checks=node_checks.checks(snapshot, parts, parameters),
-        steps=node.steps(snapshot, parts, parameters, ()),
+        steps=node.steps(snapshot, parts, parameters),
         impact=node.impact_of(snapshot, parts, parameters),
         fingerprint=node.fingerprint(snapshot, parts),
         notes=node.notes(snapshot, parts),
@@ -31,7 +28,9 @@ ACTION = Action(
     name="restart",
     does="Take a node out of service, restart its service, and put it back",
     tier="node",
-    plan=skip_down_balancers(plan),
+    effect=Effect.RESTART,
+    draft=skip_down_balancers(plan),
+    reverse=None,
     resume_checks=node_checks.resume_checks,
     parameters=node.PARAMETERS,
     targets=node.targets,

@@ -4,7 +4,7 @@ An application server is first drained and put into maintenance on every load ba
 replica set can do without it, and a Primary steps down first. If a rollback fails, the node stays out of service.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 
 from msgspec.structs import replace
 
@@ -101,13 +101,14 @@ def find(snapshot: Snapshot, name: str) -> NodeParts:
 
 
 def steps(
-    snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Value], between: Iterable[Step], *, turn: bool = True
+    snapshot: Snapshot,
+    parts: NodeParts,
+    parameters: Mapping[str, Value],
+    between: tuple[Step, ...] = (),
+    after_start: tuple[Step, ...] = (),
 ) -> tuple[Step, ...]:
-    """Take out of service, stop, `between`, start, verify, and put back; without `turn` only `between`."""
-    between = tuple(between)
-    if not turn:
-        return between
-    return (*stopped(snapshot, parts, parameters), *between, _start(parts, between), *_put_back(parts))
+    """Take out of service, stop, `between`, start, `after_start`, and put back."""
+    return (*stopped(snapshot, parts, parameters), *between, _start(parts, between), *after_start, *_put_back(parts))
 
 
 def stopped(snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Value]) -> tuple[Step, ...]:
@@ -161,12 +162,7 @@ def fingerprint(snapshot: Snapshot, parts: NodeParts) -> tuple[tuple[str, str], 
     if parts.server:
         found += pool.fingerprint(parts.server)
     if parts.member:
-        primary = snapshot.replica_set.primary
-        found += [
-            ("Primary", primary.name if primary else "none"),
-            ("term", str(snapshot.replica_set.term)),
-            ("config version", str(snapshot.replica_set.config_version)),
-        ]
+        found += step_down.make_fingerprint(snapshot.replica_set)
     return tuple(found)
 
 
@@ -183,8 +179,7 @@ def in_service_proof(parts: NodeParts) -> Proof:
 
 def step_down_plan(snapshot: Snapshot, parts: NodeParts) -> Plan | None:
     """The plan that makes another member Primary before this one is stopped; None if it is not Primary."""
-    defaults = {parameter.name: parameter.default for parameter in step_down.PARAMETERS}
-    return step_down.plan(snapshot, parts.node.name, defaults) if parts.is_primary else None
+    return step_down.plan(snapshot, parts.node.name, step_down.ACTION.values({})) if parts.is_primary else None
 
 
 def _stop(parts: NodeParts) -> Step:

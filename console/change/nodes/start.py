@@ -4,11 +4,10 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.model.action import Action, Parameter, Value
-from console.change.model.operation import Wait
-from console.change.model.plan import Check, Holding, Plan, Step
+from console.change.model.action import Action, Reversal, Value, make_deadline_parameters
+from console.change.model.plan import Check, Holding, Plan, Step, make_wait_step
 from console.change.model.proof import Proof
-from console.change.nodes.checks import known_check
+from console.change.nodes.checks import check_service
 from console.change.nodes.operations import TurnService
 from console.change.nodes.proofs import Answers, Healthy, Rejoined, ServiceIs
 from console.change.nodes.service import is_down
@@ -19,30 +18,18 @@ from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.proofs import Serves
 from console.cluster.analysis.assumptions import with_server, with_started
 from console.cluster.analysis.whatif import Grade, Impact, impact
-from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
+from console.cluster.snapshot.activity import Effect
 from console.cluster.text import count, join_names
 
 CHOICES = ("wait", "extend", "undo")
 """The possible actions if the node does not work at the deadline."""
 
-PARAMETERS = (
-    Parameter(
-        name="deadline",
-        kind=Duration,
-        default=300.0,
-        says="How long the start may take, until the node works",
-        least=1,
-        most=86400,
-    ),
-    Parameter(
-        name="at-deadline",
-        kind=str,
-        default="ask",
-        says="Action if the node does not work at the deadline; undo: stop the service again",
-        choices=("ask", *CHOICES),
-        note=f"if the node does not work: {', '.join(('ask', *CHOICES))}",
-    ),
+PARAMETERS = make_deadline_parameters(
+    300.0,
+    "How long the start may take, until the node works; a rollback stops it again",
+    "the node does not work",
+    CHOICES,
 )
 
 
@@ -51,11 +38,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     found = find(snapshot, target)
     ready_again = found.returns and ready.step(found.returns)
     return Plan(
-        action="start",
-        target=target,
-        parameters=parameters,
         title=f"Start {target}",
-        cluster=snapshot.cluster,
         checks=tuple(start_checks(snapshot, found)),
         steps=(
             *(() if found.runs else _started(found, float(parameters["deadline"]))),
@@ -83,15 +66,7 @@ def _started(found: StartedNode, deadline_s: float) -> Iterator[Step]:
         patience_s=deadline_s,
     )
     if works := _works(found):
-        yield Step(
-            does=f"wait until {works.says}",
-            op=Wait(),
-            proof=works,
-            undo_says="this step changes nothing",
-            patience_s=deadline_s,
-            steady_s=1.0,
-            asks=CHOICES,
-        )
+        yield make_wait_step(f"wait until {works.says}", works, deadline_s, steady_s=1.0, asks=CHOICES)
 
 
 def _works(found: StartedNode) -> Proof | None:
@@ -143,14 +118,25 @@ def _is_missing(snapshot: Snapshot, found: StartedNode) -> bool:
 
 def _resume_checks(snapshot: Snapshot, left: Plan) -> tuple[Check, ...]:
     """Only the state of the service must be known."""
-    return (known_check(find(snapshot, left.target).node),)
+    return (check_service(find(snapshot, left.target).node),)
+
+
+def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
+    node = before.node(plan.target)
+    if node and "balancer" in node.roles:
+        return None  # no action stops a load balancer
+    if node and node.service is ServiceState.RUNNING:
+        return pool.restore_admin(plan, before)  # it was only put back into its pools
+    return Reversal(action="stop", target=plan.target)
 
 
 ACTION = Action(
     name="start",
     does="Start the service of a node, and wait until it works",
     tier="node",
-    plan=skip_down_balancers(plan),
+    effect=Effect.START,
+    draft=skip_down_balancers(plan),
+    reverse=_reverse,
     resume_checks=_resume_checks,
     parameters=PARAMETERS,
     targets=lambda snapshot: tuple(node.name for node in snapshot.nodes if node.has_service),

@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 
 from console.change.model.plan import Check
-from console.change.nodes.checks import right_checks
+from console.change.nodes.checks import check_service, right_checks
 from console.change.nodes.service import find_node
-from console.change.pools import servers as pool
+from console.change.pools.checks import balancer_checks, health_check
 from console.cluster.analysis.absence import lost
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import (
@@ -70,19 +70,14 @@ def start_checks(snapshot: Snapshot, found: StartedNode) -> Iterator[Check]:
         value = f"{node.health}" + (f": {node.reason}" if node.reason else "")
         # A stopped container or virtual machine does not answer, but its platform can start it.
         yield Check(says=f"host of {node.name}", ok=up, value=value, limit="up", warns=True)
-    yield Check(
-        says=f"service of {node.name}",
-        ok=node.has_service and node.service is not ServiceState.UNKNOWN,
-        value=node.service_says,
-        limit="running or stopped" if node.has_service else "configured with `service` in its [[nodes]] table",
-    )
+    yield check_service(node)
     yield from right_checks(node)
     if not found.runs:
         yield from _other_process(snapshot, found)
     if found.returns:
-        yield from pool.balancer_checks(snapshot, found.returns)
+        yield from balancer_checks(snapshot, found.returns)
         if found.runs:
-            yield pool.health_check(found.returns)
+            yield health_check(found.returns)
     if "member" in node.roles and not found.member and not node.spare and snapshot.replica_set.known:
         # Removed members still have the old configuration, and could elect a Primary of their own.
         fix = "to add it again, set `spare = true` in its [[nodes]] table"

@@ -2,13 +2,14 @@
 
 from collections.abc import Mapping
 
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, Reversal, Value
 from console.change.model.plan import Holding, Plan
 from console.change.nodes import checks as node_checks
 from console.change.nodes import service as node
 from console.change.pools import reload
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
+from console.cluster.snapshot.activity import Effect
 
 
 def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
@@ -17,11 +18,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     stopped = parts.node.service is ServiceState.STOPPED
     held = any(hold.target == target for hold in snapshot.holds)  # for another reason, which stays
     return Plan(
-        action="stop",
-        target=target,
-        parameters=parameters,
         title=f"Stop {target}",
-        cluster=snapshot.cluster,
         checks=() if stopped else node_checks.checks(snapshot, parts, parameters),
         steps=() if stopped else node.stopped(snapshot, parts, parameters),
         impact=node.impact_of(snapshot, parts, parameters),
@@ -35,11 +32,22 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     )
 
 
+def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
+    node, server = before.node(plan.target), before.app_server(plan.target)
+    was_stopped = node is not None and node.service is ServiceState.STOPPED
+    # `start` makes a server ready, so it only reverses a stop of a server that was ready.
+    if was_stopped or (server and not server.admins <= {Admin.READY}):
+        return None
+    return Reversal(action="start", target=plan.target)
+
+
 ACTION = Action(
     name="stop",
     does="Take a node out of service and stop its service, for example to install a patch",
     tier="node",
-    plan=skip_down_balancers(plan),
+    effect=Effect.STOP,
+    draft=skip_down_balancers(plan),
+    reverse=_reverse,
     resume_checks=node_checks.resume_checks,
     parameters=node.PARAMETERS,
     targets=node.targets,

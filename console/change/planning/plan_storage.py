@@ -11,6 +11,7 @@ import msgspec
 
 from console.change.model.plan import Plan
 from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot.activity import read_effect
 
 TAG = "is"
 
@@ -32,6 +33,8 @@ def decoded(data: object) -> Plan:
     """Restore a plan. Raises NotStored."""
     if not isinstance(data, Mapping):
         raise NotStored("the journal does not contain the complete plan")
+    if isinstance(data, Mapping):
+        data = {**data, "effect": read_effect(data.get("effect"), data.get("action"))}
     try:
         return msgspec.convert(_with_attributes({"hash_version": 1, **data}), Plan, dec_hook=_of_kind)
     except (msgspec.ValidationError, NotImplementedError, UnicodeEncodeError) as error:  # half a surrogate pair

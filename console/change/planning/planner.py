@@ -4,9 +4,12 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
-from console.change.model.action import Value
+from console.change.model.action import Reversal, Value
 from console.change.model.plan import Check, Plan, PlanError
-from console.change.planning.registry import TARGETLESS, action_named
+from console.change.planning.registry import action_named
+from console.change.pools import persist
+from console.change.pools.abilities import check_capabilities
+from console.change.pools.down_balancers import drop_skipped_pools
 from console.cluster.identity import find_neighbours
 from console.cluster.snapshot import Lease, Snapshot
 from console.cluster.text import clean, count, form, join_names
@@ -15,8 +18,6 @@ from console.ports.protocols import Holder, Refused
 
 ELECTIONS_MOST = 2
 """Elections in the last minute above which no further election is caused."""
-TAKING_OUT = frozenset({"drain", "maint", "remove-server", "stop", "restart", "resize"})
-"""Actions after or during which an operator expects that a machine gets no requests."""
 NEIGHBOURS_NAMED = 5
 
 
@@ -25,12 +26,11 @@ def make_plan(
 ) -> Plan:
     """What an action would do in an observed or predicted snapshot. Raises PlanError."""
     action = action_named(name)
-    if not target and name not in TARGETLESS:
+    if not target and action.needs_target:
         raise PlanError(f"{name} needs a target; there are: {', '.join(action.targets(snapshot)) or 'none'}")
     plan = action.plan(snapshot, target, action.values(parameters))
-    plan = replace(
-        plan, checks=(*plan.checks, *_common_checks(snapshot, plan)), notes=(*_hold_notes(snapshot, plan), *plan.notes)
-    )
+    checks = (*plan.checks, *check_capabilities(snapshot, plan, action.capabilities), *_common_checks(snapshot, plan))
+    plan = replace(plan, checks=checks, notes=(*_hold_notes(snapshot, plan), *plan.notes))
     plan = _name_neighbours(snapshot, plan)
     try:
         steps = tuple(replace(step, command=step.op.command(reach)) for step in plan.steps)
@@ -40,10 +40,19 @@ def make_plan(
     return replace(plan, steps=steps)
 
 
+def way_back(plan: Plan, before: Snapshot) -> Reversal | None:
+    """The action that restores the state before the plan; None if there is none, or if that state was mixed."""
+    reverse = action_named(plan.action).reverse
+    back = reverse(plan, drop_skipped_pools(before)) if reverse else None
+    if back and persist.requested(plan.parameters) and persist.PARAMETER in action_named(back.action).parameters:
+        return replace(back, parameters=(*back.parameters, (persist.PARAMETER.name, persist.YES)))
+    return back
+
+
 def _name_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
     """Add the other nodes with the target's address that keep serving: a warning if they do so in other backends."""
     server = snapshot.app_server(plan.target)
-    if server is None or plan.action not in TAKING_OUT:
+    if server is None or not (plan.effect.takes_out or plan.effect.is_temporary):
         return plan
     serving = {
         other.name: backends

@@ -12,11 +12,13 @@ from console.change.model.plan import Plan, Step
 from console.change.nodes.operations import TurnService
 from console.cluster.analysis.redundancy import standing
 from console.cluster.merging.observation_store import judged
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Admin, Snapshot
 
 
 def predicted(snapshot: Snapshot, plan: Plan) -> Snapshot:
     """The snapshot after all steps of the plan."""
+    if plan.hold and plan.hold.admin is Admin.READY:
+        snapshot = replace(snapshot, holds=tuple(hold for hold in snapshot.holds if hold.target != plan.target))
     ops = [step.op for step in plan.steps]
     # A service that is stopped and started again is as before.
     lasting = (op for op in ops if not (isinstance(op, TurnService) and _turned(op) in ops))

@@ -27,9 +27,6 @@ ACTIONS: tuple[Action, ...] = (
     force_reconfigure.ACTION,
 )
 
-TARGETLESS = ("step-down",)
-"""Actions that need no target."""
-
 
 def action_named(name: str) -> Action:
     """The action of that name. Raises PlanError with the nearest."""

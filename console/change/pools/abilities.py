@@ -1,12 +1,16 @@
 """What the load balancers support in the backends of a server, and how a plan does without it."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from itertools import product
 
-from console.change.model.plan import Check
+from console.change.model.plan import Check, Plan
+from console.change.pools.down_balancers import list_backend_servers
 from console.change.pools.operations import BackendServer
 from console.change.pools.session_wait import GRACE_S
 from console.cluster.snapshot import AppServer, PoolMember, Snapshot
 from console.cluster.text import join_names
+from console.ports.capabilities import find_refusal
+from console.ports.protocols.declaration import CAPABILITIES
 
 
 def drains(snapshot: Snapshot, at: PoolMember | BackendServer) -> bool:
@@ -19,6 +23,17 @@ def lasts(snapshot: Snapshot, pool: PoolMember) -> bool:
     """Whether runtime changes there survive a reload without being written to the configuration."""
     backend = snapshot.backend(pool.balancer, pool.backend)
     return backend is not None and backend.lasts
+
+
+def check_capabilities(snapshot: Snapshot, plan: Plan, protocols: Iterable[type]) -> Iterator[Check]:
+    """A failed check for each capability that a backend of the plan lacks; without steps, a backend of its target."""
+    server = snapshot.app_server(plan.target)
+    entries = list(list_backend_servers(plan.steps)) or (server.known_pools if server else [])
+    backends = dict.fromkeys((entry.balancer, entry.backend) for entry in entries)
+    for protocol, (balancer, backend) in product(protocols, backends):
+        if reason := find_refusal(snapshot.backend(balancer, backend), protocol):
+            name = f"{balancer} can {CAPABILITIES[protocol].task} in {backend} without a reload"
+            yield Check(says=name, ok=False, value=reason, limit="yes")
 
 
 def drain_checks(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:

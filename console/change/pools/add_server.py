@@ -7,17 +7,21 @@ from socket import AF_INET6, inet_ntop, inet_pton
 
 from msgspec.structs import replace
 
-from console.change.model.action import Action, Parameter, Value
+from console.change.model.action import Action, Parameter, Reversal, Value
 from console.change.model.plan import Check, Holding, Plan, PlanError
 from console.change.pools import persist, ramp
 from console.change.pools import servers as pool
+from console.change.pools.abilities import check_capabilities
+from console.change.pools.checks import answering_checks, health_check
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.operations import AddServers, BackendServer, Entry
 from console.cluster.analysis.whatif import impact, with_joined
 from console.cluster.base.duration import Duration
 from console.cluster.observed import split
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot, WrittenLine
+from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names, meant
+from console.ports.protocols import AddsServers
 
 PARAMETERS = (
     Parameter(
@@ -87,16 +91,11 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     serving = (replace(entry.make_pool_member(), admin=Admin.READY, check=Health.UP) for entry in entries)
     after = replace(server, pools=(*server.pools, *serving))
     return Plan(
-        action="add-server",
-        target=target,
-        parameters=persist.plan_parameters(parameters),
         title=f"Add {target} to the pools",
-        cluster=snapshot.cluster,
         checks=(
             _lacking_check(server, entries),
-            pool.health_check(server),
-            *pool.answering_checks(snapshot),
-            *pool.servers_checks(snapshot, ((place.balancer, place.backend) for place in places)),
+            health_check(server),
+            *answering_checks(snapshot),
             *persist.checks(snapshot, places, parameters),
         ),
         steps=(*joining, *written),
@@ -129,8 +128,8 @@ def _resume_checks(snapshot: Snapshot, left: Plan) -> tuple[Check, ...]:
         return replace(server, pools=pools) if server.name == left.target else server
 
     as_before = replace(snapshot, app_servers=tuple(map(before, snapshot.app_servers)))
-    defaults = {parameter.name: parameter.default for parameter in PARAMETERS}  # a plan omits some default values
-    return plan(as_before, left.target, defaults | dict(left.parameters)).checks
+    again = ACTION.plan(as_before, left.target, ACTION.values(left.parameters))
+    return (*again.checks, *check_capabilities(snapshot, again, ACTION.capabilities))
 
 
 def targets(snapshot: Snapshot) -> tuple[str, ...]:
@@ -191,11 +190,20 @@ def _lacking_check(server: AppServer, entries: tuple[Entry, ...]) -> Check:
     )
 
 
+def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
+    # `remove-server` would also delete the server from the pools that it was already in.
+    server = before.app_server(plan.target)
+    return None if server and server.pools else Reversal(action="remove-server", target=plan.target)
+
+
 ACTION = Action(
     name="add-server",
     does="Add a spare application server to every pool, and raise its weight in steps while no request fails",
     tier="app",
-    plan=skip_down_balancers(plan),
+    effect=Effect.ADD,
+    draft=skip_down_balancers(plan),
+    reverse=_reverse,
+    capabilities=(AddsServers,),
     parameters=PARAMETERS,
     targets=targets,
     resume_checks=_resume_checks,

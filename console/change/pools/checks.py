@@ -1,12 +1,12 @@
 """The checks before the pools of the load balancers are changed."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 
 from console.change.model.plan import Check
 from console.change.pools.down_balancers import find_skipped
 from console.cluster.analysis.serving import Entry, Where, pools_known, serves, standby
 from console.cluster.base.freshness import FRESH_S, fresh, reason_of, seen
-from console.cluster.snapshot import Admin, AppServer, Backend, Health, PoolMember, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 
 PUT_BACK = 3
@@ -51,16 +51,6 @@ def answering_checks(snapshot: Snapshot) -> tuple[Check, ...]:
                 Check(says=f"{balancer.name} accepts changes", ok=balancer.writable is True, value=level, limit="yes")
             )
     return tuple(checks)
-
-
-def servers_checks(snapshot: Snapshot, places: Iterable[tuple[str, str]]) -> tuple[Check, ...]:
-    """Servers can be added to and deleted from each (balancer, backend) at run time."""
-    return _takes(snapshot, places, "servers", lambda backend: backend.refuses_servers)
-
-
-def weights_checks(snapshot: Snapshot, places: Iterable[tuple[str, str]]) -> tuple[Check, ...]:
-    """Weights can be set in each (balancer, backend) at run time."""
-    return _takes(snapshot, places, "weights", lambda backend: backend.refuses_weights)
 
 
 def health_check(server: AppServer) -> Check:
@@ -131,21 +121,3 @@ def _may_carry(pool: PoolMember, asked: Admin) -> bool:
     """Whether it may have clients; only maintenance also moves the sticky clients of a draining server."""
     pinned = pool.sticky and pool.admin is not Admin.MAINT and pool.check is not Health.DOWN
     return pool.serving or (asked is Admin.MAINT and pinned)
-
-
-def _takes(
-    snapshot: Snapshot, places: Iterable[tuple[str, str]], what: str, refuses: Callable[[Backend], str]
-) -> tuple[Check, ...]:
-    checks = []
-    for name, backend in places:
-        pool = snapshot.backend(name, backend)
-        why = refuses(pool) if pool else "unknown"
-        checks.append(
-            Check(
-                says=f"{name} can change {what} in {backend} without a reload",
-                ok=not why,
-                value=why or "yes",
-                limit="yes",
-            )
-        )
-    return tuple(checks)

@@ -45,7 +45,7 @@ def skip_down_balancers(planner: Planner) -> Planner:
     def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
         plan = planner(drop_skipped_pools(snapshot), target, parameters)
         skipped = tuple(check.skipped_balancer for check in plan.checks if check.skipped_balancer)
-        return _mark_skipped(plan, skipped) if skipped and plan.steps else plan
+        return _mark_skipped(replace(plan, target=target), skipped) if skipped and plan.steps else plan
 
     return make_plan
 
@@ -118,11 +118,13 @@ def _adapt_step(step: Step, skipped: tuple[str, ...], plugins: PluginInstances) 
 
 
 def _list_balancers(value: object) -> Iterator[str]:
-    """The load balancer of every place in a part of a plan."""
+    return (place.balancer for place in list_backend_servers(value))
+
+
+def list_backend_servers(value: object) -> Iterator[BackendServer]:
+    """Those in a part of a plan."""
     if isinstance(value, BackendServer):
-        yield value.balancer
-    elif isinstance(value, Immutable):
-        yield from _list_balancers(astuple(value))
-    elif isinstance(value, tuple):
-        for item in value:
-            yield from _list_balancers(item)
+        yield value
+    elif isinstance(value, Immutable | tuple):
+        for part in astuple(value) if isinstance(value, Immutable) else value:
+            yield from list_backend_servers(part)

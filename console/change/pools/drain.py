@@ -2,33 +2,18 @@
 
 from collections.abc import Mapping
 
-from console.change.model.action import Action, Parameter, Value
+from console.change.model.action import Action, Value, make_deadline_parameters
 from console.change.model.plan import Holding, Plan
 from console.change.pools import abilities, reload, until
 from console.change.pools import servers as pool
+from console.change.pools.checks import balancer_checks, capacity_check, health_check
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.analysis.whatif import impact, without_server
-from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Admin, Health, Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.ports.protocols import SetsAdmin
 
-WAITING = (
-    Parameter(
-        name="deadline",
-        kind=Duration,
-        default=60.0,
-        says="How long to wait for sessions to end",
-        least=1,
-        most=86400,
-    ),
-    Parameter(
-        name="at-deadline",
-        kind=str,
-        default="ask",
-        says="Action if sessions remain at the deadline",
-        choices=("ask", *pool.CHOICES),
-        note=f"if sessions remain: {', '.join(('ask', *pool.CHOICES))}",
-    ),
-)
+WAITING = make_deadline_parameters(60.0, "How long to wait for sessions to end", "sessions remain", pool.CHOICES)
 PARAMETERS = (*WAITING, until.PARAMETER)
 
 
@@ -39,16 +24,12 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     clients_return = any(entry.sticky and entry.admin is Admin.MAINT for entry in server.pools)
     waited = pool.wait_idle(snapshot, server, server.pools, float(parameters["deadline"]))
     return Plan(
-        action="drain",
-        target=target,
-        parameters=parameters,
         title=f"Drain {target}",
-        cluster=snapshot.cluster,
         checks=(
-            *pool.balancer_checks(snapshot, server),
+            *balancer_checks(snapshot, server),
             *abilities.drain_checks(snapshot, server),
-            pool.capacity_check(snapshot, server),
-            *([pool.health_check(server)] if clients_return and server.health is Health.DOWN else ()),
+            capacity_check(snapshot, server),
+            *([health_check(server)] if clients_return and server.health is Health.DOWN else ()),
         ),
         steps=tuple(step for step in (drained, waited) if step) if drained else (),
         impact=impact(snapshot, without_server(snapshot, target)),
@@ -66,7 +47,10 @@ ACTION = Action(
     name="drain",
     does="Stop new traffic to a server and wait for its sessions to end",
     tier="app",
-    plan=skip_down_balancers(plan),
+    effect=Effect.DRAIN,
+    draft=skip_down_balancers(plan),
+    reverse=pool.restore_admin,
+    capabilities=(SetsAdmin,),
     parameters=PARAMETERS,
     targets=pool.servers,
 )

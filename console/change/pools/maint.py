@@ -8,8 +8,11 @@ from console.change.model.action import Action, Value
 from console.change.model.plan import Holding, Plan
 from console.change.pools import abilities, drain, persist, reload, until
 from console.change.pools import servers as pool
+from console.change.pools.checks import balancer_checks, capacity_check
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.snapshot import Admin, Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.ports.protocols import SetsAdmin
 
 
 def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
@@ -21,12 +24,10 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     written = persist.steps(snapshot, places, parameters, lambda line, _: line.maint if line else None)
     return replace(
         as_drain,
-        action="maint",
-        parameters=persist.plan_parameters(parameters),
         title=f"Put {target} into maintenance",
         checks=(
-            *pool.balancer_checks(snapshot, server),
-            pool.capacity_check(snapshot, server, Admin.MAINT),
+            *balancer_checks(snapshot, server),
+            capacity_check(snapshot, server, Admin.MAINT),
             *persist.checks(snapshot, places, parameters),
         ),
         steps=(*maintained, *written),
@@ -45,7 +46,10 @@ ACTION = Action(
     name="maint",
     does="Drain a server, then put it into maintenance in every pool",
     tier="app",
-    plan=skip_down_balancers(plan),
+    effect=Effect.MAINT,
+    draft=skip_down_balancers(plan),
+    reverse=pool.restore_admin,
+    capabilities=(SetsAdmin,),
     parameters=(*drain.PARAMETERS, persist.PARAMETER),
     targets=pool.servers,
 )

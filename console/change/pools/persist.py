@@ -27,6 +27,7 @@ PARAMETER = Parameter(
     choices=(NO, YES),
     note="yes: also write it to the load balancer's configuration, so a reload keeps it",
     applies=_writable,
+    omits_default=True,
 )
 
 Line = Callable[[WrittenLine | None, BackendServer], str | None]
@@ -36,11 +37,6 @@ Line = Callable[[WrittenLine | None, BackendServer], str | None]
 def requested(parameters: Mapping[str, Value]) -> bool:
     """Whether the change is also written to the configuration."""
     return parameters.get(PARAMETER.name) == YES
-
-
-def plan_parameters(parameters: Mapping[str, Value]) -> dict[str, Value]:
-    """The parameters for the plan, without `persist` where it has its default."""
-    return {name: value for name, value in parameters.items() if (name, value) != (PARAMETER.name, NO)}
 
 
 def checks(snapshot: Snapshot, places: Iterable[BackendServer], parameters: Mapping[str, Value]) -> tuple[Check, ...]:

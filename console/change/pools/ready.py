@@ -2,14 +2,19 @@
 
 from collections.abc import Mapping
 
+from msgspec.structs import replace
+
 from console.change.model.action import Action, Value
 from console.change.model.plan import Holding, Plan, Step
 from console.change.pools import persist, reload
 from console.change.pools import servers as pool
+from console.change.pools.checks import balancer_checks, health_check
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.analysis.whatif import impact, with_server
 from console.cluster.diagnoses.pools import places
 from console.cluster.snapshot import Admin, AppServer, Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.ports.protocols import SetsAdmin
 
 
 def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
@@ -19,14 +24,10 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     written = persist.steps(snapshot, places, parameters, lambda line, _: line.ready if line else None)
     made_ready = step(server)
     return Plan(
-        action="ready",
-        target=target,
-        parameters=persist.plan_parameters(parameters),
         title=f"Make {target} ready",
-        cluster=snapshot.cluster,
         checks=(
-            *pool.balancer_checks(snapshot, server),
-            pool.health_check(server),
+            *balancer_checks(snapshot, server),
+            health_check(server),
             *persist.checks(snapshot, places, parameters),
         ),
         steps=(*([made_ready] if made_ready else []), *written),
@@ -40,7 +41,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
 def step(server: AppServer) -> Step | None:
     """The step that makes it ready, proved by every health check; None if it is ready everywhere."""
     made_ready = pool.set_admin(server.pools, Admin.READY, f"make {server.name} ready on every load balancer")
-    return _proved_by_service(made_ready, server) if made_ready else None
+    return replace(made_ready, proof=pool.serves_again(server), patience_s=30.0, steady_s=1.0) if made_ready else None
 
 
 def _notes(server: AppServer) -> tuple[str, ...]:
@@ -58,18 +59,6 @@ def _notes(server: AppServer) -> tuple[str, ...]:
     return tuple(notes)
 
 
-def _proved_by_service(step: Step, server: AppServer) -> Step:
-    return Step(
-        does=step.does,
-        op=step.op,
-        proof=pool.serves_again(server),
-        undo=step.undo,
-        undone=step.undone,
-        patience_s=30.0,
-        steady_s=1.0,
-    )
-
-
 def _out_of_service(snapshot: Snapshot, target: str) -> bool:
     return any(entry.admin is not Admin.READY for entry in pool.find(snapshot, target).pools)
 
@@ -78,7 +67,10 @@ ACTION = Action(
     name="ready",
     does="Check the health of a server, then put it back into service in every pool",
     tier="app",
-    plan=skip_down_balancers(plan),
+    effect=Effect.READY,
+    draft=skip_down_balancers(plan),
+    reverse=pool.restore_admin,
+    capabilities=(SetsAdmin,),
     parameters=(persist.PARAMETER,),
     targets=pool.servers,
     fixes=_out_of_service,

@@ -4,16 +4,19 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.model.action import Action, Value
+from console.change.model.action import Action, Reversal, Value
 from console.change.model.plan import Check, Holding, Plan, Step
 from console.change.pools import abilities, drain, maint, persist
 from console.change.pools import servers as pool
+from console.change.pools.add_server import lacking
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.join_proofs import Gone, Stands
 from console.change.pools.operations import AddServers, DeleteServers, Entry
 from console.cluster.analysis.whatif import impact, without_left
 from console.cluster.snapshot import Admin, AppServer, Snapshot
+from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
+from console.ports.protocols import AddsServers
 
 DELETE_S = 30.0
 """The time limit for the last connection to close."""
@@ -28,12 +31,9 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     waited = pool.wait_idle(snapshot, server, server.pools, float(parameters["deadline"]), last=True)
     return replace(
         as_maint,
-        action="remove-server",
-        parameters=persist.plan_parameters(parameters),
         title=f"Remove {target} from the pools",
         checks=(
             *as_maint.checks,
-            *pool.servers_checks(snapshot, ((place.balancer, place.backend) for place in places)),
             *_deletion_checks(server),
             *persist.checks(snapshot, places, parameters),
         ),
@@ -107,11 +107,19 @@ def _written_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
     return tuple(notes)
 
 
+def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
+    # `add-server` adds the server to every pool, also to those that it was not in.
+    return None if lacking(before, plan.target) else Reversal(action="add-server", target=plan.target)
+
+
 ACTION = Action(
     name="remove-server",
     does="Drain a server, then delete it from every pool",
     tier="app",
-    plan=skip_down_balancers(plan),
+    effect=Effect.REMOVE,
+    draft=skip_down_balancers(plan),
+    reverse=_reverse,
+    capabilities=(AddsServers,),
     parameters=(*drain.PARAMETERS, persist.PARAMETER),
     targets=pool.servers,
     drastic=True,

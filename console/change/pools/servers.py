@@ -3,42 +3,14 @@
 from collections.abc import Sequence
 from statistics import median_low
 
-from console.change.model.operation import Wait
-from console.change.model.plan import PlanError, Step
+from console.change.model.action import Reversal
+from console.change.model.plan import Plan, PlanError, Step, make_wait_step
 from console.change.pools.abilities import drains
-from console.change.pools.checks import (
-    answering_checks,
-    balancer_checks,
-    capacity_check,
-    health_check,
-    servers_checks,
-    weights_checks,
-)
 from console.change.pools.operations import BackendServer, EndSessions, SetAdmin
 from console.change.pools.proofs import AdminIs, NoSessions, Serves
 from console.cluster.diagnoses.pools import places
 from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot, all_sessions
 from console.cluster.text import count, join_names
-
-__all__ = [
-    "answering_checks",
-    "balancer_checks",
-    "capacity_check",
-    "drained_on",
-    "find",
-    "fingerprint",
-    "health_check",
-    "place",
-    "servers",
-    "servers_checks",
-    "serves_again",
-    "set_admin",
-    "sticky_notes",
-    "taken_out",
-    "usual_weight",
-    "wait_idle",
-    "weights_checks",
-]
 
 IDLE_FOR_S = 1.0
 """How long a server must have no sessions before it counts as drained."""
@@ -179,13 +151,19 @@ def wait_idle(
         if (backend := snapshot.backend(pool.balancer, pool.backend)) is None or not backend.refuses_ending
     )
     uncounted = tuple(place(pool) for pool in pools if pool.sessions is None)
-    return Step(
-        does=f"wait until {server.name} has no {'requests in flight' if last else 'sessions'}",
-        op=Wait(),
-        proof=NoSessions(tuple(map(place, pools)), uncounted),
-        undo_says="this step changes nothing",
-        patience_s=deadline_s,
+    return make_wait_step(
+        f"wait until {server.name} has no {'requests in flight' if last else 'sessions'}",
+        NoSessions(tuple(map(place, pools)), uncounted),
+        deadline_s,
         steady_s=IDLE_FOR_S,
         asks=CHOICES if ending or uncounted else tuple(choice for choice in CHOICES if choice != "end-sessions"),
         ends=EndSessions(ending) if ending else None,
+    )
+
+
+def restore_admin(plan: Plan, before: Snapshot) -> Reversal | None:
+    """The action that is named after the previous state of the server; None if its pools differed."""
+    server = before.app_server(plan.target)
+    return (
+        Reversal(action=server.pools[0].admin.value, target=plan.target) if server and len(server.admins) == 1 else None
     )

@@ -2,17 +2,20 @@
 
 from collections.abc import Mapping
 
-from console.change.model.action import Action, Parameter, Setting, Settings, Value
+from console.change.model.action import Action, Parameter, Reversal, Setting, Settings, Value
 from console.change.model.plan import Plan, Step
 from console.change.pools import persist, reload
 from console.change.pools import servers as pool
+from console.change.pools.checks import balancer_checks, capacity_check
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.operations import BackendServer, SetWeights
 from console.change.pools.proofs import WeightIs
 from console.cluster.analysis.whatif import impact, with_weight
 from console.cluster.diagnoses.pools import places
 from console.cluster.snapshot import AppServer, Snapshot
+from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
+from console.ports.protocols import SetsWeight
 
 AS_OTHERS = -1
 PARAMETERS = (
@@ -45,19 +48,21 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
         parameters,
         lambda line, place: line.weighed.replace("{weight}", str(weights[place])) if line else None,
     )
+    step = Step(
+        does=f"set the weight of {target} on every load balancer",
+        op=SetWeights(after),
+        proof=WeightIs(after),
+        undo=SetWeights(before, thorough=True),
+        undone=WeightIs(before),
+    )
     return Plan(
-        action="set-weight",
-        target=target,
-        parameters=persist.plan_parameters(parameters),
         title=f"Set the weight of {target} to " + ("that of the other servers" if wanted == AS_OTHERS else str(wanted)),
-        cluster=snapshot.cluster,
         checks=(
-            *pool.balancer_checks(snapshot, server),
-            *pool.weights_checks(snapshot, ((place.balancer, place.backend) for place in places)),
-            *((pool.capacity_check(snapshot, server),) if wanted == 0 else ()),
+            *balancer_checks(snapshot, server),
+            *((capacity_check(snapshot, server),) if wanted == 0 else ()),
             *persist.checks(snapshot, places, parameters),
         ),
-        steps=(*([_step(target, before, after)] if before != after else []), *written),
+        steps=(*([step] if before != after else []), *written),
         impact=impact(snapshot, with_weight(snapshot, target, 0) if wanted == 0 else snapshot, tier="app"),
         fingerprint=(*pool.fingerprint(server), *((f"{place} weight", str(weight)) for place, weight in before)),
         notes=(
@@ -78,18 +83,6 @@ def settings(snapshot: Snapshot, target: str, _: Mapping[str, Value]) -> Setting
     return {"weight": Setting(now=weights[0], possible=possible, shown=join_names(map(str, weights)))}
 
 
-def _step(
-    name: str, before: tuple[tuple[BackendServer, int], ...], after: tuple[tuple[BackendServer, int], ...]
-) -> Step:
-    return Step(
-        does=f"set the weight of {name} on every load balancer",
-        op=SetWeights(after),
-        proof=WeightIs(after),
-        undo=SetWeights(before, thorough=True),
-        undone=WeightIs(before),
-    )
-
-
 def _notes(server: AppServer, after: Mapping[BackendServer, int]) -> tuple[str, ...]:
     notes = []
     if agents := [entry for entry in server.pools if entry.agent]:
@@ -104,11 +97,22 @@ def _notes(server: AppServer, after: Mapping[BackendServer, int]) -> tuple[str, 
     return tuple(notes)
 
 
+def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
+    server = before.app_server(plan.target)
+    weights = {pool.weight for pool in server.pools} if server else set()
+    if len(weights) != 1:
+        return None
+    return Reversal(action=plan.action, target=plan.target, parameters=(("weight", weights.pop()),))
+
+
 ACTION = Action(
     name="set-weight",
     does="Set the weight of a server in every pool",
     tier="app",
-    plan=skip_down_balancers(plan),
+    effect=Effect.OTHER,
+    draft=skip_down_balancers(plan),
+    reverse=_reverse,
+    capabilities=(SetsWeight,),
     parameters=PARAMETERS,
     settings=settings,
     targets=pool.servers,

@@ -4,8 +4,9 @@ from collections.abc import Callable, Iterable
 from enum import StrEnum
 from statistics import median
 
+from console.change.model.action import Reversal
 from console.change.model.plan import Plan
-from console.change.planning.reversal import Reversal, way_back
+from console.change.planning.planner import way_back
 from console.cluster.analysis.candidates import LAG_LIMIT_S
 from console.cluster.base.duration import span
 from console.cluster.base.immutable import Immutable

@@ -13,10 +13,8 @@ from console.change.nodes.operations import TurnService
 from console.change.pools.operations import SetAdmin
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Admin, Hold, ServiceState, Snapshot
+from console.cluster.snapshot.activity import Effect
 
-STAYS = {"drain": "drained", "maint": "in maintenance", "stop": "stopped", "freeze": "frozen"}
-"""Actions whose effect lasts until the operator ends it, and the state that they leave."""
-ENDS = ("ready", "start", "unfreeze")
 UNTIL = "until you resume or roll back this run: press u after the next start"
 
 
@@ -47,9 +45,9 @@ def _state_after(plan: Plan, sent: Iterable[Op]) -> str:
     service, admin = "", ""
     for op in sent:
         if isinstance(op, TurnService) and op.node == plan.target:
-            service = STAYS.get(op.verb, "")
+            service = Effect(op.verb).lasting_state
         elif isinstance(op, SetAdmin):
-            admin = STAYS.get(op.states[-1][1], "")
+            admin = Effect(op.states[-1][1]).lasting_state
     return service or admin
 
 
@@ -62,22 +60,23 @@ def _remaining(changes: Iterable[PastChange], snapshot: Snapshot, stopped: Colle
         left = change.outcome in ("interrupted", "unknown") or change.run in stopped
         if left and change.who == operator():
             yield f"{change.what} of {since} is not finished ({change.outcome})"
-        if change.outcome != "done" or change.does not in (*STAYS, *ENDS) or change.target in seen:
+        state, ends_state = change.effect.lasting_state, change.effect.puts_back or change.effect is Effect.UNFREEZE
+        if change.outcome != "done" or not (state or ends_state) or change.target in seen:
             continue
         seen.add(change.target)
         hold = next((hold for hold in snapshot.holds if hold.target == change.target), None)
         ours = change.who == operator() and (hold is None or hold.owner == owner())
-        if ours and change.does in STAYS and _in_effect(change, snapshot):
+        if ours and state and _in_effect(change, snapshot):
             until = _until(change, hold, snapshot)
             ends = f", until {format_time(until, 'minutes', snapshot.at)}" if until else ""
-            yield f"{change.target} stays {STAYS[change.does]} since {since}{ends}"
+            yield f"{change.target} stays {state} since {since}{ends}"
 
 
 def _in_effect(change: PastChange, snapshot: Snapshot) -> bool:
     """Whether the change is still seen; if the state is unknown, it counts as changed."""
-    if change.does == "freeze":
+    if change.effect is Effect.FREEZE:
         return _until(change, None, snapshot) is not None
-    if change.does == "stop":
+    if change.effect is Effect.STOP:
         node = snapshot.node(change.target)
         return node is not None and node.service is not ServiceState.RUNNING
     server = snapshot.app_server(change.target)
@@ -85,7 +84,7 @@ def _in_effect(change: PastChange, snapshot: Snapshot) -> bool:
 
 
 def _until(change: PastChange, hold: Hold | None, snapshot: Snapshot) -> datetime | None:
-    if change.does != "freeze":
+    if change.effect is not Effect.FREEZE:
         return hold.until if hold else None
     member = snapshot.member(change.target)
     ends = (bar.until for bar in snapshot.bars if member and bar.address == member.address)

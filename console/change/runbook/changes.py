@@ -3,23 +3,16 @@
 from collections.abc import Iterator, Sequence
 
 from console.change.journal import Record, run_named
+from console.change.model.action import Reversal
 from console.change.model.plan import Plan
 from console.change.model.proof import Proof
 from console.change.nodes.operations import TurnService
-from console.change.planning.reversal import Reversal
+from console.change.planning.registry import action_named
 from console.change.runbook.format import StageTable
 from console.change.runbook.operator import Task
 from console.change.runbook.progress import Progress
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import ServiceState, Snapshot
-
-SAME = {"drain": "state", "maint": "state", "ready": "state", "add-server": "pools", "remove-server": "pools"} | {
-    "add-secondary": "set",
-    "remove-member": "set",
-    "stop": "service",
-    "start": "service",
-}
-"""Actions on the same property of a target: a rollback restores the state before the first of them."""
 
 
 class Left(Immutable, kw_only=True):
@@ -64,7 +57,9 @@ def rollbacks(progress: Progress, records: Sequence[Record]) -> Iterator[Left]:
         if run is None or run.ended in ("failed", "abandoned"):
             continue  # it never started, or was rolled back or closed
         if run.ended == "done":
-            first.setdefault((target, SAME.get(run.action, run.action)), (key, run.action, ""))
+            # A rollback restores the state before the first change of each aspect.
+            aspect = f"{action_named(run.action).tier} {run.effect.aspect or run.action}"
+            first.setdefault((target, aspect), (key, run.action, ""))
         else:
             first[target, f"run {id}"] = (key, run.action, id)
     for (target, _), (key, action, id) in reversed(first.items()):

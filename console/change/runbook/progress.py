@@ -11,9 +11,8 @@ import msgspec
 from console.change.journal import Journal, Record
 from console.change.journal.open_runs import FINAL_RUNBOOK_OUTCOMES
 from console.change.journal.process import alive
-from console.change.model.action import Value
+from console.change.model.action import Reversal, Value
 from console.change.model.plan import PlanError
-from console.change.planning.reversal import Reversal
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
 from console.cluster.base.times import format_time

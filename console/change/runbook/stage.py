@@ -11,7 +11,7 @@ from console.change.engine.run import Confirmation, Run
 from console.change.journal import run_named
 from console.change.model.events import Outcome
 from console.change.model.plan import Check, Plan, PlanError, refusals
-from console.change.planning.reversal import way_back
+from console.change.planning.planner import way_back
 from console.change.runbook import target as target_of
 from console.change.runbook.approval import approved
 from console.change.runbook.changes import touched

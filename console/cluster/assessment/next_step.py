@@ -11,7 +11,7 @@ def next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     """The action that fixes it, a runbook, or else what to do by hand; it names an operator who works on the target."""
     step = _next_step(finding, snapshot)
     held = next((hold for hold in snapshot.holds if hold.target == step.target), None)
-    if held is None or step.action not in ("start", "ready"):
+    if held is None or not step.action:
         return step
     return replace(step, says=f"{step.says} ({held.owner} works on it: {held.reason})")
 

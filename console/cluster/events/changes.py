@@ -22,10 +22,9 @@ from console.cluster.snapshot import (
     Snapshot,
     Tolerates,
 )
+from console.cluster.snapshot.activity import Activity, read_old_activity
 from console.cluster.text import count
 
-STOPS = ("Stop", "Restart", "Resize")
-"""The first words of the titles of plans that stop a node."""
 GONE = ("down", "unknown", "DOWN", "UNKNOWN")
 Thing = AppServer | Balancer | Member | Node
 
@@ -44,6 +43,8 @@ class Change(Immutable, kw_only=True):
     """Of a new Primary: seconds without one before, where that was seen."""
     by: str = ""
     """Of a planned stop: the action that stops the node, and who runs it."""
+    target: str = ""
+    """Of a run of another console: the node that it changes."""
 
 
 class ChangeTracker:
@@ -66,7 +67,10 @@ def changes(before: Snapshot | None, after: Snapshot) -> tuple[Change, ...]:
     if before is None:
         return ()
     found = _found(before, after)
-    return tuple(_planned(change, after.lease) for change in found) if after.lease else tuple(found)
+    if (lease := after.lease) is None:
+        return tuple(found)
+    activity = lease.activity or read_old_activity(lease.says, lambda name: after.node(name) or after.app_server(name))
+    return tuple(_planned(change, lease, activity) for change in found)
 
 
 def _found(before: Snapshot, after: Snapshot) -> Iterable[Change]:
@@ -91,13 +95,14 @@ def _stops(change: Change) -> bool:
     return change.after in GONE and (change.kind != "state" or change.before in SERVING)
 
 
-def _planned(change: Change, lease: Lease | None) -> Change:
+def _planned(change: Change, lease: Lease, activity: Activity) -> Change:
     """A stop is planned if the change that is running stops this node: `db2: stopped by resize (ann@bastion1)`."""
-    verb, *title = lease.says.partition(":")[0].split() if lease else [""]
+    if change.kind == "lease" and change.subject == lease.run:
+        return replace(change, target=activity.target)
     name = change.subject.rpartition("/")[2]
-    if lease is None or verb not in STOPS or name not in title or not _stops(change):
+    if not activity.effect.stops_service or name != activity.target or not _stops(change):
         return change
-    by = lease.owner if verb == "Stop" else f"{verb.lower()} ({lease.owner})"
+    by = f"{activity.action} ({lease.owner})" if activity.effect.is_temporary else lease.owner
     return replace(change, by=by, says=f"{name}: stopped by {by}")
 
 

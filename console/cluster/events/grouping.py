@@ -73,7 +73,7 @@ class EventLog:
             only_symptoms, fits = all(map(_follows, parts)), _fits(parts, change)
             if same is None and last == at and fits and (symptom or only_symptoms):
                 same = place
-            if _about(change) & {name for part in parts for name in _about(part)}:
+            if _about(change) in map(_about, parts):
                 near = age_s <= (SYMPTOMS_S if symptom else TOGETHER_S) or change.kind == "hold"
                 if near and fits and (symptom or not only_symptoms):
                     return place
@@ -90,11 +90,9 @@ def together(at: datetime, changes: "Iterable[Change]") -> "tuple[Change, ...]":
     return tuple(event for _, event in reversed(list(log)))
 
 
-def _about(change: "Change") -> set[str]:
-    """The names that a change is about; a run of another console names its target in its title."""
-    if change.kind == "lease":
-        return set(change.says.replace(":", " ").split()[1:])
-    return {change.subject.rpartition("/")[2]}
+def _about(change: "Change") -> str:
+    """The name that a change is about."""
+    return change.target or change.subject.rpartition("/")[2]
 
 
 def _fits(parts: "tuple[Change, ...]", change: "Change") -> bool:

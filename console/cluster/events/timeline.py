@@ -12,6 +12,7 @@ from console.cluster.events.grouping import summary
 from console.cluster.events.kinds import SERVING, SYMPTOMS
 from console.cluster.events.milestones import milestones, writes
 from console.cluster.events.timeline_entry import GONE, Entry, seen
+from console.cluster.snapshot.activity import Activity
 
 __all__ = ["APART_S", "Entry", "Incident", "incidents", "seen"]
 
@@ -21,8 +22,6 @@ SETTLES_S = 15.0
 """How long after the end of a change its effects are still seen."""
 OPEN_S = 600.0
 """The same, for a change without an end in the journal."""
-STOPS = ("stop", "restart", "resize")
-"""Actions that stop a node."""
 
 
 class Incident(Immutable, kw_only=True):
@@ -129,7 +128,7 @@ class _Work(msgspec.Struct):
     """A change of an operator: events of its target are its effects while it runs."""
 
     target: str
-    action: str
+    activity: Activity | None
     begin: datetime
     end: datetime
     entries: list[Entry] = msgspec.field(default_factory=list)
@@ -187,8 +186,8 @@ def _works(entries: Iterable[Entry]) -> dict[str, _Work]:
     works: dict[str, _Work] = {}
     for entry in entries:
         if entry.who:
-            action = entry.title.partition(" ")[0]
-            work = works.setdefault(_run(entry), _Work(entry.subject, action, entry.at, entry.at))
+            target = (entry.activity and entry.activity.target) or entry.subject
+            work = works.setdefault(_run(entry), _Work(target, entry.activity, entry.at, entry.at))
             over = entry.outcome not in ("", "interrupted")
             work.end = entry.at + timedelta(seconds=SETTLES_S if over else OPEN_S)
     return works
@@ -203,9 +202,10 @@ def _cause(works: Iterable[_Work], entry: Entry, failing: bool) -> _Work | None:
 
 
 def _planned(entry: Entry, work: _Work) -> Entry:
-    if work.action not in STOPS or not entry.gone or entry.about != work.target or entry.by:
+    activity = work.activity
+    if not (activity and activity.effect.stops_service) or not entry.gone or entry.about != work.target or entry.by:
         return entry
-    return replace(entry, by=work.action, says=f"{entry.about}: stopped by {work.action}")
+    return replace(entry, by=activity.action, says=f"{entry.about}: stopped by {activity.action}")
 
 
 def _failure(failures: list[list[Entry]], entry: Entry) -> list[Entry] | None:

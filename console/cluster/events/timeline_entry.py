@@ -4,6 +4,7 @@ from datetime import datetime
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.events.changes import Change
+from console.cluster.snapshot.activity import Activity
 
 GONE = {"health": ("down", "unknown"), "check": ("down", "unknown"), "state": ("DOWN", "UNKNOWN", "REMOVED")}
 """Kinds of change that report a loss, and their values for it."""
@@ -30,6 +31,7 @@ class Entry(Immutable, kw_only=True):
     run: str = ""
     title: str = ""
     """What was done: `drain app2`."""
+    activity: Activity | None = None
     why: str = ""
     """The operator's reason."""
     outcome: str = ""

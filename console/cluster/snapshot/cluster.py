@@ -6,6 +6,7 @@ from msgspec import field
 
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.base.times import format_clock, format_time
+from console.cluster.snapshot.activity import Activity
 from console.cluster.snapshot.node import Node
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer
 from console.cluster.snapshot.replica_set import Member, ReplicaSet, SpareMember
@@ -58,6 +59,8 @@ class Lease(Immutable, kw_only=True):
     run: str
     says: str
     """The change that is running, and its progress."""
+    activity: Activity | None = None
+    """As in the claim; None if an older console or plugin has not stored it."""
     reason: str
     fence: int
     """Incremented with each grant."""

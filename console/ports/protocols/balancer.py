@@ -6,7 +6,7 @@ from typing import Protocol, runtime_checkable
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin
 from console.cluster.views import BalancerView
-from console.ports.protocols.capability import capability
+from console.ports.protocols.declaration import capability
 
 
 @runtime_checkable

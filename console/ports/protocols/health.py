@@ -7,7 +7,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import ProbeFailure
 from console.cluster.views import HealthView
-from console.ports.protocols.capability import capability
+from console.ports.protocols.declaration import capability
 
 
 @runtime_checkable

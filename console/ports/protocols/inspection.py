@@ -4,7 +4,7 @@ from datetime import datetime
 from typing import Literal, Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
-from console.ports.protocols.capability import capability
+from console.ports.protocols.declaration import capability
 
 
 class RawDocument(Immutable, kw_only=True):

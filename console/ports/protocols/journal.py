@@ -5,7 +5,7 @@ from datetime import datetime
 from typing import Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
-from console.ports.protocols.capability import capability
+from console.ports.protocols.declaration import capability
 
 
 class NotKept(Exception):

@@ -6,8 +6,9 @@ from typing import Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Approval, Hold, SetChange
+from console.cluster.snapshot.activity import Activity
 from console.cluster.views import LeaseView
-from console.ports.protocols.capability import capability
+from console.ports.protocols.declaration import capability
 
 
 class Claim(Immutable, kw_only=True):
@@ -19,6 +20,8 @@ class Claim(Immutable, kw_only=True):
     rid: str
     """Unique to this request: it identifies the request after a lost answer."""
     says: str
+    activity: Activity | None = None
+    """To be returned in `Lease.activity` while this request holds the lease."""
     reason: str
     ttl_s: float
     takes_over: Sequence[str] = ()
@@ -44,6 +47,7 @@ class LeaseState(Immutable, kw_only=True):
     holder: Holder | None
     """None: released or expired."""
     left_s: float
+    activity: Activity | None = None
     before: Holder | None = None
     """The holder whose lease was taken over, because it had expired or its run had died."""
     last: Holder | None = None

@@ -5,7 +5,7 @@ from typing import Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.views import MemberConfig, MemberView, SpareView
-from console.ports.protocols.capability import capability
+from console.ports.protocols.declaration import capability
 
 
 @runtime_checkable

@@ -10,7 +10,7 @@ import pytest
 from console.change.engine.run import Confirmation, Run
 from console.change.model.events import Outcome
 from console.change.planning.plan_storage import decoded, encoded
-from console.change.planning.reversal import way_back
+from console.change.planning.planner import way_back
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
 from console.session import Session

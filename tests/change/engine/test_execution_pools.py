@@ -13,16 +13,12 @@ from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
 from console.session import Session
 from plugins.memory import World
+from tests.change.action_cases import Example, parametrize_examples, start_confirmed
 from tests.change.memory_session import memory_session
 
 YES = Confirmation("a test")
 EVERYWHERE = {(balancer, backend) for balancer in ("lb1", "lb2") for backend in ("app", "web")}
-CHANGES: list[tuple[str, str, dict[str, Any]]] = [
-    ("add-server", "app4", {"hold": 1}),
-    ("remove-server", "app2", {}),
-    ("set-weight", "app2", {"weight": 30}),
-]
-EACH = pytest.mark.parametrize(("action", "target", "given"), CHANGES, ids=[change[0] for change in CHANGES])
+EACH = parametrize_examples("app")
 
 
 async def finished(run: Run) -> Outcome:
@@ -92,36 +88,37 @@ async def test_a_weight_reaches_every_place(tmp_path: Path) -> None:
 
 @EACH
 async def test_when_the_second_balancer_refuses_everything_is_as_it_was(
-    tmp_path: Path, action: str, target: str, given: dict[str, Any]
+    tmp_path: Path, action: str, example: Example
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
+        plan = await example.prepare(session, action)
         before = copied(world)
         world.refuse("lb2")
-        run = await change(session, action, target, given)
+        run = start_confirmed(session, plan)
         assert await finished(run) is Outcome.FAILED
         assert last(run) == "lb2: Permission denied. Rolled back; no changes remain"
         assert picture(world) == before
 
 
 @EACH
-async def test_a_lost_answer_to_what_happened_is_done(
-    tmp_path: Path, action: str, target: str, given: dict[str, Any]
-) -> None:
+async def test_a_lost_answer_to_what_happened_is_done(tmp_path: Path, action: str, example: Example) -> None:
     async with memory_session(tmp_path) as (session, world):
+        plan = await example.prepare(session, action)
         world.lose_answers("lb2", applied=True)
-        run = await change(session, action, target, given)
+        run = start_confirmed(session, plan)
         assert await finished(run) is Outcome.DONE
         assert EventKind.UNKNOWN in [event.kind for event in run.events]
 
 
 @EACH
 async def test_a_lost_answer_to_what_never_happened_is_undone_everywhere(
-    tmp_path: Path, action: str, target: str, given: dict[str, Any]
+    tmp_path: Path, action: str, example: Example
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
+        plan = await example.prepare(session, action)
         before = copied(world)
         world.lose_answers("lb2", applied=False)
-        run = await change(session, action, target, given)
+        run = start_confirmed(session, plan)
         assert await finished(run) is Outcome.FAILED
         assert last(run).endswith("Rolled back; no changes remain")
         assert picture(world) == before

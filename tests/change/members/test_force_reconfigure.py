@@ -11,6 +11,7 @@ from console.change.planning.registry import ACTIONS, action_named
 from console.cluster.analysis.whatif import Grade
 from console.cluster.merging.observation_store import judged
 from console.cluster.snapshot import Health, MemberState, PeerView, Snapshot
+from tests.change.action_cases import ActionCase, Example
 from tests.change.refusals import refusal, warned
 from tests.cluster.pictures import calm, primary_lost, with_member
 
@@ -129,3 +130,10 @@ def test_no_other_action_uses_force(action: Any) -> None:
         for step in steps:
             assert not isinstance(step.op, ForceReconfigure)
             assert not isinstance(step.undo, ForceReconfigure)
+
+
+CASE = ActionCase(
+    examples=(Example("db3", stopped=("db2", "db1")),),
+    kills=(),
+    why_not_killed="the other cases need the majority that it requires to be lost",
+)

@@ -12,6 +12,7 @@ from console.change.nodes.proofs import Rejoined
 from console.change.planning.registry import action_named
 from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Admin, Health, MemberState, ReplicaSet, ServiceState, Snapshot
+from tests.change.action_cases import ActionCase, Example
 from tests.change.refusals import refusal, warned
 from tests.cluster.pictures import (
     calm,
@@ -23,6 +24,7 @@ from tests.cluster.pictures import (
     with_spare,
     with_spares,
 )
+from tests.faults.killed_actions import Case, any_of, list_stopped, runs
 
 DOWN: dict[str, Any] = {"health": Health.DOWN, "reason": "connection refused"}
 
@@ -144,3 +146,13 @@ def test_an_interrupted_start_is_resumed_when_the_service_runs_already() -> None
     still = action_named("start").resume_checks
     assert still
     assert all(check.ok for check in still(calm(), plan(stopped("db2"), "db2")))
+
+
+CASE = ActionCase(
+    examples=(
+        Example("app1", reverse="stop app1", stopped=("app1",)),
+        Example("db2", reverse="stop db2", stopped=("db2",)),
+        Example("db1", reverse="stop db1", stopped=("db1",)),
+    ),
+    kills=(Case("start", "start", lambda snapshot, chance: any_of(list_stopped(snapshot), chance), runs),),
+)

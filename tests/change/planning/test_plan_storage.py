@@ -12,24 +12,16 @@ from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 import pytest
 import rfc8785
 
-from console.change.engine.run import Confirmation
 from console.change.model.operation import Op, Wait
 from console.change.model.plan import Plan, Step
 from console.change.model.proof import Proof
 from console.change.planning.plan_storage import ATTRIBUTES, NotStored, decoded, encoded, list_tagged
 from console.change.planning.registry import ACTIONS
+from tests.change.action_cases import Example, parametrize_examples
 from tests.change.memory_session import memory_session
-from tests.change.planning.test_prediction import PLANS
 from tests.cluster.pictures import calm
 
 OPS, PROOFS = list_tagged(Op), list_tagged(Proof)
-EXAMPLES = [
-    *PLANS,
-    ("ready", "app1", {}),
-    ("freeze", "db2", {}),
-    ("unfreeze", "db2", {}),
-    ("force-reconfigure", "db3", {}),
-]
 
 
 def example(kind: Any, of_class: type[Any]) -> Any:
@@ -81,26 +73,14 @@ def test_every_proof_comes_back_as_it_was(name: str) -> None:
     assert through_the_journal(plan) == plan
 
 
-@pytest.mark.parametrize("action", [action.name for action in ACTIONS])
-async def test_every_action_comes_back_with_the_hash_that_was_confirmed(tmp_path: Path, action: str) -> None:
-    examples = [(target, options) for name, target, options in EXAMPLES if name == action]
-    assert examples, f"add {action} to PLANS in test_prediction.py"
-    steps = 0
+@parametrize_examples()
+async def test_every_action_comes_back_with_the_hash_that_was_confirmed(
+    tmp_path: Path, action: str, example: Example
+) -> None:
     async with memory_session(tmp_path) as (session, _):
-        for target, options in examples:
-            if action == "start":
-                await session.reach.service(target).turn("stop")
-            if action == "ready":
-                await session.start(session.plan("drain", target), Confirmation("a test")).finished()
-            if action == "force-reconfigure":
-                for member in ("db2", "db1"):
-                    await session.reach.service(member).turn("stop")
-            await session.look(target)
-            plan = session.plan(action, target, options)
-            steps += len(plan.steps)
-            assert through_the_journal(plan) == plan
-            assert through_the_journal(plan).hash == plan.hash
-    assert steps
+        plan = await example.prepare(session, action)
+    assert through_the_journal(plan) == plan
+    assert through_the_journal(plan).hash == plan.hash
 
 
 def test_a_step_of_another_version_is_told_by_its_name() -> None:

@@ -8,6 +8,7 @@ import pytest
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import action_named
+from console.change.pools.abilities import check_capabilities
 from console.change.pools.join_proofs import Gone, Passes, ServesWell, Stands
 from console.change.pools.operations import AddServers, DeleteServers, SetAdmin, SetWeights
 from console.change.pools.proofs import WeightIs
@@ -29,7 +30,8 @@ PLACES = [("lb1", "app"), ("lb1", "web"), ("lb2", "app"), ("lb2", "web")]
 def plan(snapshot: Snapshot, action: str, target: str = "app2", **given: Any) -> Plan:
     named = action_named(action)
     parameters = {name.replace("_", "-"): value for name, value in given.items()}
-    return named.plan(snapshot, target, named.values(parameters))
+    made = named.plan(snapshot, target, named.values(parameters))
+    return replace(made, checks=(*made.checks, *check_capabilities(snapshot, made, named.capabilities)))
 
 
 def added(snapshot: Snapshot | None = None, target: str = "app4", **given: Any) -> Plan:

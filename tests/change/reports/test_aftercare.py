@@ -9,7 +9,7 @@ import pytest
 from console.change.engine.run import Confirmation
 from console.change.model.action import Value
 from console.change.model.plan import Plan
-from console.change.planning.reversal import way_back
+from console.change.planning.planner import way_back
 from console.change.reports.aftercare import Aftercare, AftercareResult, Before, aftercare
 from console.cluster.analysis.whatif import impact
 from console.cluster.history.samples import Sample

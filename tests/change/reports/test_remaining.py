@@ -11,6 +11,7 @@ from console.change.engine.cluster_lock import owner
 from console.change.engine.run import Confirmation
 from console.change.journal import PastChange, operator
 from console.change.model.events import Outcome
+from console.change.planning.registry import action_named
 from console.change.reports.remaining import UNTIL, left_by, remaining
 from console.cluster.snapshot import Admin, Hold, ServiceState, Snapshot
 from console.cluster.snapshot.cluster import Bar
@@ -23,7 +24,9 @@ HOLD = Hold(target="app2", admin=Admin.DRAIN, owner=owner(), reason="kernel", si
 def past(does: str, target: str, minutes: int = 42, **changes: Any) -> PastChange:
     about: dict[str, Any] = {"who": operator(), "why": "kernel", "outcome": "done", "run": "1a"} | changes
     at = AT - timedelta(minutes=minutes)
-    return PastChange(at=at, does=does, target=target, cluster=calm().cluster, **about)
+    return PastChange(
+        at=at, does=does, effect=action_named(does).effect, target=target, cluster=calm().cluster, **about
+    )
 
 
 @pytest.mark.parametrize(

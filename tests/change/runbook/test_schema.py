@@ -42,7 +42,7 @@ each = "each app server"
 
 
 def test_the_stored_schema_is_up_to_date() -> None:
-    assert (FOLDER / FILE).read_bytes() == encoded(), "`watchkeeper runbook schema` prints the new one"
+    assert (FOLDER / FILE).read_bytes() == encoded(), "run `make documents`"
 
 
 def test_it_is_a_valid_schema() -> None:

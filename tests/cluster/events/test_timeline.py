@@ -4,6 +4,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from console.cluster.events.timeline import APART_S, Entry, incidents
+from console.cluster.snapshot.activity import Activity, Effect
 
 AT = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
 
@@ -98,7 +99,7 @@ def test_a_node_that_an_operator_started_again_has_recovered() -> None:
 
 def change(seconds: float, after: str, *, target: str = "db2", action: str = "resize", outcome: str = "done") -> Entry:
     about = {"run": "a1", "who": "ann", "title": f"{action} {target}", "why": "memory", "outcome": outcome}
-    return entry(seconds, "action", target, after, "action", **about)
+    return entry(seconds, "action", target, after, "action", activity=Activity(action, target, Effect(action)), **about)
 
 
 def test_a_failure_is_one_incident_until_it_is_over() -> None:

@@ -155,7 +155,7 @@ def test_the_next_step_takes_the_failing_server_out(sticky: bool, action: str) -
     ],
 )
 def test_a_failing_or_saturated_server_is_no_replacement(snapshot: Snapshot, refused: bool, grade: Grade) -> None:
-    plan = drain.plan(snapshot, "app1", drain.ACTION.values({}))
+    plan = drain.ACTION.plan(snapshot, "app1", drain.ACTION.values({}))
     assert (bool(plan.refusals), plan.impact.grade) == (refused, grade)
 
 

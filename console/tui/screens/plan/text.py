@@ -20,9 +20,6 @@ ROOMY = 65
 """From this width the column titles are written in full."""
 FIGURES = ("", "app servers serving", "capacity", "votes up", "writes possible")
 
-TEMPORARY = ("resize", "restart")
-"""These put the node back into service: their impact ends with them."""
-
 
 def plan_lines(plan: Plan, width: int, command: str, *, incomplete: bool = False) -> list[Content]:
     """The page to read before confirming the plan; `incomplete`: without steps, it needs a new value."""
@@ -48,14 +45,14 @@ def leaves(plan: Plan) -> str:
     grade = plan.impact.grade
     if grade is Grade.SAFE:
         return ""
-    if plan.action in TEMPORARY:
+    if plan.effect.is_temporary:
         return f"While this runs, the cluster is {grade}."
     return f"This change leaves the cluster {grade}."
 
 
 def plan_page(plan: Plan, width: int) -> list[Content]:
     """Impact, notes, checks and steps."""
-    moment = "during" if plan.action in TEMPORARY else "after"
+    moment = "during" if plan.effect.is_temporary else "after"
     result, *numbers = impact_lines(plan.impact, present_result(plan), width, moment)
     return [result, *draw_rows(present_notes(plan), width), *numbers, *draw_sections(present_plan(plan), width)]
 

@@ -1,0 +1,91 @@
+"""What a change does to its target, as the lease and the journal store it for readers that do not have its plan."""
+
+from collections.abc import Callable
+from enum import StrEnum
+
+from console.cluster.base.immutable import Immutable
+
+
+class Effect(StrEnum):
+    """What an action does to its target; several actions can have the same effect. The values are stored."""
+
+    DRAIN = "drain"
+    MAINT = "maint"
+    READY = "ready"
+    ADD = "add"
+    REMOVE = "remove"
+    STOP = "stop"
+    START = "start"
+    RESTART = "restart"
+    RESIZE = "resize"
+    """A restart only if the change needs one."""
+    FREEZE = "freeze"
+    UNFREEZE = "unfreeze"
+    OTHER = "other"
+    """The target stays in service, as with a new weight."""
+
+    @property
+    def is_temporary(self) -> bool:
+        """The target is out of service only while the plan runs."""
+        return self in (Effect.RESTART, Effect.RESIZE)
+
+    @property
+    def takes_out(self) -> bool:
+        """The target is out of service afterwards."""
+        return self in (Effect.DRAIN, Effect.MAINT, Effect.STOP, Effect.REMOVE)
+
+    @property
+    def puts_back(self) -> bool:
+        """It returns a target that was taken out of service."""
+        return self in (Effect.READY, Effect.START)
+
+    @property
+    def stops_service(self) -> bool:
+        """The loss of the target is planned."""
+        return self is Effect.STOP or self.is_temporary
+
+    @property
+    def lasting_state(self) -> str:
+        """The state of the target until the operator ends it, as text; empty if there is none."""
+        return _LASTING_STATES.get(self, "")
+
+    @property
+    def aspect(self) -> str:
+        """What it sets; of two changes of the same aspect, the later one replaces the earlier one."""
+        return next((aspect for aspect, effects in _ASPECTS.items() if self in effects), "")
+
+
+_LASTING_STATES = {
+    Effect.DRAIN: "drained",
+    Effect.MAINT: "in maintenance",
+    Effect.STOP: "stopped",
+    Effect.FREEZE: "frozen",
+}
+_ASPECTS = {
+    "state": (Effect.DRAIN, Effect.MAINT, Effect.READY),
+    "membership": (Effect.ADD, Effect.REMOVE),
+    "service": (Effect.STOP, Effect.START),
+}
+_EFFECTS = {effect.value: effect for effect in Effect}
+
+
+class Activity(Immutable):
+    """The action of a running change, with its target and effect."""
+
+    action: str
+    target: str
+    effect: Effect
+
+
+def read_effect(stored: object, action: object = "") -> Effect:
+    """A stored effect; OTHER if this version does not know it.
+
+    Fallback for version 0.1.0, which stored none: the names of its actions begin with their effects.
+    """
+    return _EFFECTS.get(str(stored or action).partition("-")[0], Effect.OTHER)
+
+
+def read_old_activity(lease_text: str, find_node: Callable[[str], object]) -> Activity:
+    """The same fallback for a lease of version 0.1.0, whose text begins with a title such as `Restart db2: `."""
+    verb, *rest = lease_text.partition(":")[0].split() or [""]
+    return Activity(verb.lower(), next(filter(find_node, rest), ""), read_effect(None, verb.lower()))

@@ -1,0 +1,96 @@
+"""Finds the `CASE` in each action's own test file, for the prediction, storage, rollback and kill tests."""
+
+import asyncio
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from importlib import import_module
+from pathlib import Path
+
+import pytest
+
+from console.change.engine.run import Confirmation, Run
+from console.change.model.action import Value
+from console.change.model.events import Outcome
+from console.change.model.plan import Plan
+from console.change.planning.registry import ACTIONS
+from console.cluster.snapshot import Snapshot
+from console.session import Session
+from tests.faults.killed_actions import Case
+
+
+@dataclass(frozen=True)
+class Example:
+    """One use of an action on the cluster in memory."""
+
+    target: str
+    parameters: Mapping[str, Value] = field(default_factory=dict)
+    reverse: str | None = None
+    """The command that reverses it."""
+    after: str = ""
+    """An action that runs on the target first."""
+    stopped: tuple[str, ...] = ()
+    """Nodes whose services are stopped first."""
+
+    async def prepare(self, session: Session, action: str) -> Plan:
+        """Bring the cluster into the state before the action; return its plan."""
+        for node in self.stopped:
+            await session.reach.service(node).turn("stop")
+        while (await read_all(session)).replica_set.primary is None and len(self.stopped) == 1:  # noqa: ASYNC110
+            await asyncio.sleep(0.05)  # the election
+        if self.after:
+            await complete(session, session.plan(self.after, self.target))
+        plan = session.plan(action, self.target, self.parameters)
+        assert plan.steps, "an example must change something"
+        return plan
+
+
+@dataclass(frozen=True)
+class ActionCase:
+    """What the tests of all actions need to know about one."""
+
+    examples: tuple[Example, ...]
+    kills: tuple[Case, ...]
+    """How `make kill` runs it on the lab."""
+    why_not_killed: str = ""
+
+
+def load_case(action: str) -> ActionCase | None:
+    """The case in `tests/change/FOLDER/test_ACTION.py`."""
+    paths = Path(__file__).parent.glob(f"*/test_{action.replace('-', '_')}.py")
+    modules = (import_module(f"tests.change.{path.parent.name}.{path.stem}") for path in paths)
+    return next((module.CASE for module in modules if hasattr(module, "CASE")), None)
+
+
+def list_kills() -> list[Case]:
+    """The kill cases of all actions."""
+    return [kill for action in ACTIONS if (case := load_case(action.name)) for kill in case.kills]
+
+
+def parametrize_examples(tier: str = "") -> pytest.MarkDecorator:
+    """Run a test with `action` and `example` for all actions, or for those of one tier."""
+    examples = [
+        pytest.param(action.name, example, id=" ".join((action.name, example.target, *example.parameters)))
+        for action in ACTIONS
+        if tier in ("", action.tier) and (case := load_case(action.name))
+        for example in case.examples
+    ]
+    return pytest.mark.parametrize(("action", "example"), examples)
+
+
+async def read_all(session: Session) -> Snapshot:
+    """A new snapshot with all services and sizes."""
+    return await session.look(*(node.name for node in session.file.table.nodes))
+
+
+def start_confirmed(session: Session, plan: Plan) -> Run:
+    """Start a plan with whatever confirmation it needs."""
+    without_lease = session.snapshot.replica_set.primary is None
+    typed = session.cluster if without_lease else plan.confirm_words
+    return session.start(plan, Confirmation("a test", words=typed, again=True, without_lease=without_lease))
+
+
+async def complete(session: Session, plan: Plan) -> Snapshot:
+    """Run a plan, which must succeed; return the snapshot afterwards."""
+    run = start_confirmed(session, plan)
+    assert await run.finished() is Outcome.DONE, run.events[-1].says
+    return await read_all(session)

@@ -1,0 +1,10 @@
+"""The case of `drain` for the tests of all actions."""
+
+from console.cluster.snapshot import Admin
+from tests.change.action_cases import ActionCase, Example
+from tests.faults.killed_actions import in_pools
+
+CASE = ActionCase(
+    examples=(Example("app1", reverse="ready app1"),),
+    kills=(in_pools(Admin.DRAIN),),
+)

@@ -1,0 +1,26 @@
+"""The case of `set-weight` for the tests of all actions."""
+
+from random import Random
+
+from console.cluster.snapshot import Admin, Snapshot
+from tests.change.action_cases import ActionCase, Example
+from tests.faults.killed_actions import Asked, Case, any_of, servers
+
+
+def choose_weight(snapshot: Snapshot, chance: Random) -> Asked | None:
+    """A weight that differs from the current one."""
+    if (found := any_of(servers(snapshot, Admin.READY), chance)) is None:
+        return None
+    server = snapshot.app_server(found[0])
+    usual = server is not None and {pool.weight for pool in server.pools} == {100}
+    return found[0], {"weight": "60" if usual else "100"}
+
+
+CASE = ActionCase(
+    examples=(Example("app2", {"weight": 30}, "set-weight app2 --weight 100"),),
+    kills=(
+        Case(
+            "set-weight", "set-weight", choose_weight, lambda now, asked: now.weights(asked[0]) == {asked[1]["weight"]}
+        ),
+    ),
+)

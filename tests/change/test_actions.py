@@ -1,0 +1,128 @@
+"""What each action declares about itself is what it does."""
+
+import gc
+from contextlib import aclosing
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from msgspec.structs import replace
+
+from console.change.model.action import Action
+from console.change.model.events import Outcome
+from console.change.model.operation import Op, Wait
+from console.change.nodes.operations import TurnService
+from console.change.planning.planner import make_plan, way_back
+from console.change.planning.registry import ACTIONS, action_named
+from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.activity import Activity, Effect
+from console.ports.instances import PluginInstances
+from console.ports.protocols import Refused
+from console.ports.protocols.declaration import CAPABILITIES
+from tests.change.action_cases import Example, complete, load_case, parametrize_examples, read_all, start_confirmed
+from tests.change.memory_session import memory_session
+from tests.faults.state import things_of
+
+
+def is_in_service(snapshot: Snapshot, name: str) -> bool:
+    server, member = snapshot.app_server(name), snapshot.member(name)
+    return bool((server and server.serving) or (member and member.configured and member.up))
+
+
+def hide_methods(plugin: object, protocol: type) -> SimpleNamespace:
+    names = (name for name in dir(plugin) if not name.startswith("_") and not hasattr(protocol, name))
+    return SimpleNamespace(**{name: getattr(plugin, name) for name in names})
+
+
+@pytest.mark.parametrize("action", ACTIONS, ids=lambda action: action.name)
+def test_every_action_has_a_case(action: Action) -> None:
+    case = load_case(action.name)
+    assert case, f"define CASE in tests/change/FOLDER/test_{action.name.replace('-', '_')}.py"
+    assert case.examples
+    assert {kill.action for kill in case.kills} == (set() if case.why_not_killed else {action.name})
+
+
+@parametrize_examples()
+async def test_effect_and_reverse_are_as_declared(tmp_path: Path, action: str, example: Example) -> None:
+    effect, target = action_named(action).effect, example.target
+    async with memory_session(tmp_path) as (session, _):
+        plan = await example.prepare(session, action)
+        reverse = way_back(plan, session.snapshot)
+        assert (reverse and str(reverse)) == example.reverse
+        assert effect.stops_service == any(step.op == TurnService(target, "stop") for step in plan.steps)
+        assert effect.takes_out != is_in_service(await complete(session, plan), target)
+        assert session.journal
+        records = [record for record in session.journal.records() if record.plan_hash == plan.hash]
+        assert {record.body["event.effect"] for record in records} == {effect}
+
+
+@parametrize_examples()
+async def test_a_refusal_of_the_last_operation_rolls_back(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, action: str, example: Example
+) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        plan = await example.prepare(session, action)
+        before = things_of(session.snapshot)
+        *earlier, last = (step for step in plan.steps if not isinstance(step.op, Wait))
+        apply, to_refuse = type(last.op).apply, [last.op]
+
+        async def refuse_once(operation: Op, plugins: PluginInstances) -> None:
+            if operation in to_refuse:
+                to_refuse.clear()
+                raise Refused("not now")
+            await apply(operation, plugins)
+
+        monkeypatch.setattr(type(last.op), "apply", refuse_once)
+        run = start_confirmed(session, plan)
+        expected = Outcome.FAILED if all(step.undo for step in earlier) else Outcome.UNKNOWN
+        assert await run.finished() is expected, run.events[-1].says
+        assert things_of(await read_all(session)) == before
+
+
+@parametrize_examples()
+async def test_a_plugin_without_a_declared_capability_refuses_the_plan(
+    tmp_path: Path, action: str, example: Example
+) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        assert not (await example.prepare(session, action)).refusals
+        for protocol in action_named(action).capabilities:
+            plugins = replace(
+                session.reach,
+                replica_set=hide_methods(session.reach.replica_set, protocol),
+                balancers={name: hide_methods(port, protocol) for name, port in session.reach.balancers.items()},
+            )
+            [refusal] = make_plan(plugins, session.snapshot, action, example.target, example.parameters).refusals
+            assert refusal.value.startswith(f"Cannot {CAPABILITIES[protocol].task} on ")
+
+
+@parametrize_examples("app")
+async def test_a_backend_without_a_declared_capability_refuses_the_plan(
+    tmp_path: Path, action: str, example: Example
+) -> None:
+    unsupported = {CAPABILITIES[protocol].name: "too old" for protocol in action_named(action).capabilities}
+    async with memory_session(tmp_path) as (session, _):
+        await example.prepare(session, action)
+        first, second = session.snapshot.balancers
+        second = replace(second, pools=(replace(second.pools[0], unsupported=unsupported), *second.pools[1:]))
+        plan = session.plan_in(
+            replace(session.snapshot, balancers=(first, second)), action, example.target, example.parameters
+        )
+    assert [check.value for check in plan.refusals] == list(unsupported.values())
+
+
+async def test_the_lease_names_action_target_and_effect(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        run = start_confirmed(session, session.plan("remove-server", "app2"))
+        async with aclosing(run.follow()) as events:
+            await anext(events)
+        assert session.lease_store
+        lease = (await session.lease_store.look()).lease
+        assert lease
+        assert lease.activity == Activity("remove-server", "app2", Effect.REMOVE)
+
+
+def test_an_incomplete_operation_cannot_be_defined() -> None:
+    methods = {"apply": Wait.apply, "command": Wait.command}
+    with pytest.raises(TypeError, match="Typo must define causes_election, predict"):
+        type("Typo", (Op,), {**methods, "causes_elections": True})
+    gc.collect()  # until then, the rejected class counts as a subclass

@@ -1,0 +1,71 @@
+"""Leases, records and plans of the releases have no effect, and their consoles share a cluster with this one."""
+
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from console.change.planning.plan_storage import decoded
+from console.change.planning.registry import action_named
+from console.cluster.events.changes import changes
+from console.cluster.snapshot import Health, Lease
+from console.cluster.snapshot.activity import Activity, Effect, read_effect
+from plugins.mongodb.lease_documents import state_of
+from tests.cluster.pictures import calm, with_member
+from tests.compat.test_stored_data import stored
+
+RELEASED_ACTIONS = (
+    "drain ready maint add-server remove-server set-weight step-down add-secondary remove-member set-priority freeze "
+    "unfreeze start restart stop resize force-reconfigure"
+)
+
+
+@pytest.mark.parametrize("action", RELEASED_ACTIONS.split())
+def test_the_fallback_finds_the_effect_of_each_released_action(action: str) -> None:
+    assert read_effect(None, action) is action_named(action).effect
+
+
+def test_a_stored_effect_counts_even_if_it_is_unknown() -> None:
+    assert read_effect("restart", "stop-and-patch") is Effect.RESTART
+    assert read_effect("teleport", "stop") is Effect.OTHER
+
+
+def test_released_plans_get_their_effects(user: Path) -> None:
+    plans = [decoded(record["detail"]["plan"]) for record in stored(user) if record["event.kind"] == "plan.confirmed"]
+    assert plans
+    assert [plan.effect for plan in plans] == [action_named(plan.action).effect for plan in plans]
+
+
+@pytest.mark.parametrize(
+    ("text", "activity", "cause"),
+    [
+        ("Stop db2: stop the service of db2", None, "ann"),
+        ("Restart db2", None, "restart (ann)"),
+        ("Resize db2 to 8 GiB: stop the service of db2", None, "resize (ann)"),
+        ("Freeze db2 for 5 s", None, ""),
+        ("", None, ""),
+        ("Any title", Activity("patch", "db2", Effect.RESTART), "patch (ann)"),
+        ("Stop db2", Activity("patch", "db3", Effect.RESTART), ""),
+        ("Stop db2 from voting", Activity("mute", "db2", Effect.OTHER), ""),
+    ],
+)
+def test_the_title_of_a_lease_counts_only_without_an_activity(text: str, activity: Activity | None, cause: str) -> None:
+    lease = Lease(owner="ann", run="1a", says=text, activity=activity, reason="", left_s=9, fence=1)
+    after = replace(with_member(calm(), "db2", health=Health.DOWN), lease=lease)
+    assert [change.by for change in changes(calm(), after) if change.kind == "health"] == [cause]
+
+
+def test_the_activity_that_an_old_console_leaves_in_the_lease_is_ignored() -> None:
+    activity = {"action": "stop", "target": "db2", "effect": "stop", "rid": "first"}
+    assert state_of({"rid": "first", "activity": activity}).activity == Activity("stop", "db2", Effect.STOP)
+    assert state_of({"rid": "second", "activity": activity}).activity is None
+    assert state_of({"rid": "second"}).activity is None
+
+
+@pytest.mark.parametrize(
+    ("text", "activity"),
+    [("Step down db1 in favour of db3: ask", None), ("Any", Activity("step-down", "db1", Effect.OTHER))],
+)
+def test_the_event_of_a_lease_has_its_target(text: str, activity: Activity | None) -> None:
+    lease = Lease(owner="ann", run="1a", says=text, activity=activity, reason="", left_s=9, fence=1)
+    assert [change.target for change in changes(calm(), replace(calm(), lease=lease))] == ["db1"]
