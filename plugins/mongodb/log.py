@@ -1,12 +1,14 @@
 """The structured log of mongod (since 4.4): one JSON document a line."""
 
-from collections.abc import Iterator, Mapping
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any
 
 import msgspec
 
-from console.api import Level, LogRecord
+from console.api import MALFORMED, Level, LogRecord, Rollback
 
 LEVELS: Mapping[str, Level] = {"F": "fatal", "E": "error", "W": "warning", "I": "info"}
 """By MongoDB's severity; all others, D and D1 to D5, are for debugging."""
@@ -41,6 +43,7 @@ MOST = 6
 """Attributes shown of one record."""
 LONGEST = 120
 """Characters shown of one value."""
+ROLLBACK_SUMMARY = '"id":21612,'
 
 
 class _Time(msgspec.Struct):
@@ -97,3 +100,23 @@ def _value(name: str, value: Any) -> str:
             verb, on = next(iter(members.items()))
             return f"{verb} {on}" if isinstance(on, str) else str(verb)
     return ""
+
+
+def logged_rollback(lines: Sequence[str]) -> Rollback | None:
+    """The latest rollback in these lines, if any."""
+    for line in reversed(lines):
+        if ROLLBACK_SUMMARY in line:
+            with suppress(*MALFORMED):
+                return _parse_rollback(line)
+    return None
+
+
+def _parse_rollback(line: str) -> Rollback:
+    record = json.loads(line)
+    summary = record["attr"]
+    return Rollback(
+        at=datetime.fromisoformat(record["t"]["$date"]).astimezone(UTC),
+        writes=sum(map(int, summary["rollbackCommandCounts"].values())),
+        collections=tuple(map(str, summary["affectedNamespaces"])),
+        directory=str(summary.get("rollbackDataFileDirectory", "")),
+    )

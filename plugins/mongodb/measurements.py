@@ -11,9 +11,9 @@ from console.api import Connections, MemberState, Rollback
 from .client import Client
 from .configuration import Document
 from .documents import oplog_full_s, oplog_window_s, writable, write_concern
+from .log import logged_rollback
 from .measuring import URGENT_S, Measurement, Results
 from .peers import peers
-from .rollback import logged_rollback
 
 Read = Callable[[Client, Results], Awaitable[None]]
 

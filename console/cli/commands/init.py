@@ -1,6 +1,8 @@
 """The command `init`: writes a cluster file from load balancer configurations and a MongoDB URI."""
 
+import itertools
 import os
+import re
 import shlex
 import sys
 from collections.abc import Callable, Sequence
@@ -12,7 +14,6 @@ from urllib.parse import urlsplit
 import click
 
 from console.cli.commands.configuration_sources import SHELL, ConfigurationSource, Read, joined_sources, read_sources
-from console.cli.commands.init_secrets import store_token
 from console.cli.commands.status import waited
 from console.cli.common.echo import echo
 from console.cli.common.settings import Mistake, settings, shared
@@ -27,6 +28,7 @@ T = TypeVar("T")
 FILE = "[NAME=]FILE|[NAME=]ssh://[USER@]HOST[:PORT]/FILE"
 WRITE_PROBE_QUESTION = "Test writes regularly, with one small document in the database `watchkeeper`"
 TOKEN_PLUGINS = {"/api/v1/app/health-check": "passwork"}
+VARIABLE = re.compile(r"\$\{?(\w+)\}?")
 
 
 @click.command()
@@ -234,3 +236,30 @@ def _write(path: Path, template: InitTemplate, force: bool) -> None:
             file.write(text)
     except OSError as error:
         raise Mistake(f"Cannot write {path}: {error.strerror}") from None
+
+
+def store_token(token: str, number: int, folder: Path, cluster: str) -> dict[str, str]:
+    """The reference to a token: a file that only its owner can read, or else an environment variable."""
+    if variable := VARIABLE.fullmatch(token):
+        name, reason = variable[1], "the load balancer reads it from its environment"
+    else:
+        try:
+            path = _write_secret(token.encode(), folder, cluster)
+        except OSError as error:
+            name, reason = f"WK_HEALTH_TOKEN_{number}", f"cannot write to {folder}: {error.strerror}"
+        else:
+            echo(f"wrote {path}: the token of the health check", err=True)
+            return {"file": str(path)}
+    echo(f"to do: export {name} with the token of the health check ({reason})", err=True)
+    return {"env": name}
+
+
+def _write_secret(token: bytes, folder: Path, cluster: str) -> Path:
+    """A file with another token is kept: another cluster file may refer to it. Raises OSError."""
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    paths = (folder / f"{cluster}-health-{number}.token" for number in itertools.count(1))
+    path = next(path for path in paths if not path.exists() or path.read_bytes() == token)
+    if not path.exists():
+        with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
+            file.write(token)
+    return path

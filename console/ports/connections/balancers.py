@@ -28,15 +28,12 @@ UNREACHED_FIX = (
 def servers_and_balancers(trial: Trial, file: ClusterFile, reach: PluginInstances) -> list[Tries]:
     """One test for each server, load balancer and copy."""
     apps, views = Nodes(file.layout.role("app")), list[BalancerView]()
+    servers, copies = [node for node in apps if not node.spare], reach.copies.items()
     return [
-        *(_server(trial, reach.check(node.name), node) for node in file.layout.role("app") if not node.spare),
+        *(trial.tried(node.name, "health", partial(_well, reach.check(node.name), node)) for node in servers),
         *(_balancer(trial, name, port, apps, views) for name, port in reach.balancers.items()),
-        *(_copy(trial, name, port) for name, port in reach.copies.items()),
+        *(trial.tried(f"journal copy {name}", "answers", partial(_readable, port)) for name, port in copies),
     ]
-
-
-async def _server(trial: Trial, health: HealthCheck | None, node: NodeLine) -> None:
-    await trial.tried(node.name, "health", partial(_well, health, node))
 
 
 async def _well(health: HealthCheck | None, node: NodeLine) -> str:
@@ -106,10 +103,6 @@ async def _match(view: BalancerView, nodes: Nodes) -> str:
         )
     away = sorted(name for name, node in known.items() if not found.entries[name] and not node.spare)
     return "every server matches a node" + (f"; in no pool: {', '.join(away)}" if away else "")
-
-
-async def _copy(trial: Trial, name: str, port: JournalCopy) -> None:
-    await trial.tried(f"journal copy {name}", "answers", partial(_readable, port))
 
 
 async def _readable(port: JournalCopy) -> str:

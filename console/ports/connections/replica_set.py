@@ -22,7 +22,7 @@ def replica_set(trial: Trial, file: ClusterFile, reach: PluginInstances) -> list
         return []
     nodes = Nodes(file.layout.role("member"))
     keeps = [reach.replica_set] if isinstance(reach.replica_set, KeepsLease) and file.table.safety.lease else []
-    return [_set(trial, reach.replica_set, nodes), *(_lease(trial, port) for port in keeps)]
+    return [_set(trial, reach.replica_set, nodes), *(trial.tried(SET, "lease", partial(_kept, port)) for port in keeps)]
 
 
 async def _set(trial: Trial, port: ReplicaSetPort, nodes: Nodes) -> None:
@@ -85,10 +85,6 @@ async def _right(right: Right) -> str:
     if not right.granted:
         raise Failed(right.says, right.mend)
     return right.says
-
-
-async def _lease(trial: Trial, port: KeepsLease) -> None:
-    await trial.tried(SET, "lease", partial(_kept, port))
 
 
 async def _kept(port: KeepsLease) -> str:

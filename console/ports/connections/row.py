@@ -80,7 +80,7 @@ class Skipped(Exception):
 
 Attempt = Callable[[], Awaitable[str]]
 """Returns the text of a success. Raises Failed or Skipped."""
-Tries = Coroutine[Any, Any, None]
+Tries = Coroutine[Any, Any, object]
 """All tests of one row subject; never raises."""
 
 
