@@ -6,6 +6,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from unittest.mock import patch
 
+import click
 import pytest
 from msgspec.structs import replace
 
@@ -49,7 +50,8 @@ async def test_errors_after_the_drain_stop_a_restart_which_can_be_rolled_back(tm
         world.set_sessions("app2", sessions)
         run = session.start(session.plan("restart", "app2"), YES)
         assert await run.finished() is Outcome.PARTIAL
-        assert await followed(run, as_json=True) == 5
+        with click.Context(click.Command("run")):
+            assert await followed(run, as_json=True) == 5
         assert run.events[-1].says.startswith("service got worse after step ")
         assert f"journal undo {run.id}" in run.events[-1].says
         node = (await session.look("app2")).node("app2")
