@@ -1,7 +1,9 @@
 import gc
+import importlib.util
 import inspect
 import shutil
 import signal
+import sys
 import tempfile
 import warnings
 from collections.abc import Iterator
@@ -14,8 +16,15 @@ import pytest
 from console import lab as labs
 from tests.virtual_time import use_virtual_time
 
-IN_VIRTUAL_TIME = ("tests/change/",)
-"""Asynchronous tests in these places run in virtual time, unless they are marked `real_time` or `live`."""
+VIRTUAL_IF_ASYNCHRONOUS = (
+    *("change/", "contract/", "ports/", "tui/", "faults/test_operators.py", "test_changed_file.py", "test_fleet.py"),
+    *("plugins/test_memory.py", "plugins/mongodb/test_handover.py"),
+)
+VIRTUAL = ("compat/", "cli/test_cli.py", "cli/test_plain", "cli/test_runbook.py")
+"""Tests whose paths begin like this run in virtual time, unless they are marked `real_time` or `live`."""
+
+if not importlib.util.find_spec("sniffio"):
+    sys.modules["sniffio"] = None  # otherwise httpcore searches for it several times in each request
 
 gc.set_threshold(50_000, 5, 5)  # with the default, the collector searches all modules and tests again and again
 
@@ -42,7 +51,8 @@ def pytest_collection_finish() -> None:
 @pytest.fixture(autouse=True)
 def _choose_time(request: pytest.FixtureRequest) -> Iterator[None]:
     marks = {mark.name for mark in request.node.iter_markers()}
-    by_default = request.node.nodeid.startswith(IN_VIRTUAL_TIME) and inspect.iscoroutinefunction(request.function)
+    paths = VIRTUAL + VIRTUAL_IF_ASYNCHRONOUS if inspect.iscoroutinefunction(request.function) else VIRTUAL
+    by_default = request.node.nodeid.removeprefix("tests/").startswith(paths) and "typing" not in request.fixturenames
     is_virtual = (by_default or "virtual_time" in marks) and not marks & {"real_time", "live"}
     with use_virtual_time() if is_virtual else nullcontext():
         yield

@@ -3,9 +3,6 @@
 import asyncio
 from pathlib import Path
 
-import pytest
-
-from console import session as module
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
 from console.cluster.snapshot import Admin
@@ -22,10 +19,7 @@ async def until_reported(session: Session, *, reported: bool) -> None:
                 return
 
 
-async def test_it_is_reported_and_not_applied_to_a_running_change(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(module, "FILE_EVERY_S", 0.05)
+async def test_it_is_reported_and_not_applied_to_a_running_change(tmp_path: Path) -> None:
     path = tmp_path / "cluster.toml"
     path.write_text(cluster_file("edited"))
     file = ClusterFile.read(path, Plugins((bundled("plugins"),)))

@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from console import fleet as looking
 from console.cli.root import root
 from console.cluster.snapshot import Finding, Severity, Snapshot, Tolerates
 from console.fleet import Fleet, Look, in_order
@@ -68,7 +67,6 @@ async def never() -> AsyncIterator[Session]:
 async def test_a_cluster_that_hangs_says_so_and_holds_up_no_other(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(looking, "DEADLINE_S", 3.0)
     there = fleet(tmp_path, one=cluster_file("fleet3"), slow=cluster_file("fleet4"))
     opened = Session.open
 
@@ -78,7 +76,7 @@ async def test_a_cluster_that_hangs_says_so_and_holds_up_no_other(
     monkeypatch.setattr(Session, "open", staticmethod(opening))
     looks = {one.name: one for one in await there.once()}
     assert looks["one"].snapshot is not None
-    assert "not read within 3 s" in looks["slow"].problem
+    assert "not read within 20 s" in looks["slow"].problem
     assert looks["slow"].rank[0] == 0
 
 

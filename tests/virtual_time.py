@@ -10,13 +10,15 @@ import random
 import selectors
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from time import clock_gettime, monotonic, sleep
 from typing import Any
 
 import pytest
 import time_machine
+
+from console.cli.common.background import BackgroundLoop
 
 READING_S = 1e-7
 """Each reading is later than the one before: the console compares the times of observations and operations."""
@@ -82,7 +84,9 @@ class EventLoop(asyncio.SelectorEventLoop):
         super().__init__(self.selector)
 
     def run_in_executor(self, executor: Any, func: Callable[..., Any], *args: Any) -> asyncio.Future[Any]:
-        job = super().run_in_executor(executor, func, *args)
+        return self.add_job(super().run_in_executor(executor, func, *args))
+
+    def add_job(self, job: asyncio.Future[Any]) -> asyncio.Future[Any]:
         self.selector.jobs.add(job)
         job.add_done_callback(self.selector.jobs.discard)
         return job
@@ -90,6 +94,25 @@ class EventLoop(asyncio.SelectorEventLoop):
     async def shutdown_default_executor(self, timeout: float | None = None) -> None:
         """Without the timeout, which would pass at once."""
         await super().shutdown_default_executor()
+
+
+def _stop_time_at_prompts(patch: pytest.MonkeyPatch) -> None:
+    """The loop of plain mode has its own thread. Its time passes only while the main thread waits for it."""
+    run, ask = BackgroundLoop.run, BackgroundLoop.ask
+
+    async def work_in_time(work: Awaitable[Any]) -> Any:
+        jobs = asyncio.get_running_loop().selector.jobs
+        jobs.discard("prompt")
+        try:
+            return await work
+        finally:
+            jobs.add("prompt")
+
+    async def ask_without_time(background: BackgroundLoop, question: Callable[[], Any]) -> Any:
+        return await asyncio.get_running_loop().add_job(asyncio.ensure_future(ask(background, question)))
+
+    patch.setattr(BackgroundLoop, "run", lambda background, work: run(background, work_in_time(work)))
+    patch.setattr(BackgroundLoop, "ask", ask_without_time)
 
 
 async def _wait_for_idle(*_: float) -> None:
@@ -113,6 +136,7 @@ def use_virtual_time() -> Iterator[Clock]:
         patch.setattr("console.ports.watch.starvation._waited_s", lambda: 0.0)
         for module in (asyncio, asyncio.events):
             patch.setattr(module, "new_event_loop", lambda: EventLoop(clock))
+        _stop_time_at_prompts(patch)
         if "textual.app" in sys.modules:
             for name in ("_time.time", "_time.get_time", "widget.monotonic"):
                 patch.setattr(f"textual.{name}", clock.read)

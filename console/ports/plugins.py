@@ -142,6 +142,7 @@ class Plugins(Immutable):
             raise PluginError(
                 f"plugin '{name}' failed to load from {path}: {type(broken).__name__}: {broken}"
             ) from broken
+        setattr(sys.modules["plugins"], _stem(name), module)  # as `import` does
         return module
 
     def _join_namespace(self) -> None:

@@ -24,8 +24,7 @@ def cluster_file(world: str = "default") -> str:
         tables.append(f'[[nodes]]\nname = "{name}"\naddress = "{name}"\nroles = ["app"]\nspare = true')
     for name in SPARES:
         tables.append(f'[[nodes]]\nname = "{name}"\naddress = "{name}"\nroles = ["member"]\nspare = true')
-    paces = "[watch]\nhealth_s = 0.05\nbalancers_s = 0.05\nhosts_s = 1.0"
-    return "\n\n".join([f'name = "{world}"\nenvironment = "test"', *tables, paces]) + "\n"
+    return "\n\n".join([f'name = "{world}"\nenvironment = "test"', *tables]) + "\n"
 
 
 PROVIDES = {

@@ -1,7 +1,6 @@
 """A session on a cluster in memory, for the tests of engine and session."""
 
 import itertools
-import re
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -21,8 +20,7 @@ async def memory_session(
     """A session, looked at once, and the world that it shows: one of its own, or that of a name."""
     plugins = Plugins((bundled("plugins"),))
     name = name or f"world{next(_numbers)}"
-    text = re.sub(r"(?m)^(health|balancers|hosts)_s = .*\n", "", cluster_file(name))  # the intervals of a real cluster
-    file = ClusterFile.decode(text + more, Path("memory.toml"), plugins)
+    file = ClusterFile.decode(cluster_file(name) + more, Path("memory.toml"), plugins)
     async with Session.open(file, state_dir, read_only=read_only) as session:
         await session.look("app2", "db1", "db2", "db4")
         yield session, world(name)

@@ -123,5 +123,5 @@ def by_lines(folder: Path, name: str, lines: list[str], patched: pytest.MonkeyPa
 
 def _file(folder: Path, name: str) -> ClusterFile:
     path = folder / f"{name}.toml"
-    path.write_text(cluster_file(name).replace("0.05", "0.2"))
+    path.write_text(cluster_file(name))
     return ClusterFile.read(path, Plugins((bundled("plugins"),)))

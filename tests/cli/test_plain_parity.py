@@ -16,6 +16,7 @@ from console.change.planning.registry import ACTIONS
 from console.cli.commands.plain_commands import VERBS, Here, understood
 from console.session import Session
 from console.tui.commands import COMMANDS, Command
+from console.tui.screens.node.actions import SORTED_S
 from plugins.memory import WORLDS, World
 from tests.change.engine.test_interrupted import sent, tell, whole, written
 from tests.cli.effects import Screens, by_keys, by_lines
@@ -153,9 +154,9 @@ def test_a_view_and_its_line_show_the_same_and_a_change_is_the_same(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def use(screens: Screens) -> None:
-        monkeypatch.setattr("console.tui.screens.node.actions.SORTED_S", 0.0)
         await screens.press("a")
         await screens.until(lambda: bool(screens.app.screen.query(OptionList)))
+        await asyncio.sleep(SORTED_S)
         options = screens.app.screen.query_one(OptionList)
         options.highlighted = options.get_option_index("drain")
         await screens.press("enter")

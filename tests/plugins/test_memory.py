@@ -296,15 +296,12 @@ async def test_a_member_that_is_too_stale_recovers_for_good_and_is_never_elected
     assert await primaries(reach) == ["db3:27017"]
 
 
-async def test_a_change_is_pushed_at_once(
-    reach: PluginInstances, world: memory.World, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("plugins.memory.replica_set.LOOK_EVERY_S", 60.0)
+async def test_a_change_is_pushed_at_once(reach: PluginInstances, world: memory.World) -> None:
     news = replica_set(reach).follow()
     first: list[MemberView] = [await anext(news) for _ in range(3)]
     assert {view.itself.health for view in first} == {Health.UP}
     world.kill("db3")
-    async with asyncio.timeout(1.0):
+    async with asyncio.timeout(0.001):
         pushed = [await anext(news) for _ in range(3)]
     assert [view.itself.reason for view in pushed] == ["", "", "connection refused"]
     await news.aclose()

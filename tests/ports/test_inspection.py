@@ -51,13 +51,12 @@ class Hangs:
         (None, "the cluster file has no plugin that reads it"),
         (object(), "its plugin has no raw output"),
         (Breaks(), "its plugin failed: RuntimeError: broken plugin"),
-        (Hangs(), "no answer within 0.05 s"),
+        (Hangs(), "no answer within 10 s"),
     ],
 )
 async def test_a_source_that_fails_is_reported_and_the_others_are_read(
-    file: ClusterFile, health: object, problem: str, monkeypatch: pytest.MonkeyPatch
+    file: ClusterFile, health: object, problem: str
 ) -> None:
-    monkeypatch.setattr(raw, "DEADLINE_S", 0.05)
     reach = replace(PluginInstances.of(file), health=health)
     first, host = (await raw.read(reach, file.layout, "app1")).documents
     assert first.problem == problem

@@ -4,8 +4,6 @@ import json
 import sys
 from pathlib import Path
 
-import pytest
-
 from console.tui.screens.dashboard.screen import Dashboard
 from tests.bench.terminal import Terminal
 from tests.tui.fakes import never_connected, shown
@@ -53,9 +51,7 @@ def test_the_first_frame_needs_neither_vendor_libraries_nor_the_core(tmp_path: P
     assert not [name for name in late if name in there]
 
 
-async def test_the_time_since_the_start_is_shown_while_connecting(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("console.tui.screens.dashboard.screen.WAIT_EVERY_S", 0.01)
-    monkeypatch.setattr("console.tui.screens.dashboard.screen.LONG_S", 0.02)
+async def test_the_time_since_the_start_is_shown_while_connecting() -> None:
     async with never_connected().run_test(size=(80, 24)) as pilot:
         while "connecting… for" not in shown(pilot, "standing"):
             await pilot.pause()

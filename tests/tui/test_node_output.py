@@ -124,8 +124,7 @@ async def test_the_age_of_what_was_read_grows_and_ctrl_r_reads_again() -> None:
         assert " 0 s ago" in shown(pilot, "standing")
 
 
-async def test_following_reads_again_and_again_until_it_is_ended(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("console.tui.screens.node.output.FOLLOW_EVERY_S", 0.01)
+async def test_following_reads_again_and_again_until_it_is_ended() -> None:
     made = session("one")
     async with opened(made) as pilot:
         await pilot.press("l")

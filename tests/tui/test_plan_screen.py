@@ -15,13 +15,13 @@ from console.change.model.plan import Plan
 from console.cli.output.plan_text import print_plan
 from console.cluster.snapshot import Admin, Health, SetChange, Snapshot
 from console.tui.app import Console
-from console.tui.screens.plan import screen as plan
 from console.tui.screens.plan.run import RunScreen
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput, PlanScreen
 from console.tui.shell_command import change
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import calm, with_member, with_pools, with_server
 from tests.tui.fakes import StillSession, opened, shown
+from tests.tui.keyboard import paste_keys, pause_before_enter
 
 ONE_IN_MAINT = with_pools(calm(), "app3", admin=Admin.MAINT)
 
@@ -51,9 +51,8 @@ async def show(pilot: Pilot[int], session: StillSession, snapshot: Snapshot) -> 
 
 
 @pytest.fixture(autouse=True)
-def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A test's fingers are faster than a person's."""
-    monkeypatch.setattr(plan, "DELIBERATE_S", 0.0)
+def type_like_a_person(monkeypatch: pytest.MonkeyPatch) -> None:
+    pause_before_enter(monkeypatch)
 
 
 async def test_an_unsafe_plan_needs_the_name_of_the_cluster_and_a_reason(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -75,41 +74,32 @@ async def test_an_unsafe_plan_needs_the_name_of_the_cluster_and_a_reason(monkeyp
 
 
 @pytest.mark.parametrize("keys", [("tab", "tab", "enter"), ("enter", "enter")])
-async def test_a_tab_and_an_enter_that_come_at_once_are_a_paste_and_confirm_nothing(
-    keys: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(plan, "DELIBERATE_S", 60.0)
+async def test_a_tab_and_an_enter_that_come_at_once_are_a_paste_and_confirm_nothing(keys: tuple[str, ...]) -> None:
     session = StillSession(calm())
     async with planned(session) as pilot:
         because(pilot)
-        await pilot.press(*keys)
+        await paste_keys(pilot, *keys)
         assert started(session) == []
         go = pilot.app.screen.query_one(ConfirmButton)
         await pilot.pause()
         assert str(go.render()) == "Press Enter again: Drain app2"
         assert go.region.width == len(str(go.render())) + 2
-        monkeypatch.setattr(plan, "DELIBERATE_S", 0.0)
         await pilot.press("enter")
         assert len(started(session)) == 1
 
 
-async def test_the_button_asks_for_enter_only_while_it_has_the_focus(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(plan, "DELIBERATE_S", 60.0)
+async def test_the_button_asks_for_enter_only_while_it_has_the_focus() -> None:
     async with planned(StillSession(calm())) as pilot:
         because(pilot)
-        await pilot.press("enter", "enter", "shift+tab")
+        await paste_keys(pilot, "enter", "enter", "shift+tab")
         assert str(pilot.app.screen.query_one(ConfirmButton).render()) == "Drain app2"
 
 
-async def test_a_reason_and_the_words_that_come_at_once_are_a_paste_and_confirm_nothing(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    monkeypatch.setattr(plan, "DELIBERATE_S", 60.0)
+async def test_a_reason_and_the_words_that_come_at_once_are_a_paste_and_confirm_nothing() -> None:
     session = StillSession(ONE_IN_MAINT)
     async with planned(session) as pilot:
-        await pilot.press(*"disk", "enter", *"app2", "enter")
+        await paste_keys(pilot, *"disk", "enter", *"app2", "enter")
         assert started(session) == []
-        monkeypatch.setattr(plan, "DELIBERATE_S", 0.0)
         await pilot.press("enter")
         assert len(started(session)) == 1
 

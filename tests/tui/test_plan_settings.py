@@ -9,19 +9,19 @@ from textual.widgets import Button, Input, OptionList
 from console.cluster.snapshot import ServiceState, Size, Snapshot
 from console.tui.app import Console
 from console.tui.screens.node.actions import refusal
-from console.tui.screens.plan import screen as plan
 from console.tui.screens.plan.screen import ConfirmInput, PlanScreen
 from tests.cluster.pictures import calm, with_node, with_pools
 from tests.tui.changing import hurry, until
 from tests.tui.fakes import StillSession, opened, shown
+from tests.tui.keyboard import pause_before_enter
 
 GIB = 2**30
 SETTINGS = (("resize", "db2"), ("resize", "app2"), ("set-weight", "app2"), ("set-priority", "db2"))
 
 
 @pytest.fixture(autouse=True)
-def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(plan, "DELIBERATE_S", 0.0)
+def type_like_a_person(monkeypatch: pytest.MonkeyPatch) -> None:
+    pause_before_enter(monkeypatch)
 
 
 @pytest.mark.parametrize(("action", "target"), SETTINGS)

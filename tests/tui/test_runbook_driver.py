@@ -22,7 +22,6 @@ from console.session import Session
 from console.tui.app import Console
 from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.dashboard.screen import Dashboard
-from console.tui.screens.plan import screen as plan
 from console.tui.screens.plan.screen import ConfirmInput
 from console.tui.screens.runbooks.library import RunbooksScreen
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
@@ -35,6 +34,7 @@ from plugins.memory import World
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, followed
 from tests.tui.fakes import shown
+from tests.tui.keyboard import pause_before_enter
 
 TEXT = """
 title = "Out and in again"
@@ -71,9 +71,8 @@ on = "{server}"
 
 
 @pytest.fixture(autouse=True)
-def quick(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Remove the delay before a button accepts Enter: tests type faster than people."""
-    monkeypatch.setattr(plan, "DELIBERATE_S", 0.0)
+def type_like_a_person(monkeypatch: pytest.MonkeyPatch) -> None:
+    pause_before_enter(monkeypatch)
 
 
 @asynccontextmanager
@@ -163,10 +162,7 @@ async def test_a_runbook_that_would_stop_early_says_what_stays_changed_and_needs
         await until(pilot, lambda: console.guide.going)
 
 
-async def test_a_dry_run_that_has_found_a_problem_is_repeated_until_the_problem_is_over(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("console.tui.screens.runbooks.preview.REPEATED_S", 0.05)
+async def test_a_dry_run_that_has_found_a_problem_is_repeated_until_the_problem_is_over(tmp_path: Path) -> None:
     async with opened(tmp_path) as (pilot, console, world):
         world.kill("db3")
         console.feed.show(await console.feed.session.look())

@@ -116,6 +116,7 @@ async def test_an_action_applies_to_all_marked_rows_and_shows_their_combined_imp
         assert "watchkeeper runbook run drain app1 app2 --reason" in text
 
 
+@pytest.mark.real_time
 async def test_plans_for_many_targets_are_made_in_the_background(monkeypatch: pytest.MonkeyPatch) -> None:
     asked, may_go = threading.Event(), threading.Event()
 

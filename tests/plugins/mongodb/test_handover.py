@@ -108,11 +108,6 @@ class Set:
         return {m.name: m.source for m in self.others}
 
 
-@pytest.fixture(autouse=True)
-def short_stand(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(handover, "STANDING_S", 0.2)
-
-
 async def test_whoever_follows_already_is_not_asked() -> None:
     three = Set([Mongod("db2", "db1"), Mongod("db3", "db2")])
     await three.line_up()
@@ -162,7 +157,7 @@ async def test_one_that_cannot_be_turned_is_left_out(broken: dict[str, Any]) -> 
 
 
 async def test_one_that_names_its_source_and_stands_still_is_waited_for_and_not_asked() -> None:
-    until_s = time.monotonic() + 0.5
+    until_s = time.monotonic() + 2 * handover.STANDING_S
     three = Set([Mongod("db2", "db1"), Mongod("db3", "db2", stands_until_s=until_s)])
     await three.line_up()
     assert time.monotonic() > until_s
@@ -175,8 +170,7 @@ async def test_where_members_may_not_chain_nobody_is_asked() -> None:
     assert three.asked == []
 
 
-async def test_the_lead_in_ends_in_time_and_never_fails(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(handover, "LEAD_IN_S", 0.5)
+async def test_the_lead_in_ends_in_time_and_never_fails() -> None:
     three = Set([Mongod("db2", "db1"), Mongod("db3", "db1", asked=ignores)])
     assert (await three.line_up())["db3"] == "db1"
     three.primary.dead = True

@@ -7,7 +7,6 @@ import time
 import pytest
 from pymongo import AsyncMongoClient
 
-from console.ports import instances
 from console.ports.instances import PluginInstances
 from plugins.mongodb import client
 
@@ -28,10 +27,7 @@ class Port:
         self.closed = True
 
 
-async def test_a_plugin_that_hangs_or_fails_does_not_keep_the_others_open(
-    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
-) -> None:
-    monkeypatch.setattr(instances, "CLOSE_WITHIN_S", 0.1)
+async def test_a_plugin_that_hangs_or_fails_does_not_keep_the_others_open(caplog: pytest.LogCaptureFixture) -> None:
     well, shells = Port(), Port()
     ports = {"lb1": Port(hangs=True), "lb2": Port(fails=True), "lb3": well}
     with caplog.at_level(logging.WARNING):
@@ -45,10 +41,9 @@ async def test_a_member_that_does_not_answer_does_not_delay_the_end(monkeypatch:
         await asyncio.Event().wait()
 
     monkeypatch.setattr(AsyncMongoClient, "close", never)
-    monkeypatch.setattr(client, "CLOSE_WITHIN_S", 0.1)
     began_s = time.monotonic()
     await client.direct_client("127.0.0.1:1", {}, None, 1.0).close()
-    assert time.monotonic() - began_s >= 0.1
+    assert time.monotonic() - began_s >= client.CLOSE_WITHIN_S
 
 
 async def test_a_client_is_closed_also_if_its_sessions_cannot_be_ended(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -61,6 +56,5 @@ async def test_a_client_is_closed_also_if_its_sessions_cannot_be_ended(monkeypat
             await asyncio.Event().wait()
 
     monkeypatch.setattr(AsyncMongoClient, "close", hangs_once)
-    monkeypatch.setattr(client, "CLOSE_WITHIN_S", 0.1)
     await client.direct_client("127.0.0.1:1", {}, None, 1.0).close()
     assert attempts == ["hangs", "closed"]

@@ -79,8 +79,7 @@ class Check:
         """Nothing to close."""
 
 
-async def test_a_state_is_published_at_once_and_numbers_later(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(watching, "NUMBERS_EVERY_S", 1000.0)
+async def test_a_state_is_published_at_once_and_numbers_later() -> None:
     balancer = Balancer()
     async with Watch(PluginInstances(balancers={"lb1": balancer}, hosts={}), ObservationStore(LAYOUT), RARELY) as watch:
         await watch.look()
@@ -91,7 +90,8 @@ async def test_a_state_is_published_at_once_and_numbers_later(monkeypatch: pytes
         assert (await watch.look()).app_servers[0].sessions == 7
         balancer.entry = entry(Health.DOWN, sessions=8)
         await watch.look()
-        assert (await following).app_servers[0].pools[0].sessions == 8
+        snapshot = await asyncio.wait_for(following, watching.NUMBERS_EVERY_S / 2)
+        assert snapshot.app_servers[0].pools[0].sessions == 8
         await snapshots.aclose()
 
 
@@ -201,7 +201,6 @@ async def test_the_service_of_a_member_that_fails_is_read_at_once(
         cast("Source", SimpleNamespace(node=name, server="", ask=partial(reads.append, name)))
         for name in ("db1", "db2")
     ]
-    monkeypatch.setattr(watching, "NUMBERS_EVERY_S", 0.01)
     monkeypatch.setattr(watch, "snapshot", iter(snapshots).__next__)
     async with aclosing(watch.follow()) as found:
         for _ in snapshots:
@@ -242,8 +241,7 @@ async def test_a_change_needs_attention(monkeypatch: pytest.MonkeyPatch) -> None
     assert watch.numbers_every_s == 1.0
 
 
-async def test_a_critical_finding_needs_attention(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(watching, "NUMBERS_RESTING_S", 0.01)
+async def test_a_critical_finding_needs_attention() -> None:
     balancer = Balancer()
     balancer.entry = entry(Health.DOWN)  # no server is in service
     async with Watch(PluginInstances(balancers={"lb1": balancer}, hosts={}), ObservationStore(LAYOUT), RARELY) as watch:
