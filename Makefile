@@ -8,7 +8,7 @@ PROGRAMS := .programs
 
 export PATH := $(PATH):$(CURDIR)/$(PROGRAMS)/bin
 
-.PHONY: demo lab-programs programs test test-screens test-live test-hosts test-faults test-outages check format lint types contracts contract changes bench model race kill kill-runbooks snapshots documents lock install-locked sbom audit clean
+.PHONY: demo lab-programs programs test test-quick test-screens test-live test-hosts test-faults test-outages check format lint types contracts contract changes bench model race kill kill-runbooks snapshots documents lock install-locked sbom audit clean
 
 $(READY): pyproject.toml constraints.txt
 	$(PYTHON) -m venv $(VENV)
@@ -26,14 +26,19 @@ test-live changes test-hosts contract bench race kill kill-runbooks test-faults 
 programs:  ## a current nginx from conda-forge, for the live tests; needs micromamba
 	micromamba create --yes --quiet --prefix $(CURDIR)/$(PROGRAMS) --channel conda-forge nginx=1.31.1
 
-test: $(READY)  ## the tests that need no cluster, without the comparison of every screen: some minutes, most of them waiting
-	$(BIN)/pytest -m "not live and not hosts" --ignore tests/screens --numprocesses 6 --reruns 1
+# One worker more than cores, because some tests wait. Without stored bytecode, each child process compiles the console.
+test: $(READY)  ## the tests that need no cluster, without the comparison of every screen
+	PYTHONDONTWRITEBYTECODE= $(BIN)/pytest -m "not live and not hosts and not slow" --ignore tests/screens \
+		--numprocesses $$(($$(nproc) + 1)) --maxprocesses 8 --dist worksteal
+
+test-quick: $(READY)  ## snapshots, findings and the plans of actions: seconds
+	$(BIN)/pytest -m "not live and not slow" tests/cluster tests/change/members tests/change/nodes tests/change/pools
 
 test-screens: $(READY)  ## every screen compared with its approved picture
 	$(BIN)/pytest tests/screens --numprocesses 2
 
 test-live: $(READY)  ## on real mongod, haproxy and sshd processes
-	$(BIN)/pytest -m "live and not slow" --reruns 1
+	$(BIN)/pytest -m "live and not slow"
 
 changes: $(READY)  ## members and servers that join and leave, races and kills, on the lab: some minutes
 	$(BIN)/pytest -m slow

@@ -1,13 +1,14 @@
 import gc
 import importlib.util
 import inspect
+import os
 import shutil
 import signal
 import sys
 import tempfile
 import warnings
 from collections.abc import Iterator
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -16,6 +17,7 @@ import pytest
 from console import lab as labs
 from tests.virtual_time import use_virtual_time
 
+MEMORY_DISK = "/dev/shm"
 VIRTUAL_IF_ASYNCHRONOUS = (
     *("change/", "contract/", "ports/", "tui/", "faults/test_operators.py", "test_changed_file.py", "test_fleet.py"),
     *("plugins/test_memory.py", "plugins/mongodb/test_handover.py"),
@@ -40,8 +42,14 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "virtual_time: waits take no real time")
-    config.addinivalue_line("markers", "real_time: an exception from virtual time")
+    """Keep temporary files in memory if possible: the journal waits for the disk several times for each record."""
+    if "not live" not in config.option.markexpr:
+        return
+    with suppress(OSError):
+        disk = os.statvfs(MEMORY_DISK)
+        has_room = disk.f_bavail * disk.f_frsize > 2**31
+        if has_room and os.access(MEMORY_DISK, os.W_OK) and not disk.f_flag & os.ST_NOEXEC:
+            os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", MEMORY_DISK)
 
 
 def pytest_collection_finish() -> None:
@@ -116,7 +124,6 @@ class RunningLab:
         labs.await_green(self.name, self.state_dir)
 
 
-# These two are removed by the configuration: pytest-rerunfailures can lose a finalizer of the session.
 @pytest.fixture(scope="session")
 def short_dir(pytestconfig: pytest.Config) -> Path:
     """A directory whose path is short enough for unix sockets, which pytest's own is not."""

@@ -120,6 +120,17 @@ async def _wait_for_idle(*_: float) -> None:
     await asyncio.sleep(0.02)
 
 
+def _patch_textual(patch: pytest.MonkeyPatch, clock: Clock) -> None:
+    for name in ("_time.time", "_time.get_time", "widget.monotonic"):
+        patch.setattr(f"textual.{name}", clock.read)
+    for name, module in sys.modules.copy().items():
+        if name.startswith("console.tui.") and "get_time" in vars(module):
+            patch.setattr(module, "get_time", clock.read)
+    for name in ("app", "pilot"):
+        patch.setattr(f"textual.{name}.wait_for_idle", _wait_for_idle)
+    patch.setattr("textual.constants.TEXTUAL_ANIMATIONS", "none")  # as in the console
+
+
 @contextmanager
 def use_virtual_time() -> Iterator[Clock]:
     """Within this block, the clocks and all new event loops use virtual time."""
@@ -138,10 +149,7 @@ def use_virtual_time() -> Iterator[Clock]:
             patch.setattr(module, "new_event_loop", lambda: EventLoop(clock))
         _stop_time_at_prompts(patch)
         if "textual.app" in sys.modules:
-            for name in ("_time.time", "_time.get_time", "widget.monotonic"):
-                patch.setattr(f"textual.{name}", clock.read)
-            for name in ("app", "pilot"):
-                patch.setattr(f"textual.{name}.wait_for_idle", _wait_for_idle)
+            _patch_textual(patch, clock)
         try:
             yield clock
         finally:

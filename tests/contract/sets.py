@@ -57,7 +57,7 @@ def _open_set(config: pytest.Config) -> MongodSet:
     """The same replica set for all tests."""
     if OPEN not in config.stash:
         stack = ExitStack()
-        config.add_cleanup(stack.close)  # pytest-rerunfailures can lose a finalizer of the session
+        config.add_cleanup(stack.close)
         home = Path(stack.enter_context(TemporaryDirectory(prefix="wk-")))
         config.stash[OPEN] = stack.enter_context(mongod_set(home, members=3))
     return config.stash[OPEN]

@@ -20,6 +20,7 @@ from tests.tui.changing import changing, finish, hurry, until
 SCREENS = ["0", "2", "3", "4", "5", "6", "7", "8", "9", "T", "?", "a", "enter", "y", "l", "R", ":", "/", "ctrl+p"]
 
 
+@pytest.mark.real_time  # so that keys also arrive while a screen is being built
 @pytest.mark.parametrize("delay_s", [0.0, 0.01, 0.05, 0.1, 0.3])
 async def test_every_screen_can_be_left_at_any_moment(
     delay_s: float, tmp_path: Path, caplog: pytest.LogCaptureFixture

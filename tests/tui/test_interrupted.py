@@ -10,6 +10,7 @@ from console.tui.screens.plan.screen import ConfirmButton
 from console.tui.screens.runbooks.library import RunbooksScreen
 from tests.cluster.pictures import calm
 from tests.tui.fakes import StillSession, opened
+from tests.tui.keyboard import pause_before_enter
 from tests.tui.records import FixedJournal
 from tests.tui.scripted import earlier_runs
 
@@ -34,7 +35,10 @@ async def test_without_interrupted_runs_the_screen_leads_to_stopped_runbooks(
         assert isinstance(pilot.app.screen, then)
 
 
-async def test_enter_leads_from_the_reason_through_the_confirmation_to_the_button() -> None:
+async def test_enter_leads_from_the_reason_through_the_confirmation_to_the_button(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    pause_before_enter(monkeypatch)
     async with opened(StillSession(calm())) as pilot:
         answers: list[Confirmation | None] = []
         await pilot.app.push_screen(ConfirmDialog("Resume: drain app2.", "Resume", "app2"), answers.append)

@@ -5,7 +5,7 @@ from textual.pilot import Pilot
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
 from console.cluster.snapshot import Snapshot
-from console.tui.app import Console
+from console.tui.app import TOUR_S, Console
 from console.tui.tour import STOPS, Tour
 from tests.cluster.pictures import calm
 from tests.tui.fakes import StillSession, connected, console_on, shown
@@ -61,11 +61,12 @@ async def test_the_tour_is_above_the_key_bar_of_every_screen_and_can_be_hidden()
         await connected(pilot)
         assert shown(pilot, "keys").splitlines()[0].startswith(" TOUR 1/9")
         await pilot.press("a")
-        await pilot.pause()
+        await pilot.pause(TOUR_S)
         box, script = (app.screen.query_one(part).region for part in ("#box", "#script"))
         assert (script.height, script.bottom) == (2, box.bottom - 1), "the menu's command is seen whole"
         await pilot.press("escape")
         await pilot.press("f")
+        await pilot.pause(TOUR_S)
         assert shown(pilot, "keys").splitlines()[0].startswith(" TOUR 4/9")
         await pilot.press("f2")
         assert "TOUR" not in shown(pilot, "keys")
