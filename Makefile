@@ -34,7 +34,7 @@ test: $(READY)  ## the tests that need no cluster, without the comparison of eve
 test-quick: $(READY)  ## snapshots, findings and the plans of actions: seconds
 	$(BIN)/pytest -m "not live and not slow" tests/cluster tests/change/members tests/change/nodes tests/change/pools
 
-test-screens: $(READY)  ## every screen compared with its approved picture
+test-screens: $(READY)  ## every screen compared with its approved file; PICTURES=DIR also writes a picture of every size
 	$(BIN)/pytest tests/screens --numprocesses 2
 
 test-live: $(READY)  ## on real mongod, haproxy and sshd processes
@@ -87,7 +87,7 @@ test-outages: $(READY)  ## what real clients get during faults and plans, compar
 		$(if $(STARTS),--starts $(STARTS)) $(PARTS) $(NAMES)
 
 snapshots: $(READY)  ## approve the screens as they are now; look at each of them first
-	$(BIN)/pytest tests/screens --snapshot-update
+	APPROVE=1 $(BIN)/pytest tests/screens --numprocesses 2
 
 documents: $(READY)  ## the generated parts of docs/
 	$(BIN)/python -m tests.documents

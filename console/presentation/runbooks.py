@@ -58,7 +58,7 @@ def present_stages(
     return rows
 
 
-def present_dry_stage(stage: DryStage) -> Row:
+def _present_dry_stage(stage: DryStage) -> Row:
     """The predicted result of one stage; a plan has the same result as on its own."""
     if stage.word == "ok" and stage.plan is not None:
         return Row("", f"{stage.plan.title}: {stage.plan.impact.says}", present_result(stage.plan).status)
@@ -69,7 +69,7 @@ def group_dry_stages(stages: Iterable[DryStage]) -> dict[str, list[Row]]:
     """The results by the number of their stage; equal results for several targets are listed once."""
     results: dict[str, dict[Row, None]] = {}
     for stage in stages:
-        row = present_dry_stage(stage)
+        row = _present_dry_stage(stage)
         if stage.word == "asked" and "/" in stage.key:
             row = row._replace(value="for each target")  # the question is in the row above
         results.setdefault(format_stage_number(stage.key), {})[row] = None

@@ -43,7 +43,7 @@ def present_reports(snapshot: Snapshot, part: AppServer | Balancer | Member) -> 
             *present_peers(part),
             Row("role", role),
         ]
-    conflicts = [Row("CONFLICT", conflict, Status(severity=Level.WARNING))] if conflict else []
+    conflicts = [Row("", conflict, Status("CONFLICT", Level.WARNING))] if conflict else []
     return Section(f"{kind} {part.name} in {part.domain or 'no failure domain'}", [*conflicts, *rows])
 
 

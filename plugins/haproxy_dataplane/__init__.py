@@ -83,7 +83,7 @@ class DataPlane:
             # HAProxy itself may still run without its API.
             reason: str = classify(str(problem)).add_context("cannot read the Data Plane API")
         except MALFORMED as problem:
-            reason = f"unexpected answer from the Data Plane API: {problem!r}"
+            reason = f"unexpected answer from the Data Plane API: a value is missing or invalid ({problem})"
         return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
 
     async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:

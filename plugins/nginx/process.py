@@ -68,7 +68,7 @@ def _running(master: int, pids: Sequence[int], lines: dict[str, list[str]]) -> R
         starts_s = {pid: _started_s(lines[f"/proc/{pid}/stat"][0]) for pid in (master, *pids) if _runs(lines, pid)}
         uptime_s = int(up_s - starts_s[master])
     except MALFORMED as problem:
-        raise NotSeen(f"unexpected content of /proc: {problem!r}") from None
+        raise NotSeen(f"unexpected content of /proc: a value is missing or invalid ({problem})") from None
     workers = {pid for pid in pids if pid in starts_s and _title(lines, pid) == WORKER}
     if not workers:
         error = NotSeen if _title(lines, master).startswith("nginx") else NotRunning  # a zombie, or a reused ID

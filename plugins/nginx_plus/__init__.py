@@ -77,7 +77,7 @@ class NginxPlus:
         except Unfit as problem:
             return api.BalancerView(balancer=self._name, health=problem.health, reason=str(problem))
         except api.MALFORMED as problem:
-            reason = f"unexpected answer from the API: {problem!r}"
+            reason = f"unexpected answer from the API: a value is missing or invalid ({problem})"
             return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
 
     async def find_old_workers(self, addresses: Sequence[str]) -> api.OldWorkers:

@@ -238,7 +238,7 @@ def test_a_markdown_runbook_is_listed_shown_and_run(tmp_path: Path, folder: Path
     assert "words             Weights, with words" in out.splitlines()
     _, out, _ = watchkeeper(tmp_path, "runbook", "show", "words")
     assert "a test\n\nWhy there are two paragraphs.\n\nThis is the second.\n" in out
-    assert "     A server with less weight gets less traffic.\n\n     Its clients stay connected.\n" in out
+    assert "    A server with less weight gets less traffic.\n\n    Its clients stay connected.\n" in out
     words = ("--reason", "a test", "--confirm", "runbooks", "--cluster", memory)
     code, out, _ = watchkeeper(tmp_path, "runbook", "run", "words", *words)
     assert (code, out.splitlines()[-1]) == (0, "  finished: Weights, with words: done")
@@ -251,7 +251,7 @@ def test_the_duration_of_a_stage_is_shown_after_its_first_run(tmp_path: Path, fo
     words = ("--reason", "a test", "--confirm", "runbooks", "--cluster", memory)
     watchkeeper(tmp_path, "runbook", "run", "words", *words)
     _, out, _ = watchkeeper(tmp_path, "runbook", "show", "words", "--cluster", memory)
-    assert "     took under 1 s (once before)" in out.splitlines()
+    assert "    took under 1 s (once before)" in out.splitlines()
     assert out.splitlines()[-1].endswith("from earlier runs of 2 of 2 stages")
 
 

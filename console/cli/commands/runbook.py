@@ -33,9 +33,9 @@ from console.cluster.snapshot import Approval
 from console.cluster.text import clean
 from console.ports.protocols import Refused, Unclear
 from console.presentation.plan_json import plan_document
-from console.presentation.plans import present_impact
+from console.presentation.plans import present_impact, present_result
 from console.presentation.rows import Row, Section, list_facts, make_remark
-from console.presentation.runbooks import DRY_STATUS, present_dry_stage, present_purpose, present_stages
+from console.presentation.runbooks import DRY_STATUS, present_purpose, present_stages
 from console.session import Session
 
 CONFIRM = click.option("--confirm", metavar="CLUSTER", help="Confirm the plans of all stages, with the cluster's name.")
@@ -74,7 +74,7 @@ def show(name: str) -> None:
     found = runbook_named(name, settings().config_dir)
     cluster = settings().file().table.name if settings().cluster else ""
     table, duration = found.table, estimate(_records(), found, cluster=cluster)
-    print_facts([Row("", table.title), *present_purpose(found), Row("", table.about)])
+    print_facts([Row("", table.title), *present_purpose(found), Row("", f"\n{table.about}\n\n" if table.about else "")])
     parameters = [
         Row(
             f"--param {parameter.name}=… ({parameter.type})",
@@ -259,9 +259,10 @@ async def _dry(found: Runbook, values: Mapping[str, Value], as_json: bool) -> in
             plan = plan_document(stage.plan) if stage.plan else None
             echo_json({"stage": stage.key, "title": stage.title, "word": stage.word, "says": stage.says, "plan": plan})
         else:
-            row, status = present_dry_stage(stage), DRY_STATUS[stage.word]
-            result = row.value if row.status == status else format_row(row)
-            print_facts([Row(f"{status.word:<12}{stage.key}  {clean(stage.title)}", result)])
+            result = stage.says
+            if stage.word == "ok" and stage.plan:
+                result = format_row(present_result(stage.plan)._replace(label=stage.plan.title))
+            print_facts([Row(f"{DRY_STATUS[stage.word].word:<12}{stage.key}  {clean(stage.title)}", result)])
     if (worst := together(stages)) and not as_json:
         impact = present_impact(worst, warned=any(stage.warned for stage in stages))
         echo(f"overall     worst {format_row(impact)}")

@@ -17,7 +17,7 @@ MIN_STATUS_WIDTH = 10
 def draw_rows(rows: Sequence[Row], width: int, indent: int = 2) -> list[Content]:
     """Labels, states and values in columns; a repeated label is written once."""
     label_width = min(MAX_LABEL_WIDTH, max((cell_len(row.label) + 2 for row in rows if row.label), default=0))
-    status_width = max([MIN_STATUS_WIDTH, *(len(row.status.word) + 2 for row in rows if not row.label)])
+    status_width = max([MIN_STATUS_WIDTH, *(len(row.status.word) + 2 for row in rows if row.value)])
     lines, previous_label = [], ""
     for label, value, status, details in rows:
         shown_label = padded(f"{label} " if label != previous_label else "", label_width) if label else ""
@@ -26,7 +26,7 @@ def draw_rows(rows: Sequence[Row], width: int, indent: int = 2) -> list[Content]
             lead.append(Cell(f"{marked.text:<{status_width}}  ", marked.style))
         style = STRONG if details else "" if status.word else marked.style
         crowded = sum(len(cell.text) for cell in lead) > width // 2
-        lines.append(paragraph(lead, value, width, style, indent=indent + 2 if crowded else None))
+        lines.append(paragraph(lead, value, width, style, indent=indent + max(2, label_width) if crowded else None))
         lines += draw_rows(details, width, indent + (len(shown_label) if value else 2))
         previous_label = label
     return lines

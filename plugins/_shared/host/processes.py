@@ -61,7 +61,7 @@ async def list_processes(shell: Shell, name: str, deadline_s: float) -> list[Hos
     try:
         return [_parse(pid, found) for pid, found in fields.items() if not found["State"].startswith(("Z", "X"))]
     except MALFORMED as problem:
-        raise ProcessesUnknown(f"unexpected content of /proc: {problem!r}") from None
+        raise ProcessesUnknown(f"unexpected content of /proc: a value is missing or invalid ({problem})") from None
 
 
 def _parse(pid: str, fields: dict[str, str]) -> HostProcess:
