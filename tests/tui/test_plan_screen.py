@@ -13,7 +13,7 @@ from textual.widgets import Input
 from console.change.engine.run import Confirmation
 from console.change.model.plan import Plan
 from console.cli.output.plan_text import print_plan
-from console.cluster.snapshot import Admin, Health, SetChange, Snapshot
+from console.cluster.snapshot import Admin, Health, Lease, SetChange, Snapshot
 from console.tui.app import Console
 from console.tui.screens.plan.run import RunScreen
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput, PlanScreen
@@ -149,7 +149,7 @@ async def test_a_safe_plan_takes_one_deliberate_move_to_the_button() -> None:
         await pilot.pause()
         [(made, confirmation)] = started(session)
         assert (made.action, made.target) == ("drain", "app2")
-        assert confirmation == Confirmation(reason="kernel", words=None, plan_hash=made.hash)
+        assert confirmation == Confirmation(reason="kernel", words=None, plan_hash=made.hash, interactive=True)
         assert isinstance(pilot.app.screen, RunScreen)
 
 
@@ -404,3 +404,20 @@ async def test_the_page_turns_while_a_field_has_the_focus() -> None:
         assert page.scroll_y > 0
         await pilot.press("pageup")
         assert page.scroll_y == 0
+
+
+async def test_a_takeover_shows_the_unfinished_step_and_needs_a_typed_name() -> None:
+    step = "Restart db2: stop the service of db2"
+    lease = Lease(owner="bob@two", run="0badcafe", says=step, reason="kernel", fence=4, left_s=-1.0)
+    session = StillSession(replace(calm(), expired_lease=lease))
+    async with planned(session) as pilot:
+        assert f"bob@two, whose change did not finish ({step})" in " ".join(shown(pilot, "state").split())
+        because(pilot)
+        field = pilot.app.screen.query_one(ConfirmInput)
+        field.focus()
+        await pilot.press("enter")
+        assert started(session) == []
+        field.value = session.cluster
+        await pilot.press("enter")
+        [(_, confirmation)] = started(session)
+        assert confirmation.interactive

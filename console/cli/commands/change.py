@@ -136,7 +136,7 @@ async def agreed(plan: Plan, reason: str, yes: bool, confirm: str | None) -> Con
     if await asked(question) != wanted:
         echo("Not confirmed: nothing was changed", err=True)
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
-    return Confirmation(reason, plan.confirm_words, plan_hash=plan.hash)
+    return Confirmation(reason, plan.confirm_words, plan_hash=plan.hash, interactive=True)
 
 
 def _planned(action: Action) -> click.Command:

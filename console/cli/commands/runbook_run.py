@@ -65,7 +65,7 @@ class Terminal:
         return Answer(way=CONTINUE if yes else "stop")
 
     async def _planned(self, plan: Plan, words: str | None) -> Answer:
-        confirmation = Confirmation(self._reason, words=words, again=True)
+        confirmation = Confirmation(self._reason, words=words, again=True, interactive=not self._plans)
         if self._plans:
             return Answer(way=CONTINUE, confirmation=confirmation)
         print_plan(plan)

@@ -72,7 +72,7 @@ class ConfirmDialog(ModalScreen[Confirmation | None]):
         elif typed != self._words:
             self.query_one("#typed", Input).focus()
         else:
-            self.dismiss(Confirmation(reason=reason, words=typed))
+            self.dismiss(Confirmation(reason=reason, words=typed, interactive=True))
 
     def _script(self, width: int) -> list[Content]:
         reason = self.query_one("#why", Input).value.strip() if self.is_mounted else ""

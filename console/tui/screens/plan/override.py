@@ -39,4 +39,7 @@ def override(session: Session, plan: Plan) -> Override:
         state = "" if change.finished else ", and its run has not ended"
         says = f"The replica set was changed {span(change.ago_s)} ago ({change.what} by {change.by}){state}."
         return Override(says=says, words=plan.confirm_words or plan.cluster, again=True)
+    if lease := session.snapshot.expired_lease:
+        says = f"This takes over the lease of {lease.owner}, whose change did not finish ({lease.says})."
+        return Override(says=says, words=plan.confirm_words or plan.cluster)
     return Override(words=plan.confirm_words)

@@ -258,6 +258,7 @@ class PlanScreen(Form[Run | None]):
             plan_hash=self._read.hash,
             without_lease=overruled.without_lease,
             again=overruled.again,
+            interactive=True,
         )
         self.dismiss(self._feed.session.start(self._read, confirmation))
 

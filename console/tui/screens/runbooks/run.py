@@ -171,7 +171,7 @@ class RunbookRunScreen(Screen[None]):
             typed.focus()
             return
         # `again`: the previous stage may have changed the replica set a moment ago.
-        yes = Confirmation(run.progress.reason, words=words, plan_hash=asks.plan.hash, again=True)
+        yes = Confirmation(run.progress.reason, words=words, plan_hash=asks.plan.hash, again=True, interactive=True)
         self._guide.reply(asks, Answer(way=CONTINUE, confirmation=yes))
 
     def _show(self) -> None:
