@@ -1,79 +1,73 @@
-"""`make model`: every plan and what-if against the reference model, and the numbers in one table."""
+"""`make model`: plans, their steps and their rollbacks against the reference model."""
 
 import argparse
+import random
 import sys
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterable
 
-from console.change.planning.registry import ACTIONS
-from tests.model.drive import (
-    Counts,
-    Result,
-    examine_constrained_sets,
-    examine_impaired_pools,
-    random_clusters,
-    whole_odd_sets,
-    whole_pools,
-    whole_sets,
-)
-from tests.model.questions import TABLE
+from tests.model.drive import Tallies, examine_in_parallel, merge
+from tests.model.questions import COLUMNS, QUESTIONS
+from tests.model.states import State, constrained_sets, drawn, impaired_pools, odd_sets, pools, sets
 
-NEEDLESS_LIMIT = 0.01
+RANDOM_CLUSTERS = 10_000
 
 
 def main() -> int:
-    """Print the table, and return the exit code."""
-    options = argparse.ArgumentParser(prog="make model")
-    options.add_argument(
-        "--members", type=int, default=5, help="largest size of the replica sets; all of them are tested"
-    )
-    options.add_argument(
-        "--odd", type=int, default=4, help="the same for sets with arbiters, delayed, stale or recovering members"
-    )
-    options.add_argument("--servers", type=int, default=3, help="largest size of the pools; all of them are tested")
-    options.add_argument("--random", type=int, default=10_000, help="number of larger random clusters")
-    options.add_argument("--seed", type=int, default=1)
-    given = options.parse_args()
-    print(f"{'':<36}{'asked':>12}{'plans':>10}{'allowed':>12}{'unsafe allowed':>16}{'safe refused':>14}")
-    results = [
-        _print_result(f"sets of 1 to {given.members} members, all", whole_sets(given.members)),
-        _print_result(
-            f"sets of 1 to {given.odd} members with one that acknowledges no write, all", whole_odd_sets(given.odd)
-        ),
-        _print_result(
-            f"sets of 2 to {given.odd} members with defaults, locks, broken links", examine_constrained_sets(given.odd)
-        ),
-        _print_result(f"pools of 1 to {given.servers} servers, all", whole_pools(given.servers)),
-        _print_result("pools of 1 to 2 servers with a lost load balancer, all", examine_impaired_pools(2)),
-        _print_result(f"random clusters, seed {given.seed}", random_clusters(given.random, given.seed)),
+    """Print the tables, and return the exit code."""
+    parser = argparse.ArgumentParser(prog="make model")
+    parser.add_argument("--states", type=int, help="evaluate only a random sample of this size")
+    parser.add_argument("--seed", type=int, default=1)
+    options = parser.parse_args()
+    groups, results = choose_states(options.states, options.seed), []
+    _print_row(f"seed {options.seed}", ("states", *COLUMNS))
+    for title, states in groups.items():
+        results.append(examine_in_parallel(states))
+        _print_sum(title, len(states), results[-1])
+    tallies = merge(results)
+    _print_sum("total", sum(map(len, groups.values())), tallies)
+    print()
+    for name, tally in tallies.items():
+        _print_row(name, ("", *(f"{tally.counts[column]:,}" for column in COLUMNS)))
+    problems = list_problems(tallies)
+    print(*problems, sep="\n")
+    return int(bool(problems))
+
+
+def choose_states(limit: int | None, seed: int) -> dict[str, list[State]]:
+    """The states by group: all of them, or an equal share of `limit` from each group."""
+    generator = random.Random(seed)
+    groups = {
+        "sets of 1 to 5 members": list(sets(5)),
+        "sets with special members": list(odd_sets(4)),
+        "sets with locks and broken links": list(constrained_sets(4)),
+        "pools of 1 to 3 servers": list(pools(3)),
+        "pools with a lost load balancer": list(impaired_pools(2)),
+    }
+    remainder = RANDOM_CLUSTERS
+    if limit is not None:
+        share = limit // (len(groups) + 1)
+        groups = {title: generator.sample(states, min(share, len(states))) for title, states in groups.items()}
+        remainder = limit - sum(map(len, groups.values()))
+    return groups | {"random clusters": [drawn(generator) for _ in range(remainder)]}
+
+
+def list_problems(tallies: Tallies) -> list[str]:
+    """An example of each disagreement, and the questions that were never asked."""
+    return [
+        *(f"{name}: {kind}: {example}" for name, tally in tallies.items() for kind, example in tally.examples.items()),
+        *(f"{question.name}: never asked" for question in QUESTIONS if question.name not in tallies),
     ]
-    print("asked: states times targets; of states that differ only in order, one is planned and all are counted")
-    print(f"states evaluated: {sum(result.classes for result in results):,}")
-    return choose_exit_code([result.counts for result in results])
 
 
-def choose_exit_code(tables: Sequence[Counts]) -> int:
-    """0 if every action was asked, no unsafe plan was allowed and at most 1 % of the safe ones were refused."""
-    counts = [(name, count) for table in tables for name, count in table.items()]
-    asked = {name for name, count in counts if count.asked}
-    expected = {action.name for action in ACTIONS} | {question.action for question in TABLE if not question.graded}
-    if unasked := expected - {question.action for question in TABLE if question.name in asked}:
-        print(f"not asked: {', '.join(sorted(unasked))}")
-        return 1
-    return int(any(count.unsafe or count.needless > NEEDLESS_LIMIT * count.asked for _, count in counts))
+def _print_sum(title: str, states: int, tallies: Tallies) -> None:
+    counts = sum((tally.counts for tally in tallies.values()), Counter(states=states))
+    _print_row(title, (f"{counts[column]:,}" for column in ("states", *COLUMNS)))
 
 
-def _print_result(title: str, result: Result) -> Result:
-    again = f", {result.again:,} of them also without a Primary," if result.again else ""
-    print(f"\n{title}: {result.states:,} states{again} in {result.classes:,} classes, {result.took_s:.0f} s")
-    for name, count in result.counts.items():
-        print(
-            f"  {name:<34}{count.asked:>12,}{count.plans:>10,}{count.allowed:>12,}"
-            f"{count.unsafe:>16,}{count.needless:>14,}"
-        )
-        for kind, first in count.first.items():
-            print(f"      first {kind}: {first}")
-    sys.stdout.flush()
-    return result
+def _print_row(title: str, cells: Iterable[str]) -> None:
+    widths = (max(9, len(column)) for column in ("states", *COLUMNS))
+    print(f"{title:<36}", *map(str.rjust, cells, widths), sep="  ", flush=True)
 
 
 if __name__ == "__main__":

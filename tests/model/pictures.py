@@ -1,7 +1,7 @@
 """Turns an abstract state into the snapshot that the program would have of such a cluster."""
 
 from datetime import UTC, datetime
-from functools import cache
+from functools import cache, lru_cache
 
 from console.cluster.snapshot import (
     Admin,
@@ -28,8 +28,7 @@ DELAY_S = 3600
 NOW_S, OLD_S = 0.5, 7.0
 """Ages in seconds: recent, and too old for a change but not yet stale."""
 
-SPARE_MEMBER, SPARE_SERVER = "db9", "app9"
-"""Suitable new nodes."""
+USUAL_CPUS = 4.0
 
 
 def member_name(number: int) -> str:
@@ -42,10 +41,15 @@ def server_name(number: int) -> str:
     return f"app{number + 1}"
 
 
+@lru_cache(maxsize=256)
 def picture(state: State) -> Snapshot:
-    """The program's snapshot of this state."""
+    """The program's snapshot of this state, with a suitable spare server and spare member."""
     votes = sum(m.votes and not m.newly_added for m in state.members)
-    answering = {f"lb{number + 1}": b.up for number, b in enumerate(state.balancers)}
+    answering = frozenset(f"lb{number + 1}" for number, balancer in enumerate(state.balancers) if balancer.up)
+    nodes = (
+        *((member_name(number), "member", member.up) for number, member in enumerate(state.members)),
+        *((server_name(number), "app", server.running) for number, server in enumerate((*state.servers, S()))),
+    )
     return Snapshot(
         cluster="model",
         at=AT,
@@ -53,20 +57,16 @@ def picture(state: State) -> Snapshot:
         balancers=tuple(_balancer(number, balancer) for number, balancer in enumerate(state.balancers)),
         replica_set=ReplicaSet(
             name="rs0",
-            term=9,
+            term=state.term,
             config_version=3,
             votes=votes,
             majority=votes // 2 + 1,
-            members=tuple(_member(number, m, state) for number, m in enumerate(state.members)),
+            members=tuple(_member(number, m, state) for number, m in enumerate(state.members) if not m.removed),
             operable=state.operable,
             write_concern=_write_concern(state),
         ),
-        nodes=(
-            *(_node(member_name(number), "member", m.up) for number, m in enumerate(state.members)),
-            *(_node(server_name(number), "app", True) for number in range(len(state.servers))),
-            _node(SPARE_SERVER, "app", True),
-        ),
-        spare_servers=(_spare_server(),),
+        nodes=tuple(_node(name, role, runs, dict(state.cpus).get(name, USUAL_CPUS)) for name, role, runs in nodes),
+        spare_servers=(_server(len(state.servers), S(), answering),),
         spare_members=(_spare_member(len(state.members)),),
     )
 
@@ -77,22 +77,16 @@ def _write_concern(state: State) -> WriteConcern | None:
 
 
 @cache
-def _spare_server() -> AppServer:
-    address = f"{SPARE_SERVER}:8080"
-    return AppServer(name=SPARE_SERVER, address=address, health=Health.UP, age_s=NOW_S, pools=())
-
-
-@cache
 def _spare_member(members: int) -> SpareMember:
     return SpareMember(
-        name=SPARE_MEMBER,
-        address=f"{SPARE_MEMBER}:27017",
+        name=member_name(members),
+        address=f"{member_name(members)}:27017",
         health=Health.UP,
         awaits_config=True,
         version="6.0.5",
         compatibility="6.0",
         clock_skew_s=0.0,
-        process_id=SPARE_MEMBER,
+        process_id=member_name(members),
         empty=True,
         reached_by=tuple((member_name(number), True) for number in range(members)),
         age_s=NOW_S,
@@ -100,7 +94,7 @@ def _spare_member(members: int) -> SpareMember:
 
 
 @cache
-def _node(name: str, role: str, running: bool) -> Node:
+def _node(name: str, role: str, running: bool, cpus: float) -> Node:
     return Node(
         name=name,
         address=name,
@@ -110,7 +104,7 @@ def _node(name: str, role: str, running: bool) -> Node:
         service=ServiceState.RUNNING if running else ServiceState.STOPPED,
         service_age_s=NOW_S,
         has_size=True,
-        size=Size(cpus=4.0, memory_bytes=8 * 2**30),
+        size=Size(cpus=cpus, memory_bytes=8 * 2**30),
         size_age_s=NOW_S,
         age_s=NOW_S,
     )
@@ -150,7 +144,8 @@ def _member(number: int, m: M, state: State) -> Member:
         data_bytes=2**30,
         oplog_full_s=172_800.0,
         oplog_window_s=172_800.0,
-        term=9 - state.primaries.index(number) if leads else 9,
+        term=state.term - (state.primaries.index(number) if leads else 0),
+        believes_primary=f"{member_name(state.primaries[0])}:27017" if state.primaries else None,
         seen_by=tuple((member_name(peer), _seen(name, m, state.members[peer])) for peer in _peers(number, state)),
         age_s=NOW_S if m.lately else OLD_S,
     )
@@ -174,6 +169,7 @@ def _seen(name: str, m: M, peer: M) -> PeerView:
     )
 
 
+@cache
 def _balancer(number: int, b: B) -> Balancer:
     return Balancer(
         name=f"lb{number + 1}",
@@ -185,7 +181,8 @@ def _balancer(number: int, b: B) -> Balancer:
     )
 
 
-def _server(number: int, s: S, answering: dict[str, bool]) -> AppServer:
+@lru_cache(maxsize=4096)
+def _server(number: int, s: S, answering: frozenset[str]) -> AppServer:
     name = server_name(number)
     return AppServer(
         name=name,
@@ -193,7 +190,7 @@ def _server(number: int, s: S, answering: dict[str, bool]) -> AppServer:
         domain=s.domain,
         health=Health(s.says),
         age_s=NOW_S if s.lately else OLD_S,
-        pools=tuple(_pool(name, place, known=answering[place.balancer]) for place in s.places),
+        pools=tuple(_pool(name, place, known=place.balancer in answering) for place in s.places),
     )
 
 
@@ -206,7 +203,8 @@ def _pool(name: str, place: Place, *, known: bool) -> PoolMember:
         check=Health(place.check) if known else Health.UNKNOWN,
         check_says="",
         weight=place.weight,
-        sessions=1,
+        address=f"{name}:8080",
+        sessions=int(place.busy),
         queue=0,
         sticky=place.sticky,
         stopping=place.stopping,

@@ -1,161 +1,171 @@
-"""The questions that are put to the program and the reference; a new action needs one more line."""
+"""The questions that are put to the program and to the reference model. A new action is included automatically."""
 
-from collections.abc import Callable
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import cache
+from pathlib import Path
 from typing import Literal
 
-from console.change.model.action import Value
+from msgspec.structs import replace
+
+from console.change.model.action import Action, Value
+from console.change.model.plan import Plan, PlanError, refusals
+from console.change.planning.planner import make_plan
 from console.change.planning.registry import ACTIONS, action_named
-from console.cluster.analysis.whatif import impact, member_removed, without_member, without_server
+from console.cluster.analysis.assumptions import member_removed, without_member, without_server
+from console.cluster.analysis.whatif import impact
 from console.cluster.snapshot import Snapshot
+from console.ports.config.clusterfile import ClusterFile
+from console.ports.instances import PluginInstances
+from console.ports.plugins import Plugins, bundled
+from plugins.memory import cluster_file
 from tests.model import reference
-from tests.model.pictures import SPARE_MEMBER, SPARE_SERVER, member_name, server_name
-from tests.model.reference import YES
+from tests.model.pictures import member_name, picture, server_name
+from tests.model.simulation import Simulation, can_simulate
 from tests.model.states import State
 
-Target = Literal["set", "member", "server", "spare member", "spare server"]
+Target = Literal["set", "member", "successor", "server", "spare member", "spare server", "any target"]
 Rule = Callable[[State, int], str]
 GRADES = ("safe", "degraded", "unsafe")
-
-
-@dataclass(frozen=True, slots=True)
-class Answer:
-    """The two answers to one question, compared."""
-
-    allowed: bool
-    unsafe: bool
-    """The program allows, or grades lower, what the reference calls unsafe."""
-    needless: bool
-    """The program refuses, or grades higher, what the reference calls safe."""
-    says: str
-
-
-@dataclass(frozen=True, slots=True)
-class Question:
-    """A question about one kind of target."""
-
-    name: str
-    about: Target
-    rule: Rule
-    asks: Callable[[Snapshot, str], str]
-    action: str = ""
-    """The action that is planned; empty for a what-if, which gives a grade."""
-
-    @property
-    def graded(self) -> bool:
-        """Answered by a grade instead of yes or no."""
-        return not self.action
-
-    def targets(self, state: State) -> range:
-        """The numbers of the targets in this state."""
-        members, servers = len(state.members), len(state.servers)
-        counts = {
-            "set": min(1, members),
-            "member": members,
-            "server": servers,
-            "spare member": min(1, members),
-            "spare server": min(1, servers),
-        }
-        return range(counts[self.about])
-
-    def ask(self, state: State, snapshot: Snapshot, target: int) -> Answer:
-        """Ask the program and the reference about one target."""
-        names = {
-            "set": "",
-            "member": member_name(target),
-            "server": server_name(target),
-            "spare member": SPARE_MEMBER,
-            "spare server": SPARE_SERVER,
-        }
-        name = names[self.about]
-        here, there = self.asks(snapshot, name), self.rule(state, target)
-        if self.graded:
-            lower = GRADES.index(here) - GRADES.index(there)
-            return Answer(here != "unsafe", lower < 0, lower > 0, f"the program says {here}, the model {there}")
-        return Answer(
-            allowed=here == YES,
-            unsafe=here == YES and there != YES,
-            needless=here != YES and there == YES,
-            says=f"the program says {here or 'yes'}, the model {there or 'yes'}",
-        )
+UNSAFE, NEEDLESS, VIOLATION = "unsafe allowed", "safe refused", "violations"
+COLUMNS = ("asked", "allowed", "simulated", "steps", "rollback steps", "announced outages", UNSAFE, NEEDLESS, VIOLATION)
 
 
 @dataclass(slots=True)
-class Count:
-    """The answers to one question, each weighted with the number of states it represents."""
+class Tally:
+    """The answers to one question."""
 
-    asked: int = 0
-    plans: int = 0
-    allowed: int = 0
-    unsafe: int = 0
-    needless: int = 0
-    first: dict[str, str] = field(default_factory=dict)
-    """The first disagreement of each kind, with the state."""
+    counts: Counter[str] = field(default_factory=Counter)
+    """By column."""
+    examples: dict[str, str] = field(default_factory=dict)
+    """The first problem of each kind, with its state."""
 
-    def add(self, answer: Answer, stands_for: int, state: State) -> None:
-        """Count one more plan."""
-        self.plans += 1
-        self.asked += stands_for
-        self.allowed += answer.allowed * stands_for
-        self.unsafe += answer.unsafe * stands_for
-        self.needless += answer.needless * stands_for
-        for kind in ("unsafe", "needless"):
-            if getattr(answer, kind):
-                self.first.setdefault(kind, f"{answer.says}: {state}")
+    def add_problem(self, kind: str, description: str, state: State) -> None:
+        self.counts[kind] += 1
+        self.examples.setdefault(kind, f"{description}: {state}")
 
-    def merge(self, other: "Count") -> None:
-        """Add the numbers of another count."""
-        for number in ("asked", "plans", "allowed", "unsafe", "needless"):
-            setattr(self, number, getattr(self, number) + getattr(other, number))
-        self.first = other.first | self.first
+    def merge(self, other: "Tally") -> None:
+        self.counts.update(other.counts)
+        self.examples = other.examples | self.examples
 
 
-def _action(name: str, about: Target, rule: Rule, **parameters: Value) -> Question:
-    def asks(snapshot: Snapshot, target: str) -> str:
-        action = action_named(name)
-        plan = action.plan(snapshot, target, action.values(parameters))
-        reasons = [f"{check.says}: {check.value}, must be {check.limit}" for check in plan.refusals]
+@dataclass(frozen=True)
+class Question:
+    """Whether an action is allowed for one kind of target, and what its steps do."""
+
+    action: str
+    about: Target
+    rule: Rule | None = None
+    """None: only the steps of the allowed plans are checked."""
+    parameters: Mapping[str, Value] = field(default_factory=dict)
+
+    @property
+    def name(self) -> str:
+        return " ".join((self.action, f"({self.about})", *(f"{key}={value}" for key, value in self.parameters.items())))
+
+    def list_targets(self, state: State) -> list[tuple[int, str]]:
+        """Numbers and names; of several nodes in the same state, only one."""
+        if self.about == "any target":
+            return list(enumerate(action_named(self.action).targets(picture(state))))
+        nodes, name_node = (state.servers, server_name) if "server" in self.about else (state.members, member_name)
+        if self.about in ("set", "spare member", "spare server"):
+            return [(0, "" if self.about == "set" else name_node(len(nodes)))] if nodes else []
+        distinct = {(node, number in state.primaries): number for number, node in enumerate(nodes)}
+        return [(number, name_node(number)) for number in distinct.values()]
+
+    def ask(self, state: State, snapshot: Snapshot, number: int, target: str, tally: Tally) -> None:
+        """Compare the plan for the snapshot with the rule, and apply it to the state."""
+        tally.counts["asked"] += 1
+        try:
+            plan = self.make_plan(snapshot, target)
+        except PlanError:
+            if self.rule:
+                raise
+            return
         assert all(check.says and check.value and check.limit for check in plan.refusals)
-        return "; ".join(reasons)
+        if self.rule and bool(objection := self.rule(state, number)) != bool(plan.refusals):
+            tally.add_problem(
+                UNSAFE if objection else NEEDLESS, f"{target}: {objection or refusals(plan.refusals)}", state
+            )
+        tally.counts["allowed"] += not plan.refusals
+        if not plan.refusals and can_simulate(plan):
+            simulation = Simulation(state, plan)
+            if violation := simulation.find_violation():
+                tally.add_problem(VIOLATION, violation, state)
+            tally.counts["announced outages"] += simulation.stops_writes
+            tally.counts.update(
+                {"simulated": 1, "steps": simulation.steps, "rollback steps": simulation.rollback_steps}
+            )
 
-    return Question(name if about == "set" else f"{name} a {about}", about, rule, asks, name)
+    def make_plan(self, snapshot: Snapshot, target: str) -> Plan:
+        """The complete plan, as an operator would get it."""
+        target, parameters = ("", {"to": target}) if self.about == "successor" else (target, self.parameters)
+        return make_plan(_make_plugins(), snapshot, self.action, target, parameters)
 
 
-def _whatif(name: str, about: Target, rule: Rule, after: Callable[[Snapshot, str], Snapshot]) -> Question:
-    tier = "app" if about == "server" else "replica_set"
+@dataclass(frozen=True, kw_only=True)
+class WhatIf(Question):
+    """The grade of a loss."""
 
-    def asks(snapshot: Snapshot, target: str) -> str:
-        return str(impact(snapshot, after(snapshot, target), tier).grade)
+    assume: Callable[[Snapshot, str], Snapshot]
 
-    return Question(f"what if: {name}", about, rule, asks)
+    def ask(self, state: State, snapshot: Snapshot, number: int, target: str, tally: Tally) -> None:
+        tier = "app" if self.about == "server" else "replica_set"
+        found, expected = impact(snapshot, self.assume(snapshot, target), tier).grade, self.rule(state, number)
+        tally.counts["asked"] += 1
+        if found != expected:
+            kind = UNSAFE if GRADES.index(found) < GRADES.index(expected) else NEEDLESS
+            tally.add_problem(kind, f"{target}: graded {found}, expected {expected}", state)
 
 
-TABLE: tuple[Question, ...] = (
-    _action("step-down", "set", reference.step_down),
-    _action("drain", "server", reference.drain),
-    _action("maint", "server", reference.maint),
-    _action("ready", "server", reference.ready),
-    _action("remove-server", "server", reference.maint),
-    _action("set-weight", "server", reference.drain, weight=0),
-    _action("remove-member", "member", reference.remove_member),
-    _action("set-priority", "member", reference.never_primary, priority=0),
-    _action("freeze", "member", reference.freeze),
-    _action("unfreeze", "member", reference.freeze),
-    _action("add-secondary", "spare member", reference.add_secondary),
-    _action("force-reconfigure", "member", reference.force_reconfigure),
-    _action("add-server", "spare server", reference.add_server),
-    _action("restart", "member", reference.turn_member),
-    _action("restart", "server", reference.turn_server),
-    _action("stop", "member", reference.stop_member),
-    _action("stop", "server", reference.turn_server),
-    _action("start", "member", reference.start_member),
-    _action("start", "server", reference.start_server),
-    _action("resize", "member", reference.turn_member, cpus=2),
-    _action("resize", "server", reference.turn_server, cpus=2),
-    _whatif("a member is lost", "member", reference.grade_of_lost_member, without_member),
-    _whatif("a member is removed", "member", reference.grade_of_removed_member, member_removed),
-    _whatif("a server is lost", "server", reference.grade_of_lost_server, without_server),
+@cache
+def _make_plugins() -> PluginInstances:
+    """The planner only asks them for the text of commands, so all nodes can share those of the cluster in memory."""
+    file = ClusterFile.decode(cluster_file("model"), Path("memory.toml"), Plugins((bundled("plugins"),)))
+    plugins = PluginInstances.of(file)
+    nodes = [name_node(number) for name_node in (member_name, server_name) for number in range(10)]
+    return replace(
+        plugins,
+        balancers=dict.fromkeys(("lb1", "lb2", "lb3"), plugins.balancers["lb1"]),
+        services=dict.fromkeys(nodes, plugins.services["app1"]),
+        sizes=dict.fromkeys(nodes, plugins.sizes["app1"]),
+    )
+
+
+TABLE = (
+    Question("step-down", "set", reference.step_down),
+    Question("step-down", "successor"),
+    Question("drain", "server", reference.drain),
+    Question("maint", "server", reference.maint),
+    Question("ready", "server", reference.ready),
+    Question("remove-server", "server", reference.maint),
+    Question("set-weight", "server", reference.zero_weight, {"weight": 0}),
+    Question("remove-member", "member", reference.remove_member),
+    Question("set-priority", "member", reference.never_primary, {"priority": 0}),
+    Question("freeze", "member", reference.freeze),
+    Question("unfreeze", "member", reference.freeze),
+    Question("add-secondary", "spare member", reference.add_secondary),
+    Question("force-reconfigure", "member", reference.force_reconfigure),
+    Question("add-server", "spare server", reference.add_server, {"weight": 10}),
+    Question("restart", "member", reference.turn_member),
+    Question("restart", "server", reference.turn_server),
+    Question("stop", "member", reference.stop_member),
+    Question("stop", "server", reference.stop_server),
+    Question("start", "member", reference.start_member),
+    Question("start", "server", reference.start_server),
+    Question("resize", "member", reference.turn_member, {"cpus": 2}),
+    Question("resize", "server", reference.turn_server, {"cpus": 2}),
+    WhatIf("what if lost", "member", reference.grade_of_lost_member, assume=without_member),
+    WhatIf("what if removed", "member", reference.grade_of_removed_member, assume=member_removed),
+    WhatIf("what if lost", "server", reference.grade_of_lost_server, assume=without_server),
 )
-"""Every question; QUESTIONS has those whose action exists."""
 
-QUESTIONS = tuple(q for q in TABLE if q.graded or q.action in {action.name for action in ACTIONS})
+
+def list_questions(actions: Iterable[Action]) -> tuple[Question, ...]:
+    """The table, and each other action with its default parameters."""
+    listed = {question.action for question in TABLE}
+    return (*TABLE, *(Question(action.name, "any target") for action in actions if action.name not in listed))
+
+
+QUESTIONS = list_questions(ACTIONS)

@@ -1,6 +1,6 @@
 """The reference: what may be done to a cluster, from MongoDB's and HAProxy's documented rules alone.
 
-Independent of the program that it checks: it imports none of it, and uses abstract states only. The rules:
+It imports nothing of the program that it checks, and uses abstract states only. The rules:
 
 - An election needs a majority of the votes of the configuration, dead members included; a member that was newly added
   has no vote yet. (MongoDB manual, Replica Set Elections)
@@ -36,14 +36,18 @@ Independent of the program that it checks: it imports none of it, and uses abstr
   loss always counts. A state that was read too long ago is unknown.
 """
 
+from collections import Counter
 from collections.abc import Callable, Set
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
-from tests.model.states import B, M, Place, S, State
+from msgspec.structs import replace
+
+from tests.model.states import REMOVED, B, M, Place, S, State
 
 YES = ""
 """Allowed; any other text is the reason for a refusal."""
 MOST_VOTERS = 7
+WRITES = ("majority writes", "default writes")
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,12 +97,20 @@ def step_down(state: State, _: int) -> str:
 
 def drain(state: State, target: int) -> str:
     """Can the server safely be drained on all load balancers?"""
+    pinned_clients_return = any(place.sticky and place.admin == "maint" for place in _list_places(state, target))
+    if pinned_clients_return and state.servers[target].says == "down":
+        return "pinned clients would return to a server that is down"
+    return zero_weight(state, target)
+
+
+def zero_weight(state: State, target: int) -> str:
+    """Can the server safely get no new clients?"""
     return _balancers(state, target) or _others_left(state, target, _takes_new)
 
 
 def maint(state: State, target: int) -> str:
     """Can the server safely be put into maintenance everywhere?"""
-    return _balancers(state, target) or _others_left(state, target, _carries)
+    return _balancers(state, target) or _others_left(state, target, gets_clients)
 
 
 def ready(state: State, target: int) -> str:
@@ -190,7 +202,7 @@ def add_secondary(state: State, _: int) -> str:
         return "a member that was just added has no vote yet"
     if not all(m.up and m.lately and not m.recovering for m in members):
         return "not every member is up and can connect to it"
-    if _default_changes(state, (*members, M(up=True, votes=True, priority=True, newest=True))):
+    if _default_changes(state, (*members, M(up=True, votes=True, priority=1, newest=True))):
         return "the default write concern would change"
     return YES if sum(map(_votes, members)) < MOST_VOTERS else "a set has at most seven votes"
 
@@ -227,15 +239,60 @@ def add_server(state: State, _: int) -> str:
 
 def turn_server(state: State, target: int) -> str:
     """Can the server safely be out of every pool while it restarts?"""
+    if not state.servers[target].running:
+        return "it is already stopped"
     if _list_places(state, target):
         return maint(state, target)
     return YES if all(b.up and b.lately for b in _find_needed(state).values()) else "it may be in an unread pool"
 
 
+def stop_server(state: State, target: int) -> str:
+    """Can the server safely be stopped? A stopped one is left as it is."""
+    return turn_server(state, target) if state.servers[target].running else YES
+
+
 def start_server(state: State, target: int) -> str:
-    """Can the server, whose service runs, safely get traffic again? Only one in maintenance is put back."""
-    places = _list_places(state, target)
-    return ready(state, target) if places and all(place.admin == "maint" for place in places) else YES
+    """Can the server be started, and safely get traffic again? Only one in maintenance is put back."""
+    if {place.admin for place in _list_places(state, target)} != {"maint"}:
+        return YES
+    return ready(state, target) if state.servers[target].running else _balancers(state, target)
+
+
+def list_successors(state: State) -> list[int]:
+    """The members to which MongoDB may hand over at a step-down."""
+    able = {
+        number: member.priority
+        for primary in state.primaries[:1]
+        for number, member in enumerate(state.members)
+        if number != primary and _may_lead(member) and member.newest and not member.cuts & state.members[primary].cuts
+    }
+    return [number for number, priority in able.items() if priority == max(able.values())]
+
+
+def reconfigure(state: State, members: tuple[M, ...]) -> str:
+    """Does MongoDB accept this configuration without force? Members keep their numbers."""
+    changes = list(zip((*state.members, REMOVED), members, strict=False))
+    if sum(old.votes != new.votes for old, new in changes) > 1:
+        return "more than one vote changes"
+    if not all(members[primary].priority for primary in state.primaries):
+        return "the Primary would not be electable"
+    return "the default write concern would change" if _default_changes(state, members) else _reconfigure(state)
+
+
+def count_fatal_losses(state: State) -> dict[str, int]:
+    """For writes and for each backend, how many lost nodes stop it: 0 if it has stopped, and at most 2."""
+    losses: Counter[str] = Counter()
+    answering = {f"lb{number + 1}" for number, balancer in enumerate(state.balancers) if balancer.up}
+    for server in state.servers:
+        for place in server.places:
+            if place.balancer in answering and _serves(server, place.balancer, place.backend):
+                losses[f"service of {place.backend} on {place.balancer}"] += 1
+    left = _left(state, set())
+    if left.takes_majority_writes:
+        further = [_left(state, {number}) for number in _find_running(state)]
+        losses["majority writes"] = 1 + all(rest.takes_majority_writes for rest in further)
+        losses["default writes"] = left.takes_writes * (1 + all(rest.takes_writes for rest in further))
+    return {subject: min(count, 2) for subject, count in losses.items()}
 
 
 def grade_of_lost_member(state: State, target: int) -> str:
@@ -307,9 +364,7 @@ def _breaks_default(member: M, left: Left) -> bool:
 
 
 def _remove(state: State, target: int) -> State:
-    """A member that is down and has no vote takes the place of the removed one, so that numbers stay valid."""
-    absent = M(up=False, votes=False, priority=False, newest=False)
-    return replace(state, members=(*state.members[:target], absent, *state.members[target + 1 :]))
+    return replace(state, members=(*state.members[:target], REMOVED, *state.members[target + 1 :]))
 
 
 def _find_outdated(state: State) -> set[int]:
@@ -389,7 +444,7 @@ def _write_majority(members: tuple[M, ...]) -> int:
 
 
 def _may_lead(member: M) -> bool:
-    return _acknowledges(member) and member.priority and not member.hidden
+    return _acknowledges(member) and member.priority and not (member.hidden or member.frozen)
 
 
 def _reconfigure(state: State) -> str:
@@ -446,7 +501,8 @@ def _takes_new(place: Place) -> bool:
     return place.admin == "ready" and place.check != "down" and not place.stopping and place.weight > 0
 
 
-def _carries(place: Place) -> bool:
+def gets_clients(place: Place) -> bool:
+    """Whether new or pinned clients are sent there."""
     pinned = place.sticky and place.admin != "maint" and place.check != "down"
     return _takes_new(place) or pinned
 

@@ -1,26 +1,24 @@
 """Abstract clusters: only the properties on which quorum and capacity depend."""
 
 import random
-from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass, replace
 from itertools import combinations, combinations_with_replacement, product
-from math import factorial, prod
 from typing import Literal
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 Seen = Literal["up", "down", "unknown"]
 Admin = Literal["ready", "drain", "maint"]
 Default = int | Literal["majority", "two sites"]
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class M:
+class M(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=True):
     """One member of the replica set."""
 
     up: bool
     votes: bool
-    priority: bool
-    """Its priority is above 0."""
+    priority: float
     newest: bool
     """It lags the Primary by a few seconds at most."""
     arbiter: bool = False
@@ -40,6 +38,9 @@ class M:
     """Its peers heard its heartbeat in the last seconds."""
     locked: bool = False
     """Locked for a backup."""
+    frozen: bool = False
+    removed: bool = False
+    """It only keeps the numbers of the other members valid."""
     site: str = ""
     """The value of its tag `site`, if it has one."""
     cuts: frozenset[int] = frozenset()
@@ -47,8 +48,7 @@ class M:
     domain: str = ""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Place:
+class Place(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=True):
     """One server in one backend of one balancer."""
 
     balancer: str
@@ -60,21 +60,22 @@ class Place:
     sticky: bool = False
     stopping: bool = False
     """Its health check set it to drain."""
+    busy: bool = True
+    """It may have requests in flight."""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class S:
+class S(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=True):
     """One application server."""
 
     says: Seen = "up"
     """The answer of its health endpoint."""
     lately: bool = True
+    running: bool = True
     places: tuple[Place, ...] = ()
     domain: str = ""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class B:
+class B(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=True):
     """One load balancer."""
 
     up: bool = True
@@ -85,8 +86,7 @@ class B:
     domain: str = ""
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class State:
+class State(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=True):
     """One abstract cluster; members and servers are identified by their index."""
 
     members: tuple[M, ...] = ()
@@ -100,35 +100,50 @@ class State:
     """The default write concern; anything but `majority` needs `default_set`."""
     servers: tuple[S, ...] = ()
     balancers: tuple[B, ...] = ()
+    term: int = 9
+    cpus: tuple[tuple[str, float], ...] = ()
+    """Of the nodes that do not have the usual number."""
 
 
 KINDS = tuple(
     M(up=up, votes=votes, priority=priority, newest=newest)
-    for up, votes, priority, newest in product((True, False), repeat=4)
+    for up, newest in ((True, True), (True, False), (False, False))
+    for votes, priority in ((True, 1), (True, 0), (False, 0))
 )
-"""The 16 states of a member."""
+"""The states of an ordinary member."""
+REMOVED = M(up=False, votes=False, priority=0, newest=False, removed=True)
 FULL = KINDS[0]
 """Up, votes, electable, has the newest writes: the only kind that can be Primary."""
 
 
 ODD = (
-    M(up=True, votes=True, priority=False, newest=True, delayed=True),
-    M(up=True, votes=True, priority=True, newest=False, recovering=True, stale=True),
-    M(up=True, votes=True, priority=True, newest=True, recovering=True),
-    M(up=True, votes=True, priority=False, newest=False, arbiter=True),
-    M(up=False, votes=True, priority=False, newest=False, arbiter=True),
+    M(up=True, votes=True, priority=0, newest=True, delayed=True),
+    M(up=True, votes=True, priority=1, newest=False, recovering=True, stale=True),
+    M(up=True, votes=True, priority=1, newest=True, recovering=True),
+    M(up=True, votes=True, priority=0, newest=False, arbiter=True),
+    M(up=False, votes=True, priority=0, newest=False, arbiter=True),
 )
 """Members that vote but cannot acknowledge a majority write."""
 
 
-def sets(most: int) -> Iterator[tuple[State, int]]:
-    """Every set of 1 to `most` members, ignoring their order, with the number of orders it represents."""
+def is_accepted(members: tuple[M, ...]) -> bool:
+    """Whether MongoDB accepts this configuration."""
+    return (
+        any(member.priority for member in members)
+        and sum(member.votes for member in members) <= 7
+        and all(member.votes for member in members if member.priority or member.arbiter or member.newly_added)
+        and not any(member.priority for member in members if member.hidden or member.delayed or member.arbiter)
+    )
+
+
+def sets(most: int) -> Iterator[State]:
+    """Every set of 1 to `most` members, ignoring their order."""
     for count in range(1, most + 1):
         for members in combinations_with_replacement(KINDS, count):
             yield from _led(members)
 
 
-def odd_sets(most: int) -> Iterator[tuple[State, int]]:
+def odd_sets(most: int) -> Iterator[State]:
     """Every set of 1 to `most` members with at least one of the odd kinds, as in `sets`."""
     for count in range(1, most + 1):
         for members in combinations_with_replacement((*KINDS, *ODD), count):
@@ -142,20 +157,20 @@ SECONDARIES = (
     FULL,
     LOCKED,
     replace(FULL, up=False, newest=False),
-    replace(FULL, priority=False),
-    replace(FULL, priority=False, votes=False),
-    replace(FULL, priority=False, newest=False, arbiter=True),
+    replace(FULL, priority=0),
+    replace(FULL, priority=0, votes=False),
+    replace(FULL, priority=0, newest=False, arbiter=True),
 )
 
 
-def constrained_sets(most: int) -> Iterator[tuple[State, int]]:
+def constrained_sets(most: int) -> Iterator[State]:
     """Sets of 2 to `most` members with a Primary, under each default, with locks, and with up to two broken links."""
     for count in range(1, most):
         for primary, others in product((FULL, LOCKED), combinations_with_replacement(SECONDARIES, count)):
             members = tuple(replace(m, site=f"site{number // 2}") for number, m in enumerate((primary, *others)))
             links = list(combinations((number for number, m in enumerate(members) if m.up), 2))
             for broken, default in product(((), *combinations(links, 1), *combinations(links, 2)), DEFAULTS):
-                yield State(members=_cut(members, broken), primaries=(0,), default_set=True, default=default), 1
+                yield State(members=_cut(members, broken), primaries=(0,), default_set=True, default=default)
 
 
 def _cut(members: tuple[M, ...], links: tuple[tuple[int, int], ...]) -> tuple[M, ...]:
@@ -165,15 +180,16 @@ def _cut(members: tuple[M, ...], links: tuple[tuple[int, int], ...]) -> tuple[M,
     )
 
 
-def _led(members: tuple[M, ...]) -> Iterator[tuple[State, int]]:
+def _led(members: tuple[M, ...]) -> Iterator[State]:
     """The set without a Primary, and also with one if a member can be Primary."""
-    orders = factorial(len(members)) // prod(map(factorial, Counter(members).values()))
+    if not is_accepted(members):
+        return
     if FULL in members:
-        yield State(members=members, primaries=(members.index(FULL),)), orders
-    yield State(members=members), orders
+        yield State(members=members, primaries=(members.index(FULL),))
+    yield State(members=members)
 
 
-def pools(most: int) -> Iterator[tuple[State, int]]:
+def pools(most: int) -> Iterator[State]:
     """Every pool of 1 to `most` servers behind two load balancers, in every state of server and check."""
     ways: tuple[tuple[Admin, Seen], ...] = (("ready", "up"), ("drain", "up"), ("maint", "unknown"), ("ready", "down"))
     words: tuple[Seen, ...] = ("up", "down", "unknown")
@@ -187,23 +203,29 @@ def pools(most: int) -> Iterator[tuple[State, int]]:
         )
         for says, here, there in product(words, ways, ways)
     )
+    kinds += tuple(
+        replace(server, running=False)
+        for server in kinds
+        if server.says == "down" and {place.check for place in server.places} in ({"down"}, {"unknown"})
+    )
     for count in range(1, most + 1):
         for servers in combinations_with_replacement(kinds, count):
-            orders = factorial(count) // prod(map(factorial, Counter(servers).values()))
-            yield State(servers=servers, balancers=(B(), B())), orders
+            yield State(servers=servers, balancers=(B(), B()))
 
 
-def impaired_pools(most: int) -> Iterator[tuple[State, int]]:
+def impaired_pools(most: int) -> Iterator[State]:
     """Every pool of `pools` while a load balancer is down, was down some time ago, or is silent; and with both down."""
     down = B(up=False)
     pairs = ((B(), down), (down, B()), (B(), B(up=False, lately=False)), (B(), B(up=False, silent=True)), (down, down))
-    for (state, orders), balancers in product(pools(most), pairs):
-        yield replace(state, balancers=balancers), orders
+    for state, balancers in product(pools(most), pairs):
+        yield replace(state, balancers=balancers)
 
 
 def drawn(dice: random.Random) -> State:
     """A random larger cluster: 6 or 7 members of every kind, 2 or 3 balancers, 1 or 2 backends, 2 to 6 servers."""
-    members = tuple(_member(dice) for _ in range(dice.randint(6, 7)))
+    members: tuple[M, ...] = ()
+    while not is_accepted(members):
+        members = tuple(_member(dice) for _ in range(dice.randint(6, 7)))
     balancers = tuple(_balancer(dice) for _ in range(dice.randint(2, 3)))
     backends = ("app", "web")[: dice.randint(1, 2)]
     default_set = dice.choice((True, False, None))
@@ -223,10 +245,11 @@ def _member(dice: random.Random) -> M:
     def likely(part: float) -> bool:
         return dice.random() < part
 
+    votes = likely(0.85)
     member = M(
         up=likely(0.8),
-        votes=likely(0.85),
-        priority=likely(0.8),
+        votes=votes,
+        priority=int(votes and likely(0.8)),
         newest=likely(0.75),
         silent=likely(0.5),
         lately=likely(0.93),
@@ -237,13 +260,13 @@ def _member(dice: random.Random) -> M:
     )
     odd = dice.random()
     if odd < 0.05:
-        return replace(member, arbiter=True, priority=False, newest=False, locked=False)
+        return replace(member, votes=True, arbiter=True, priority=0, newest=False, locked=False)
     if odd < 0.10:
-        return replace(member, hidden=True, priority=False)
+        return replace(member, hidden=True, priority=0)
     if odd < 0.15:
-        return replace(member, newly_added=True)
+        return replace(member, newly_added=votes)
     if odd < 0.18:
-        return replace(member, delayed=True, priority=False)
+        return replace(member, delayed=True, priority=0)
     if odd < 0.21:
         return replace(member, recovering=True, stale=True, newest=False)
     return replace(member, recovering=odd < 0.25)
@@ -271,8 +294,10 @@ def _balancer(dice: random.Random) -> B:
 
 
 def _server(dice: random.Random, balancers: int, backends: tuple[str, ...]) -> S:
+    health = _mostly(dice, "up", ("down", "unknown"), 0.75)
     return S(
-        says=_mostly(dice, "up", ("down", "unknown"), 0.75),
+        says=health,
+        running=health != "down" or dice.random() < 0.5,
         lately=dice.random() < 0.93,
         domain=dice.choice(("", "a", "b", "c")),
         places=tuple(

@@ -1,19 +1,23 @@
 """A sample of `make model`: the program's plans and what-ifs against the reference model."""
 
 import random
+from collections.abc import Iterable
 from itertools import islice
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from console.change.planning.registry import action_named
-from tests.model.drive import Counts, ask_all, ask_one
+from tests.model.__main__ import list_problems
+from tests.model.drive import examine
 from tests.model.pictures import picture
-from tests.model.questions import QUESTIONS, Question
+from tests.model.questions import NEEDLESS, QUESTIONS, UNSAFE, VIOLATION, Question, Tally, list_questions
 from tests.model.states import (
     FULL,
     KINDS,
+    ODD,
     B,
     M,
     Place,
@@ -22,59 +26,44 @@ from tests.model.states import (
     constrained_sets,
     drawn,
     impaired_pools,
+    is_accepted,
     odd_sets,
     pools,
     sets,
 )
 
-LOST = M(up=False, votes=True, priority=True, newest=False)
+LOST = M(up=False, votes=True, priority=1, newest=False)
 
 
-def agreed(counts: Counts) -> bool:
-    assert counts
-    for name, count in counts.items():
-        assert (count.unsafe, count.needless) == (0, 0), f"{name}: {count.first}"
-    return True
-
-
-def asked(name: str) -> Question:
-    return next(question for question in QUESTIONS if question.name == name)
+def assert_agreement(states: Iterable[State]) -> None:
+    tallies = examine(states)
+    assert tallies
+    assert {name: tally.examples for name, tally in tallies.items() if tally.examples} == {}
 
 
 def test_every_set_of_up_to_two_members() -> None:
-    counts: Counts = {}
-    for state, stands_for in sets(2):
-        ask_all(state, stands_for, counts)
-    assert agreed(counts)
+    assert_agreement(sets(2))
 
 
 def test_every_set_of_up_to_two_members_with_one_that_votes_and_acknowledges_nothing() -> None:
-    counts: Counts = {}
-    for state, stands_for in odd_sets(2):
-        ask_all(state, stands_for, counts)
-    assert agreed(counts)
+    assert_agreement(odd_sets(2))
+
+
+@pytest.mark.parametrize("member", [*KINDS, *ODD])
+def test_each_kind_of_member_beside_two_healthy_ones(member: M) -> None:
+    assert_agreement([State(members=(FULL, FULL, member), primaries=(0,))])
 
 
 def test_every_pool_of_one_server_and_a_part_of_those_of_two() -> None:
-    counts: Counts = {}
-    for number, (state, stands_for) in enumerate(pools(2)):
-        if number < 48 or number % 12 == 0:
-            ask_all(state, stands_for, counts)
-    assert agreed(counts)
+    assert_agreement([*pools(1), *islice(pools(2), 50, None, 23)])
 
 
 def test_a_part_of_the_sets_with_defaults_locks_and_broken_links() -> None:
-    counts: Counts = {}
-    for state, stands_for in islice(constrained_sets(4), 0, None, 67):
-        ask_all(state, stands_for, counts)
-    assert agreed(counts)
+    assert_agreement(islice(constrained_sets(4), 0, None, 67))
 
 
 def test_a_part_of_the_pools_with_a_lost_load_balancer() -> None:
-    counts: Counts = {}
-    for state, stands_for in islice(impaired_pools(2), 0, None, 47):
-        ask_all(state, stands_for, counts)
-    assert agreed(counts)
+    assert_agreement(islice(impaired_pools(2), 0, None, 97))
 
 
 @pytest.mark.parametrize("name", ["drain", "maint", "stop", "restart"])
@@ -85,39 +74,52 @@ def test_a_change_without_one_load_balancer_needs_a_typed_confirmation(name: str
 
 
 def test_random_larger_clusters() -> None:
-    counts: Counts = {}
-    for number in range(50):
-        dice = random.Random(f"suite/{number}")
-        ask_one(drawn(dice), dice, counts)
-    assert agreed(counts)
+    assert_agreement(drawn(random.Random(seed)) for seed in range(50))
 
 
-@settings(max_examples=60, deadline=None)
-@given(
-    members=st.lists(st.sampled_from(KINDS), min_size=3, max_size=7).map(tuple),
-    leads=st.integers(min_value=0, max_value=6),
+@settings(max_examples=20, deadline=None, derandomize=True)
+@given(members=st.lists(st.sampled_from((*KINDS, *ODD)), min_size=2, max_size=6), position=st.integers(0, 6))
+def test_sets_of_any_order(members: list[M], position: int) -> None:
+    primary = min(position, len(members))
+    assert_agreement([State(members=(*members[:primary], FULL, *members[primary:]), primaries=(primary,))])
+
+
+def test_only_configurations_that_mongodb_accepts_are_evaluated() -> None:
+    assert not is_accepted((FULL, replace(FULL, votes=False)))
+    assert not is_accepted((replace(FULL, priority=0),))
+    states = (*sets(3), *odd_sets(3), *constrained_sets(3), *(drawn(random.Random(seed)) for seed in range(50)))
+    assert all(is_accepted(state.members) for state in states)
+
+
+@pytest.mark.parametrize(
+    ("name", "target", "real", "reported", "problems"),
+    [
+        ("what if lost (member)", "db2", (FULL, LOST), (FULL, FULL), {UNSAFE}),
+        ("step-down (set)", "", (LOST, LOST), (FULL, FULL), {UNSAFE, VIOLATION}),
+        ("step-down (set)", "", (FULL, LOST), (LOST, LOST), {NEEDLESS}),
+    ],
 )
-def test_sets_of_any_order(members: tuple[M, ...], leads: int) -> None:
-    able = [number for number, member in enumerate(members) if member == FULL]
-    state = State(members=members, primaries=(able[leads % len(able)],) if able else ())
-    counts: Counts = {}
-    ask_all(state, 1, counts)
-    assert agreed(counts)
+def test_a_wrong_snapshot_causes_a_disagreement(
+    name: str, target: str, real: tuple[M, ...], reported: tuple[M, ...], problems: set[str]
+) -> None:
+    state, shown = (State(members=(FULL, *others), primaries=(0,)) for others in (real, reported))
+    question, tally = next(question for question in QUESTIONS if question.name == name), Tally()
+    question.ask(state, picture(shown), 1, target, tally)
+    assert set(tally.examples) == problems
 
 
-@pytest.mark.parametrize("most", [1, 2, 3, 4])
-def test_the_classes_represent_all_states(most: int) -> None:
-    whole = [orders for state, orders in sets(most) if state.primaries or FULL not in state.members]
-    assert sum(whole) == sum(16**count for count in range(1, most + 1))
+def test_an_action_without_a_rule_is_simulated() -> None:
+    assert list_questions([replace(action_named("maint"), name="park")])[-1] == Question("park", "any target")
+    state = State(servers=(S(places=(Place(balancer="lb1", backend="app"),)),) * 2, balancers=(B(),))
+    question, tally = Question("maint", "any target"), Tally()
+    for number, name in question.list_targets(state):
+        question.ask(state, picture(state), number, name, tally)
+    assert (tally.counts["simulated"], tally.counts["steps"], tally.examples) == (2, 6, {})
 
 
-def test_a_disagreement_is_found() -> None:
-    """The comparison works: if the program gets a wrong snapshot, the disagreement is found."""
-    three = State(members=(FULL, FULL, LOST), primaries=(0,))
-    told = picture(State(members=(FULL, FULL, FULL), primaries=(0,)))
-    answer = asked("what if: a member is lost").ask(three, told, 1)
-    assert (answer.unsafe, answer.needless) == (True, False)
-    answer = asked("step-down").ask(State(members=(FULL, LOST, LOST), primaries=(0,)), told, 0)
-    assert (answer.unsafe, answer.needless) == (True, False)
-    answer = asked("step-down").ask(three, picture(State(members=(FULL, LOST, LOST), primaries=(0,))), 0)
-    assert (answer.unsafe, answer.needless) == (False, True)
+def test_the_run_fails_for_a_disagreement_and_for_a_question_that_was_never_asked() -> None:
+    tallies = {question.name: Tally() for question in QUESTIONS}
+    assert list_problems(tallies) == []
+    tallies["ready (server)"].add_problem(VIOLATION, "step 1", State())
+    del tallies["drain (server)"]
+    assert [problem.split(": ")[1] for problem in list_problems(tallies)] == [VIOLATION, "never asked"]

@@ -1,0 +1,195 @@
+"""The effect of each operation on an abstract cluster; Watchkeeper's own prediction is not used."""
+
+from collections.abc import Callable, Iterable
+from string import ascii_lowercase
+from typing import Any
+
+from msgspec.structs import replace
+
+from console.change.members.operations import ForceReconfigure, Freeze, Reconfigure, StepDown
+from console.change.model.operation import Wait
+from console.change.nodes.operations import Resize, TurnService
+from console.change.pools.operations import AddServers, BackendServer, DeleteServers, EndSessions, SetAdmin, SetWeights
+from console.cluster.views import MemberConfig
+from tests.model import reference
+from tests.model.pictures import USUAL_CPUS
+from tests.model.states import REMOVED, M, Place, S, State, is_accepted
+
+
+class Violation(Exception):
+    """A step harms clients, or MongoDB or HAProxy would refuse it."""
+
+
+def require(condition: object, problem: str) -> None:
+    if not condition:
+        raise Violation(problem)
+
+
+def parse_number(name: str) -> int:
+    """0 for `app1` and for `db1:27017`."""
+    return int(name.partition(":")[0].lstrip(ascii_lowercase)) - 1
+
+
+def finish_requests(state: State, locations: Iterable[BackendServer]) -> State:
+    """The moment at which these entries have no request in flight."""
+    for location in locations:
+        state = _change_entry(state, location, busy=False)
+    return state
+
+
+def admit_requests(state: State) -> State:
+    """A moment later: clients have sent requests wherever they can."""
+    for number, server in enumerate(state.servers):
+        for entry in server.places:
+            if not entry.busy and reference.gets_clients(entry):
+                location = BackendServer(entry.balancer, entry.backend, f"app{number + 1}")
+                state = _change_entry(state, location, busy=True)
+    return state
+
+
+def _set_admin(state: State, operation: SetAdmin, _: State) -> State:
+    for location, admin in operation.states:
+        state = _change_entry(state, location, admin=admin.value)
+    return state
+
+
+def _set_weights(state: State, operation: SetWeights, _: State) -> State:
+    for location, weight in operation.weights:
+        state = _change_entry(state, location, weight=weight)
+    return state
+
+
+def _add_servers(state: State, operation: AddServers, initial: State) -> State:
+    for added in operation.entries:
+        location, number = added.place, parse_number(added.place.server)
+        if _find_entry(state, location) is None:
+            entry = _find_entry(initial, location) or Place(balancer=location.balancer, backend=location.backend)
+            entry = replace(entry, admin="maint", weight=added.weight, busy=False)
+            state = _change_server(state, number, places=(*_get_server(state, number).places, entry))
+    return state
+
+
+def _delete_servers(state: State, operation: DeleteServers, _: State) -> State:
+    for location in operation.places:
+        if entry := _find_entry(state, location):
+            require(entry.admin == "maint", f"{location} is deleted outside maintenance")
+            number = parse_number(location.server)
+            others = tuple(other for other in state.servers[number].places if other is not entry)
+            state = _change_server(state, number, places=others)
+    return state
+
+
+def _turn_service(state: State, operation: TurnService, _: State) -> State:
+    """A start succeeds: the node becomes healthy and catches up."""
+    number, starts = parse_number(operation.node), operation.verb == "start"
+    if starts == _is_running(state, operation.node):
+        return state
+    if operation.node.startswith("app"):
+        return _change_server(state, number, running=starts, says="up" if starts else "down")
+    require(number not in state.primaries, "the Primary is stopped without a step-down")
+    return _change_member(state, number, up=starts, newest=starts, recovering=False, stale=False, locked=False)
+
+
+def _resize(state: State, operation: Resize, _: State) -> State:
+    require(not _is_running(state, operation.node), f"{operation.node} is resized while it runs")
+    cpus = dict(state.cpus) | {operation.node: operation.size.cpus or USUAL_CPUS}
+    return replace(state, cpus=tuple((name, count) for name, count in cpus.items() if count != USUAL_CPUS))
+
+
+def _step_down(state: State, operation: StepDown, _: State) -> State:
+    """Only the term changes here: the simulation continues with each possible successor."""
+    require((state.primaries, state.term) == ((parse_number(operation.address),), operation.term), "it is not Primary")
+    require(reference.list_successors(state), "no member can take over")
+    return replace(state, term=state.term + 1)
+
+
+def _freeze(state: State, operation: Freeze, _: State) -> State:
+    return _change_member(state, parse_number(operation.address), frozen=operation.seconds > 0)
+
+
+def _reconfigure(state: State, operation: Reconfigure, initial: State) -> State:
+    members = _configure(state, operation.after, initial)
+    if members != state.members:
+        require(_configure(state, operation.before, initial) == state.members, "it expects another configuration")
+        require(operation.term in (None, state.term), "it expects another term")
+        refusal = reference.reconfigure(state, members)
+        require(not refusal, refusal)
+    return replace(state, members=members)
+
+
+def _force_reconfigure(state: State, operation: ForceReconfigure, initial: State) -> State:
+    members = tuple(replace(member, newly_added=False) for member in _configure(state, operation.after, initial))
+    require([member.up for member in state.members] == [not member.removed for member in members], "wrong members stay")
+    return replace(state, members=members)
+
+
+def _configure(state: State, lines: Iterable[MemberConfig], initial: State) -> tuple[M, ...]:
+    """A member that returns has its data; a new one acknowledges nothing until the plan has waited for it."""
+    members = dict.fromkeys(range(len(state.members)), REMOVED)
+    known = dict(enumerate(initial.members)) | {
+        n: member for n, member in enumerate(state.members) if not member.removed
+    }
+    for line in lines:
+        number = parse_number(line.address)
+        member = known.get(number, replace(REMOVED, up=True, removed=False, recovering=True))
+        require(number < len(initial.members) or member.newest or not line.votes, "it votes before its initial sync")
+        members[number] = replace(member, votes=bool(line.votes), priority=line.priority)
+    require(is_accepted(tuple(members.values())), "MongoDB does not accept the configuration")
+    return tuple(members.values())
+
+
+def finish_sync(state: State, name: str) -> State:
+    """The moment at which a new member has caught up."""
+    require(parse_number(name) < len(state.members), f"{name} is not in the configuration")
+    return _change_member(state, parse_number(name), recovering=False, newest=True)
+
+
+def _is_running(state: State, node: str) -> bool:
+    number = parse_number(node)
+    return _get_server(state, number).running if node.startswith("app") else state.members[number].up
+
+
+def _get_server(state: State, number: int) -> S:
+    return (*state.servers, S())[number]  # the spare has the next number
+
+
+def _find_entry(state: State, location: BackendServer) -> Place | None:
+    require(state.balancers[parse_number(location.balancer)].up, f"{location.balancer} does not answer")
+    for entry in _get_server(state, parse_number(location.server)).places:
+        if entry.balancer == location.balancer and entry.backend == location.backend:
+            return entry
+    return None
+
+
+def _change_entry(state: State, location: BackendServer, **changes: Any) -> State:
+    number, found = parse_number(location.server), _find_entry(state, location)
+    require(found, f"{location} does not exist")
+    entries = (replace(entry, **changes) if entry is found else entry for entry in state.servers[number].places)
+    return _change_server(state, number, places=tuple(entries))
+
+
+def _change_server(state: State, number: int, **changes: Any) -> State:
+    server = replace(_get_server(state, number), **changes)
+    return replace(state, servers=(*state.servers[:number], server, *state.servers[number + 1 :]))
+
+
+def _change_member(state: State, number: int, **changes: Any) -> State:
+    member = replace(state.members[number], **changes)
+    return replace(state, members=(*state.members[:number], member, *state.members[number + 1 :]))
+
+
+EFFECTS: dict[type, Callable[[State, Any, State], State]] = {
+    Wait: lambda state, _operation, _initial: state,
+    EndSessions: lambda state, operation, _initial: finish_requests(state, operation.places),
+    SetAdmin: _set_admin,
+    SetWeights: _set_weights,
+    AddServers: _add_servers,
+    DeleteServers: _delete_servers,
+    TurnService: _turn_service,
+    Resize: _resize,
+    StepDown: _step_down,
+    Freeze: _freeze,
+    Reconfigure: _reconfigure,
+    ForceReconfigure: _force_reconfigure,
+}
+"""From a state, an operation and the state before its plan to the next state. Each may raise Violation."""
