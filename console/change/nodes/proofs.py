@@ -95,7 +95,7 @@ class Replicates(Immutable, Proof, tag="Replicates"):
             return ProofResult(False, f"{self.member} is {member.state}: {member.reason or member.health}")
         if member.arbiter:
             return ProofResult(True, f"{self.member} is {member.state}")
-        if member.lag_s is None or member.lag_s > LAG_LIMIT_S:
+        if member.lag_s is None or member.lag_s > LAG_LIMIT_S + member.delay_s:
             lag = "unknown" if member.lag_s is None else f"{member.lag_s:.0f} s"
             return ProofResult(False, f"lag of {self.member}: {lag}")
         return ProofResult(True, f"{self.member} is {member.state}, {member.lag_s:.0f} s behind")
