@@ -8,7 +8,7 @@ PROGRAMS := .programs
 
 export PATH := $(PATH):$(CURDIR)/$(PROGRAMS)/bin
 
-.PHONY: demo lab-programs programs test test-quick test-screens test-live test-hosts test-faults test-outages check format lint types contracts contract changes bench model race kill kill-runbooks snapshots documents lock install-locked sbom audit clean
+.PHONY: demo lab-programs programs test test-quick test-screens test-live test-hosts test-faults test-outages check format lint types contracts contract changes bench model mutations race kill kill-runbooks snapshots documents lock install-locked sbom audit clean
 
 $(READY): pyproject.toml constraints.txt
 	$(PYTHON) -m venv $(VENV)
@@ -67,8 +67,11 @@ contracts: $(READY)
 bench: $(READY)  ## figures, side by side in one run: first paint, idle cost, detection
 	$(BIN)/python -m tests.bench
 
-model: $(READY)  ## every plan and what-if against the reference model of quorum and capacity; some minutes
-	$(BIN)/python -m tests.model
+model: $(READY)  ## plans, their steps and rollbacks against the reference model; a sample: STATES=1000 SEED=1
+	$(BIN)/python -m tests.model $(if $(STATES),--states $(STATES)) $(if $(SEED),--seed $(SEED))
+
+mutations: $(READY)  ## how many random faults in the engine and the safety checks the tests notice; COUNT=120 SEED=1
+	$(BIN)/python -m tests.mutations $(if $(COUNT),--count $(COUNT)) $(if $(SEED),--seed $(SEED))
 
 race: $(READY)  ## two consoles racing for one server, ROUNDS=100 times
 	$(BIN)/python -m tests.faults.race --rounds $(or $(ROUNDS),100)
