@@ -110,9 +110,8 @@ def _replaces(later: Unfinished, left: Unfinished) -> bool:
     """Whether a later change has completed what a stopped run has left, so that it needs no attention."""
     same = (later.cluster, later.target) == (left.cluster, left.target)
     completed = later.ended == "done" and later.intent_kind != "step.undo"
-    return (
-        same and completed and (later.action == left.action or later.effect.puts_back or later.effect is Effect.RESTART)
-    )
+    restores = later.effect.puts_back or later.effect is Effect.RESTART
+    return same and completed and (later.action == left.action or restores)
 
 
 def _runs(records: Iterable[Record]) -> list[Unfinished]:

@@ -17,7 +17,6 @@ from console.change.nodes.operations import TurnService
 from console.change.nodes.proofs import Healthy, Rejoined, Replicates, ServiceIs, Spared
 from console.change.pools import abilities, drain
 from console.change.pools import servers as pool
-from console.change.pools.operations import BackendServer, SetAdmin
 from console.change.pools.proofs import AdminIs
 from console.cluster.analysis.absence import lost
 from console.cluster.analysis.whatif import Impact, impact, without_member, without_server
@@ -201,7 +200,7 @@ def _expected_before_stop(parts: NodeParts) -> Proof | None:
     if parts.member or (parts.replicates and not parts.server):
         return Spared(parts.node.name)
     if parts.server:
-        return AdminIs(_maint(tuple(pool.place(entry) for entry in parts.server.pools)))
+        return AdminIs(_maint(parts.server))
     return None
 
 
@@ -209,23 +208,12 @@ def _put_back(parts: NodeParts) -> tuple[Step, ...]:
     """Restore the previous state in each backend; if all were ready, the proof is every health check."""
     if not parts.server or parts.server.admins == {Admin.MAINT}:
         return ()
-    places = tuple(pool.place(entry) for entry in parts.server.pools)
-    before = tuple((pool.place(entry), entry.admin) for entry in parts.server.pools)
-    ready = parts.server.admins == {Admin.READY}
-    return (
-        Step(
-            does=f"make {parts.node.name} ready in every pool"
-            if ready
-            else f"restore the state of {parts.node.name} in every pool",
-            op=SetAdmin(before),
-            proof=pool.serves_again(parts.server) if ready else AdminIs(before),
-            undo=SetAdmin(_maint(places), thorough=True),
-            undone=AdminIs(_maint(places)),
-            patience_s=30.0,
-            steady_s=STEADY_S,
-        ),
-    )
+    name, previous = parts.node.name, tuple((pool.place(entry), entry.admin) for entry in parts.server.pools)
+    step = pool.make_admin_step(f"restore the state of {name} in every pool", _maint(parts.server), previous)
+    if parts.server.admins == {Admin.READY}:
+        step = replace(step, does=f"make {name} ready in every pool", proof=pool.serves_again(parts.server))
+    return (replace(step, patience_s=30.0, steady_s=STEADY_S),)
 
 
-def _maint(places: tuple[BackendServer, ...]) -> tuple[tuple[BackendServer, Admin], ...]:
-    return tuple((place, Admin.MAINT) for place in places)
+def _maint(server: AppServer) -> pool.States:
+    return tuple((pool.place(entry), Admin.MAINT) for entry in server.pools)

@@ -15,7 +15,6 @@ from console.change.nodes.start_checks import StartedNode, find, start_checks
 from console.change.pools import ready, reload
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
-from console.change.pools.proofs import Serves
 from console.cluster.analysis.assumptions import with_server, with_started
 from console.cluster.analysis.whatif import Grade, Impact, impact
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
@@ -79,8 +78,7 @@ def _works(found: StartedNode) -> Proof | None:
     if found.server is None:
         return None
     serving = tuple(entry for entry in found.server.pools if entry.admin is Admin.READY and entry.known)
-    unchecked = tuple(pool.place(entry) for entry in serving if not entry.checked)
-    return Serves(name, tuple(map(pool.place, serving)), unchecked) if serving else Healthy(name)
+    return pool.serves_again(replace(found.server, pools=serving)) if serving else Healthy(name)
 
 
 def _impact(snapshot: Snapshot, found: StartedNode) -> Impact:

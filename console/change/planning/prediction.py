@@ -19,9 +19,8 @@ def predicted(snapshot: Snapshot, plan: Plan) -> Snapshot:
     """The snapshot after all steps of the plan."""
     if plan.hold and plan.hold.admin is Admin.READY:
         snapshot = replace(snapshot, holds=tuple(hold for hold in snapshot.holds if hold.target != plan.target))
-    ops = [step.op for step in plan.steps]
     # A service that is stopped and started again is as before.
-    lasting = (op for op in ops if not (isinstance(op, TurnService) and _turned(op) in ops))
+    lasting = (step.op for step in plan.steps if not (plan.effect.is_temporary and isinstance(step.op, TurnService)))
     return judged(reduce(lambda before, op: op.predict(before), lasting, snapshot))
 
 
@@ -41,7 +40,3 @@ def outage(snapshot: Snapshot, steps: Iterable[Step]) -> str:
             return f"to roll back '{step.does}' would stop {' and '.join(stops)}"
         now = then
     return ""
-
-
-def _turned(op: TurnService) -> TurnService:
-    return replace(op, verb="start" if op.verb == "stop" else "stop")

@@ -7,8 +7,8 @@ from console.change.model.plan import Check, Plan
 from console.change.pools.down_balancers import list_backend_servers
 from console.change.pools.operations import BackendServer
 from console.change.pools.session_wait import GRACE_S
+from console.cluster.diagnoses.pools import places
 from console.cluster.snapshot import AppServer, PoolMember, Snapshot
-from console.cluster.text import join_names
 from console.ports.capabilities import find_refusal
 from console.ports.protocols.declaration import CAPABILITIES
 
@@ -59,18 +59,14 @@ def undrained_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
             undrained.setdefault(backend.refuses_drain, []).append(pool)
     uncounted = [pool for pool in server.pools if pool.sessions is None]
     notes = [
-        f"No drain in {_places(pools)}: {why}. Maintenance stops new requests to {server.name} and lets requests in "
+        f"No drain in {places(pools)}: {why}. Maintenance stops new requests to {server.name} and lets requests in "
         "flight finish."
         for why, pools in undrained.items()
     ]
     if uncounted:
-        where = _places(uncounted)
+        where = places(uncounted)
         notes.append(
             f"The number of sessions of {server.name} in {where} is unknown: the plan waits for the old workers of "
             f"the load balancer or, if they cannot be seen, for a grace period of up to {GRACE_S:g} s."
         )
     return tuple(notes)
-
-
-def _places(pools: Iterable[PoolMember]) -> str:
-    return join_names(f"{pool.backend} on {pool.balancer}" for pool in pools)

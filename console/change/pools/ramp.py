@@ -8,6 +8,7 @@ from console.change.pools.abilities import drains
 from console.change.pools.join_proofs import Gone, Passes, ServesWell, Stands
 from console.change.pools.operations import AddServers, BackendServer, DeleteServers, Entry, SetAdmin, SetWeights
 from console.change.pools.proofs import AdminIs, where
+from console.change.pools.servers import make_admin_step
 from console.cluster.snapshot import Admin, Snapshot
 
 SHARES = (0.1, 0.5, 1.0)
@@ -58,16 +59,9 @@ def steps(snapshot: Snapshot, name: str, entries: tuple[Entry, ...], hold_s: flo
 
 
 def _trial(name: str, places: tuple[BackendServer, ...]) -> Step:
-    back = tuple((place, Admin.MAINT) for place in places)
-    return Step(
-        does=f"health-check {name} on every load balancer, without traffic",
-        op=SetAdmin(tuple((place, Admin.DRAIN) for place in places)),
-        proof=Passes(name, places),
-        undo=SetAdmin(back, thorough=True),
-        undone=AdminIs(back),
-        patience_s=PROOF_S,
-        steady_s=TRIAL_S,
-    )
+    before, after = (tuple((place, admin) for place in places) for admin in (Admin.MAINT, Admin.DRAIN))
+    step = make_admin_step(f"health-check {name} on every load balancer, without traffic", before, after)
+    return replace(step, proof=Passes(name, places), patience_s=PROOF_S, steady_s=TRIAL_S)
 
 
 def _with_agents(snapshot: Snapshot, entries: tuple[Entry, ...]) -> tuple[BackendServer, ...]:

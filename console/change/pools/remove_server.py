@@ -29,6 +29,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     places = [pool.place(entry) for entry in server.pools]
     written = persist.steps(snapshot, places, parameters, lambda line, place: None)
     waited = pool.wait_idle(snapshot, server, server.pools, float(parameters["deadline"]), last=True)
+    emptied = (*as_maint.steps, waited) if waited and waited not in as_maint.steps else as_maint.steps
     return replace(
         as_maint,
         title=f"Remove {target} from the pools",
@@ -37,14 +38,7 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
             *_deletion_checks(server),
             *persist.checks(snapshot, places, parameters),
         ),
-        steps=(
-            *as_maint.steps,
-            *([waited] if waited and waited not in as_maint.steps else []),
-            _delete(server),
-            *written,
-        )
-        if server.pools
-        else (),
+        steps=(*emptied, _delete(server), *written) if server.pools else (),
         impact=impact(snapshot, without_left(snapshot, target), tier="app"),
         fingerprint=(*as_maint.fingerprint, *((f"{pool.place(e)} weight", str(e.weight)) for e in server.pools)),
         notes=(

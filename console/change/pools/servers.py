@@ -16,6 +16,7 @@ IDLE_FOR_S = 1.0
 """How long a server must have no sessions before it counts as drained."""
 CHOICES = ("wait", "extend", "end-sessions", "undo")
 """The possible actions if sessions remain at the deadline."""
+States = tuple[tuple[BackendServer, Admin], ...]
 
 
 def servers(snapshot: Snapshot) -> tuple[str, ...]:
@@ -115,13 +116,13 @@ def set_admin(pools: Sequence[PoolMember], admin: Admin, does: str) -> Step | No
         return None
     after = tuple((place(pool), admin) for pool in pools)
     before = tuple((place(pool), pool.admin) for pool in pools)
-    return Step(
-        does=does,
-        op=SetAdmin(after),
-        proof=AdminIs(after),
-        undo=SetAdmin(before, thorough=True),
-        undone=AdminIs(before),
-    )
+    return make_admin_step(does, before, after)
+
+
+def make_admin_step(description: str, before: States, after: States) -> Step:
+    """The step from one administrative state to another, with its rollback."""
+    undo = SetAdmin(before, thorough=True)
+    return Step(does=description, op=SetAdmin(after), proof=AdminIs(after), undo=undo, undone=AdminIs(before))
 
 
 def _agent_differs(pool: PoolMember, admin: Admin) -> bool:

@@ -5,7 +5,6 @@ from collections.abc import Iterator, Sequence
 from console.change.journal import Record, run_named
 from console.change.model.action import Reversal
 from console.change.model.plan import Plan
-from console.change.model.proof import Proof
 from console.change.nodes.operations import TurnService
 from console.change.planning.registry import action_named
 from console.change.runbook.format import StageTable
@@ -37,16 +36,10 @@ def why_gone(plan: Plan, snapshot: Snapshot, since_s: float, *, rebooted: bool) 
     ends_stopped = bool(plan.steps) and plan.steps[-1].op == stop
     if ends_stopped and not rebooted and node and node.service is ServiceState.RUNNING:
         return f"the service of {plan.target} is running"
-    proof = _lasting(plan)
+    steps = [step for step in plan.steps if step.op != stop]  # a reboot may start a service again
+    proof = steps[-1].op.make_lasting_proof(steps[-1].proof) if steps else None
     result = proof.look(snapshot, since_s) if proof else None
     return "" if result is None or result.holds else result.says
-
-
-def _lasting(plan: Plan) -> Proof | None:
-    """The lasting effect of a plan, to be checked after later stages; None for a step-down."""
-    # A reboot may start a service again.
-    steps = [step for step in plan.steps if step.op != TurnService(plan.target, "stop")]
-    return steps[-1].op.make_lasting_proof(steps[-1].proof) if steps else None
 
 
 def rollbacks(progress: Progress, records: Sequence[Record]) -> Iterator[Left]:
