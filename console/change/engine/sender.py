@@ -1,6 +1,7 @@
 """Sends the operations of a run: the only place from which a change reaches the cluster."""
 
 import asyncio
+import time
 
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.live_cluster import LiveCluster
@@ -14,6 +15,8 @@ from console.ports.secrets import describe_error, hide_secrets
 
 OP_DEADLINE_S = 30.0
 """Deadline for the answer to one operation, unless its step allows more."""
+RECHECK_AFTER_S = 1.0
+"""If the intent takes longer to write, this process may have been suspended since it checked the lock."""
 
 
 class Answer(Immutable):
@@ -42,12 +45,15 @@ class Sender:
         run, cluster = self._run, self._cluster
         changes_set = op.causes_election and not rolls_back  # a rollback belongs to the same change
         await self._lock.check(step, changes_set=changes_set)
+        checked_s = time.monotonic()
         try:
             command = op.command(cluster.reach)
         except Refused as refusal:
             return Answer(accepted=False, refused=True, says=str(refusal))
         kind, event = ("step.undo", EventKind.UNDOING) if rolls_back else ("step.intent", EventKind.DOING)
         await cluster.record(run, kind, step=step, detail={"does": does, "command": command})
+        if time.monotonic() - checked_s > RECHECK_AFTER_S:
+            await self._lock.check(step)
         await run.tell(event, step, does)
         self.has_sent = True
         answer = await self._apply(op, max(OP_DEADLINE_S, timeout_s))

@@ -41,6 +41,8 @@ RESULTS = (
     *("plan.finished", "plan.abandoned", "session.lost"),
 )
 """Results, which may use the reserve if the disk is full; an intent is refused instead."""
+DEADLINE_PARTS = 5
+"""The deadline of a record passes in parts, so that a suspension of this process uses up only one."""
 
 
 class Journal:
@@ -91,17 +93,19 @@ class Journal:
 
     async def append(self, kind: str, **fields: Any) -> Record:
         """Commit one record, even if the caller is cancelled; fields as `append_now`. Raises JournalError."""
-        ends_s = time.monotonic() + DEADLINE_S
+        timed_out = threading.Event()
         loop = asyncio.get_running_loop()
         try:
-            written = loop.run_in_executor(self._thread, lambda: self.append_now(kind, ends_s=ends_s, **fields))
+            written = loop.run_in_executor(self._thread, lambda: self.append_now(kind, timed_out=timed_out, **fields))
         except RuntimeError:
             raise JournalError(f"Journal {self.path} is closed") from None
         written.add_done_callback(lambda done: done.cancelled() or done.exception())  # the caller may be gone
-        try:
-            return await asyncio.wait_for(asyncio.shield(written), DEADLINE_S)
-        except TimeoutError:
-            raise JournalError(f"Cannot write to journal {self.path}: no success within {DEADLINE_S:g} s") from None
+        for _ in range(DEADLINE_PARTS):
+            await asyncio.wait([written], timeout=DEADLINE_S / DEADLINE_PARTS)
+            if written.done():
+                return written.result()
+        timed_out.set()
+        raise JournalError(f"Cannot write to journal {self.path}: no success within {DEADLINE_S:g} s")
 
     def append_now(
         self,
@@ -116,11 +120,11 @@ class Journal:
         reason: str | None = None,
         plan_hash: str | None = None,
         detail: Mapping[str, Any] | None = None,
-        ends_s: float | None = None,
+        timed_out: threading.Event | None = None,
     ) -> Record:
         """Commit one record to disk. Raises JournalError if that fails.
 
-        `ends_s` is the deadline by the monotonic clock; nothing is committed after it.
+        `timed_out` is the deadline by the monotonic clock; nothing is committed after it.
         """
         if self.read_only_because:
             raise JournalError(self.read_only_because)
@@ -138,7 +142,7 @@ class Journal:
         fields = plain({name: value for name, value in given.items() if value is not None})
         fields = {"event.kind": kind, **redacted(fields, self._secrets)}
         try:
-            return self._commit(fields, ends_s)
+            return self._commit(fields, timed_out)
         except (sqlite3.Error, OSError, ValueError) as error:  # ValueError: a forged seq has used the last number
             if kind in RESULTS and self._is_full(error):
                 return self._from_reserve(fields, error)
@@ -185,7 +189,7 @@ class Journal:
         self._thread.shutdown(wait=True)
         self._connection.close()
 
-    def _commit(self, fields: Mapping[str, Any], ends_s: float | None = None) -> Record:
+    def _commit(self, fields: Mapping[str, Any], timed_out: threading.Event | None = None) -> Record:
         with self._exclusive():
             connection = self._connection
             connection.execute("BEGIN IMMEDIATE")
@@ -197,7 +201,7 @@ class Journal:
                 if step := _clock_step(head, now):
                     self._insert(step, now)
                 record, prev = self._insert(fields, now)
-                if ends_s is not None and time.monotonic() > ends_s:
+                if timed_out and timed_out.is_set():
                     raise TimeoutError(f"no success within {DEADLINE_S:g} s")
                 connection.execute("COMMIT")
             except BaseException:

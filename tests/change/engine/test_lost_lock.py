@@ -8,6 +8,7 @@ import pytest
 
 from console.change.engine.run import Confirmation, Run
 from console.change.engine.sender import Answer, Sender
+from console.change.journal import Journal
 from console.change.model.events import Outcome
 from console.change.model.operation import Op
 from console.cluster.snapshot import Admin
@@ -120,3 +121,20 @@ async def test_a_hold_is_not_stored_for_other_consoles_after_the_loss(
         assert await finished(run) is Outcome.DONE
         assert "the hold was recorded in the local journal only" in run.events[-1].says
         assert world.kept.holds == {}
+
+
+async def test_nothing_is_sent_if_the_lease_is_lost_while_the_intent_is_written(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    append = Journal.append
+
+    async def append_slowly(journal: Journal, kind: str, **fields: object) -> object:
+        if kind == "step.intent":
+            await asyncio.sleep(2)
+            world.kept.take_away("bob@two")
+        return await append(journal, kind, **fields)
+
+    monkeypatch.setattr(Journal, "append", append_slowly)
+    async with memory_session(tmp_path) as (session, world):
+        assert await finished(session.start(session.plan("drain", "app2"), YES)) is Outcome.PARTIAL
+        assert world.commands == []

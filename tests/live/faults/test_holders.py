@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
@@ -87,9 +88,10 @@ async def test_the_lease_of_a_killed_console_is_taken_over_after_its_step_was_sh
 async def test_after_a_write_concern_timeout_the_request_id_decides(cluster: Cluster, tmp_path: Path) -> None:
     timeout = {"code": 64, "errmsg": "waiting for replication timed out", "errInfo": {"wtimeout": True}}
     async with cluster.open_session(tmp_path) as session:
+        first = Claim(owner="ann@one", run="0badcafe", rid="first", says="Drain app1", reason="kernel", ttl_s=60)
+        await session.lease_store.acquire(first)  # the fail point would answer before a majority has the grant
         with cluster.enable_fail_point("failCommand", "db1", failCommands=["findAndModify"], writeConcernError=timeout):
-            for name in ("first", "second"):
-                claim = Claim(owner=name, run=name, rid=name, says="Drain app1", reason="kernel", ttl_s=60)
+            for claim in (first, replace(first, rid="second")):
                 assert (await session.lease_store.acquire(claim)).rid == "first"
         await session.lease_store.release("first")
 

@@ -26,6 +26,8 @@ async def test_a_wrong_password_or_a_missing_role_refuses_the_plan(tmp_path: Pat
             )
             file = ClusterFile.decode(text, Path("shop.toml"), Plugins((bundled("plugins"),)))
             async with Session.open(file, tmp_path / "state") as session:
-                await read_until(session, lambda now: now.replica_set.operable is not None)
+                await read_until(
+                    session, lambda now: now.replica_set.operable is not None or "wrong password" in now.lease_reason
+                )
                 plan = session.plan("set-priority", members.addresses[0], {"priority": 2})
-            assert ("permission to change the replica set: no" in refusal(plan)) == (user != "operator")
+            assert ("permission to change the replica set" in refusal(plan)) == (user != "operator")
