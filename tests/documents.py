@@ -15,6 +15,7 @@ from console.cluster.diagnoses.finding import DECLARATIONS
 from console.ports.protocols.declaration import CAPABILITIES
 from console.tui.key_table import as_declared
 from tests.api_reference import describe_api
+from tests.faults.catalogue import tabulate_marks
 
 ROOT = Path(__file__).resolve().parents[1]
 DOCS = ROOT / "docs"
@@ -54,9 +55,19 @@ def list_options(action: Action) -> str:
     return "\n".join(rows)
 
 
-GENERATED: dict[str, Callable[[], str]] = {"api": describe_api, "keys": as_declared, "findings": list_findings}
+GENERATED: dict[str, Callable[[], str]] = {
+    "api": describe_api,
+    "faults": tabulate_marks,
+    "keys": as_declared,
+    "findings": list_findings,
+}
 """By the name in the comments around a part."""
-PAGES = {"api": DOCS / "plugin-api.md", "keys": DOCS / "keys.md", "findings": DOCS / "findings.md"}
+PAGES = {
+    "api": DOCS / "plugin-api.md",
+    "faults": DOCS / "limits.md",
+    "keys": DOCS / "keys.md",
+    "findings": DOCS / "findings.md",
+}
 ACTION_PARTS = {"actions": list_actions} | {
     f"options of {action.name}": partial(list_options, action) for action in ACTIONS if action.parameters
 }

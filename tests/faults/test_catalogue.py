@@ -5,9 +5,10 @@ from pathlib import Path
 from tests.faults.catalogue import ROWS, _figure, _results, missing
 
 
-def test_every_row_has_existing_tests_or_a_reason() -> None:
+def test_every_row_has_existing_tests_and_a_valid_mark() -> None:
     assert missing() == []
-    assert [row.id for row in ROWS if bool(row.tests) == bool(row.reason)] == []
+    assert [row.id for row in ROWS if not row.tests] == []
+    assert {row.missing.partition(":")[0] for row in ROWS} <= {"", "Test", "Product"}
 
 
 def test_no_row_is_missing() -> None:

@@ -1,39 +1,65 @@
-"""The catalogue of faults: every row with the tests that cause its fault."""
+"""The catalogue of faults: every row with its requirement, its tests, and what is missing."""
 
 import ast
 import subprocess
 import sys
 import tempfile
+import tomllib
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
+from typing import Literal
 from xml.etree import ElementTree
 
-from tests.faults import (
-    catalogue_balancers,
-    catalogue_console,
-    catalogue_data,
-    catalogue_hosts,
-    catalogue_journal,
-    catalogue_members,
-    catalogue_network,
-    catalogue_operators,
-)
-from tests.faults.catalogue_row import Row, Test
+import msgspec
+
 from tests.faults.figure import Figure
 
-ROWS: tuple[Row, ...] = (
-    *catalogue_console.ROWS,
-    *catalogue_journal.ROWS,
-    *catalogue_operators.ROWS,
-    *catalogue_members.ROWS,
-    *catalogue_balancers.ROWS,
-    *catalogue_network.ROWS,
-    *catalogue_hosts.ROWS,
-    *catalogue_data.ROWS,
+ROOT = Path(__file__).parents[3]
+SUBJECTS = ("console", "journal", "operators", "members", "balancers", "network", "hosts", "data")
+"""The TOML files of this folder."""
+Test = tuple[str, ...]
+"""File and name of a test function."""
+
+
+class Row(msgspec.Struct, kw_only=True, frozen=True, forbid_unknown_fields=True):
+    """One fault. Its marks, `cause` and `missing`, are model-labelled from reading its tests."""
+
+    id: str
+    fault: str
+    required: str
+    """Never reword this to fit a test or the product: write the difference into `missing`."""
+    cause: Literal["real", "simulated"]
+    """Real: a test causes the fault with real processes, files, sockets or input."""
+    missing: str = ""
+    """What the product does differently, and what the tests do not check; empty if the row is complete."""
+    test_ids: tuple[str, ...] = msgspec.field(name="tests")
+
+    @property
+    def tests(self) -> list[Test]:
+        return [tuple(test_id.split("::")) for test_id in self.test_ids]
+
+
+ROWS = tuple(
+    msgspec.convert({"id": row_id, **table}, Row)
+    for subject in SUBJECTS
+    for row_id, table in tomllib.loads(Path(__file__).with_name(f"{subject}.toml").read_text("utf-8")).items()
 )
-ROOT = Path(__file__).parents[2]
+
+
+def tabulate_marks() -> str:
+    """The counts for the manual."""
+    lines = [
+        "| faults | complete | partial: tests check less | partial: product differs | all |",
+        "|---|---|---|---|---|",
+    ]
+    for cause in ("real", "simulated", "all"):
+        kinds = [row.missing.partition(":")[0] for row in ROWS if cause in (row.cause, "all")]
+        lines.append(
+            f"| {cause} | {kinds.count('')} | {kinds.count('Test')} | {kinds.count('Product')} | {len(kinds)} |"
+        )
+    return "\n".join(lines)
 
 
 @dataclass
@@ -62,7 +88,7 @@ def measure(seed: int) -> Sequence[Figure]:
     tests = sorted({test for row in ROWS for test in row.tests})
     with tempfile.TemporaryDirectory(prefix="wk-") as folder:
         report = Path(folder) / "report.xml"
-        options = ["--quiet", "--tb=short", "--reruns=1", f"--hypothesis-seed={seed}", f"--junit-xml={report}"]
+        options = ["--quiet", "--tb=short", f"--hypothesis-seed={seed}", f"--junit-xml={report}"]
         subprocess.run(
             [sys.executable, "-m", "pytest", *options, *(f"{file}::{name}" for file, name in tests)],
             cwd=ROOT,
@@ -70,7 +96,7 @@ def measure(seed: int) -> Sequence[Figure]:
             check=False,
         )
         if not report.exists():
-            return [Figure("faults of the catalogue", 0, "not handled as expected", ("the tests did not run",))]
+            return [Figure("faults of the catalogue", 0, "failed tests", ("the tests did not run",))]
         results = _results(report)
     return [_figure(results)]
 
@@ -103,7 +129,7 @@ def _figure(results: dict[Test, Result]) -> Figure:
             tried += 1
         wrong += failed
         not_tried += [] if failed else skipped
-    return Figure("faults of the catalogue", tried, "not handled as expected", tuple(wrong), tuple(not_tried))
+    return Figure("faults of the catalogue", tried, "failed tests", tuple(wrong), tuple(not_tried))
 
 
 def _failures(row: Row, results: dict[Test, Result]) -> Iterator[str]:
@@ -114,8 +140,6 @@ def _failures(row: Row, results: dict[Test, Result]) -> Iterator[str]:
 
 
 def _skips(row: Row, results: dict[Test, Result]) -> Iterator[str]:
-    if row.reason:
-        yield f"{row.id}: {row.reason}"
     for test in row.tests:
         result = results.get(test, Result())
         if result.skipped and not result.passed:
