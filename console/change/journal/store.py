@@ -124,7 +124,7 @@ class Journal:
     ) -> Record:
         """Commit one record to disk. Raises JournalError if that fails.
 
-        `timed_out` is the deadline by the monotonic clock; nothing is committed after it.
+        Nothing is committed once `timed_out` is set.
         """
         if self.read_only_because:
             raise JournalError(self.read_only_because)
