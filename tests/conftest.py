@@ -1,23 +1,24 @@
 import gc
-import importlib.util
 import inspect
-import os
 import shutil
 import signal
+import socket
 import sys
 import tempfile
 import warnings
 from collections.abc import Iterator
-from contextlib import nullcontext, suppress
+from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
+from types import SimpleNamespace
 
+import hypothesis
 import pytest
 
 from console import lab as labs
+from tests import speed
 from tests.virtual_time import use_virtual_time
 
-MEMORY_DISK = "/dev/shm"
 VIRTUAL_IF_ASYNCHRONOUS = (
     *("change/", "contract/", "ports/", "tui/", "faults/test_operators.py", "test_changed_file.py", "test_fleet.py"),
     *("plugins/test_memory.py", "plugins/mongodb/test_handover.py"),
@@ -25,10 +26,10 @@ VIRTUAL_IF_ASYNCHRONOUS = (
 VIRTUAL = ("compat/", "cli/test_cli.py", "cli/test_plain", "cli/test_runbook.py")
 """Tests whose paths begin like this run in virtual time, unless they are marked `real_time` or `live`."""
 
-if not importlib.util.find_spec("sniffio"):
-    sys.modules["sniffio"] = None  # otherwise httpcore searches for it several times in each request
-
-gc.set_threshold(50_000, 5, 5)  # with the default, the collector searches all modules and tests again and again
+speed.collect_garbage_rarely()
+speed.remember_missing_sniffio()
+hypothesis.settings.register_profile("any-load", deadline=None, suppress_health_check=[hypothesis.HealthCheck.too_slow])
+hypothesis.settings.load_profile("any-load")
 
 # A shell script that starts the tests with `&` makes them ignore Ctrl-C, which many of them test.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -42,27 +43,36 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Keep temporary files in memory if possible: the journal waits for the disk several times for each record."""
-    if "not live" not in config.option.markexpr:
-        return
-    with suppress(OSError):
-        disk = os.statvfs(MEMORY_DISK)
-        has_room = disk.f_bavail * disk.f_frsize > 2**31
-        if has_room and os.access(MEMORY_DISK, os.W_OK) and not disk.f_flag & os.ST_NOEXEC:
-            os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", MEMORY_DISK)
+    if "not live" in config.option.markexpr:
+        speed.keep_temporary_files_in_memory()
+
+
+class PyMongoSocket(socket.socket):
+    """Closes without a warning, which would fail whichever test runs when the garbage collector finds it."""
+
+    def __del__(self) -> None:
+        self.close()
 
 
 def pytest_collection_finish() -> None:
+    if connections := sys.modules.get("pymongo.pool_shared"):
+        connections.socket = SimpleNamespace(**{**vars(socket), "socket": PyMongoSocket})
+    if "textual.app" in sys.modules:
+        speed.share_parsed_styles()
     gc.freeze()
 
 
 @pytest.fixture(autouse=True)
 def _choose_time(request: pytest.FixtureRequest) -> Iterator[None]:
     marks = {mark.name for mark in request.node.iter_markers()}
-    paths = VIRTUAL + VIRTUAL_IF_ASYNCHRONOUS if inspect.iscoroutinefunction(request.function) else VIRTUAL
-    by_default = request.node.nodeid.removeprefix("tests/").startswith(paths) and "typing" not in request.fixturenames
-    is_virtual = (by_default or "virtual_time" in marks) and not marks & {"real_time", "live"}
-    with use_virtual_time() if is_virtual else nullcontext():
+    path, is_asynchronous = request.node.nodeid.removeprefix("tests/"), inspect.iscoroutinefunction(request.function)
+    is_listed = path.startswith(VIRTUAL) or (is_asynchronous and path.startswith(VIRTUAL_IF_ASYNCHRONOUS))
+    with ExitStack() as stack:
+        if not marks & {"real_time", "live"} and "typing" not in request.fixturenames:
+            if is_listed or "virtual_time" in marks:
+                stack.enter_context(use_virtual_time())
+            elif is_asynchronous and path.startswith("plugins/"):
+                stack.enter_context(use_virtual_time(real_waits=True))
         yield
 
 

@@ -24,14 +24,15 @@ READING_S = 1e-7
 """Each reading is later than the one before: the console compares the times of observations and operations."""
 THREAD_TIMEOUT_S = 20.0
 """After this many real seconds, a thread is taken to wait for a timer."""
-WORK_S = 0.002
+WORK_S = 0.005
 """The CPU time that the console measures for any piece of its work."""
 
 
 class Clock:
     """The monotonic clock and the time of day."""
 
-    def __init__(self, traveller: time_machine.Traveller) -> None:
+    def __init__(self, traveller: time_machine.Traveller, real_waits: bool) -> None:
+        self.real_waits = real_waits
         self.stopped = False
         self._traveller = traveller
         self._base_s = monotonic()
@@ -58,7 +59,7 @@ class Selector(selectors.DefaultSelector):
         self.jobs: set[object] = set()
         """The work of other threads; the clock stands still until it is done."""
         self._clock = clock
-        self._has_peers = False
+        self._has_peers = clock.real_waits
 
     def select(self, timeout: float | None = None) -> list[tuple[selectors.SelectorKey, int]]:
         # Sockets and child processes answer in real time. The first descriptor is the loop's own.
@@ -132,10 +133,13 @@ def _patch_textual(patch: pytest.MonkeyPatch, clock: Clock) -> None:
 
 
 @contextmanager
-def use_virtual_time() -> Iterator[Clock]:
-    """Within this block, the clocks and all new event loops use virtual time."""
+def use_virtual_time(*, real_waits: bool = False) -> Iterator[Clock]:
+    """Within this block, the clocks and all new event loops use virtual time.
+
+    With `real_waits`, no time is skipped, but the work of the loop still takes none.
+    """
     with time_machine.travel(time.time(), tick=False) as traveller, pytest.MonkeyPatch.context() as patch:
-        clock = Clock(traveller)
+        clock = Clock(traveller, real_waits)
         patch.setattr(time, "monotonic", clock.read)
         patch.setattr(time, "monotonic_ns", lambda: int(clock.read() * 1e9))
         patch.setattr(

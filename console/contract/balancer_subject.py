@@ -96,12 +96,13 @@ class BalancerSubject(Immutable, kw_only=True):
 
     async def restore(self) -> None:
         """Restore the original state."""
+        servers = await self.places()
         for (backend, server), was in self.before.items():
-            if isinstance(self.port, AddsServers) and (backend, server) not in await self.places():
+            if isinstance(self.port, AddsServers) and (backend, server) not in servers:
                 await self.port.add_server(backend, server, address=was.address, weight=was.weight, options=was.options)
                 if was.checked:
                     await self.port.enable_check(backend, server)
-            is_now = await self.at(backend, server)
+            is_now = servers.get((backend, server)) or await self.at(backend, server)
             if isinstance(self.port, SetsAdmin) and is_now.admin is not was.admin:
                 await self.port.set_admin(backend, server, was.admin)
             if isinstance(self.port, SetsWeight) and is_now.weight != was.weight:

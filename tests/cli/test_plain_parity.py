@@ -5,7 +5,6 @@ The effect is compared for the views, for changes, for answers to a running chan
 
 import asyncio
 import shlex
-import threading
 from pathlib import Path
 from typing import cast
 
@@ -209,13 +208,13 @@ def test_an_answer_to_a_running_change_is_an_option_of_its_line(
     by_key = WORLDS["parity"].commands
     WORLDS["parity"] = world = World()
     world.set_sessions("app2", 2)
-    ends = threading.Timer(3, world.set_sessions, ("app2", 0))
     if choice in ("wait", "extend"):  # the other choices need the sessions until the deadline
-        ends.start()
+        world.balancers["lb1"].before = lambda _: asyncio.get_running_loop().call_later(
+            3, world.set_sessions, "app2", 0
+        )
     by_lines(
         tmp_path / "lines", "parity", [f"drain app2 --deadline 1 --at-deadline {choice} --reason x --yes"], monkeypatch
     )
-    ends.cancel()
     assert world.commands == by_key
     assert len(by_key) == {"wait": 4, "extend": 4}.get(choice, 8)
 

@@ -95,9 +95,9 @@ async def opened(folder: Path, size: tuple[int, int] = (120, 40)) -> AsyncIterat
 
 async def until(pilot: Pilot[int], holds: Callable[[], bool]) -> None:
     """Wait until a condition is true."""
-    async with asyncio.timeout(60):  # a busy machine is slow
+    async with asyncio.timeout(60):
         while not holds():
-            await pilot.pause(0.02)
+            await pilot.pause(0.1)
 
 
 async def read(pilot: Pilot[int], *, server: str = "app2", reason: str = "kernel") -> RunbookPreviewScreen:

@@ -1,0 +1,48 @@
+"""Settings of the test process that save CPU time and change no result."""
+
+import gc
+import importlib.util
+import os
+import sys
+from contextlib import suppress
+from typing import Any
+
+MEMORY_DISK = "/dev/shm"
+
+
+def keep_temporary_files_in_memory() -> None:
+    """The journal waits for the disk several times for each record."""
+    with suppress(OSError):
+        disk = os.statvfs(MEMORY_DISK)
+        has_room = disk.f_bavail * disk.f_frsize > 2**31
+        if has_room and os.access(MEMORY_DISK, os.W_OK) and not disk.f_flag & os.ST_NOEXEC:
+            os.environ.setdefault("PYTEST_DEBUG_TEMPROOT", MEMORY_DISK)
+
+
+def collect_garbage_rarely() -> None:
+    """Most objects live as long as their test. A console that a test starts must not set its own threshold."""
+    gc.set_threshold(300_000, 3, 3)
+    gc.set_threshold = lambda *_: None
+
+
+def remember_missing_sniffio() -> None:
+    """httpcore tries to import it several times in each request."""
+    if not importlib.util.find_spec("sniffio"):
+        sys.modules["sniffio"] = None
+
+
+def share_parsed_styles() -> None:
+    """Textual parses the same style sheets again for each application."""
+    from textual.css.stylesheet import Stylesheet
+
+    parse, caches = Stylesheet.parse, dict[frozenset[tuple[str, str]], dict[Any, Any]]()
+
+    def parse_with_shared_cache(sheet: Stylesheet) -> None:
+        own_cache = sheet._parse_cache
+        sheet._parse_cache = caches.setdefault(frozenset(sheet._variables.items()), {})
+        try:
+            parse(sheet)
+        finally:
+            sheet._parse_cache = own_cache
+
+    Stylesheet.parse = parse_with_shared_cache
