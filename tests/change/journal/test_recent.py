@@ -110,3 +110,9 @@ async def test_a_session_that_only_looks_reads_the_file_and_without_one_there_is
     await journal.append("plan.confirmed", run="1", action="drain", target="app2", reason="kernel")
     journal.close()
     assert [one.does for one in recent(None, tmp_path / "state", "prod", "app2")] == ["drain"]
+
+
+def test_a_run_that_begins_with_a_record_about_its_lease_has_its_action() -> None:
+    confirmed = record(2, "plan.confirmed", run="1a", action="stop", target="db2")
+    [change] = past_changes([record(1, "lease.taken_over", run="1a"), confirmed])
+    assert (change.what, change.effect.stops_service) == ("stop db2", True)
