@@ -16,6 +16,7 @@ import hypothesis
 import pytest
 
 from console import lab as labs
+from console.ports import secrets
 from tests import speed
 from tests.virtual_time import use_virtual_time
 
@@ -94,6 +95,12 @@ def hide_lab_programs(request: pytest.FixtureRequest) -> Iterator[None]:
             for variable in ("WATCHKEEPER_MONGOD", "WATCHKEEPER_HAPROXY"):
                 patch.setenv(variable, "/this-test-needs-the-marker-live")
         yield
+
+
+@pytest.fixture(autouse=True)
+def forget_secrets() -> None:
+    """The password of an earlier test may be an ordinary word in the messages of this one."""
+    secrets._VALUES.clear()
 
 
 def pytest_unconfigure() -> None:

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any
 from console.cluster.base.immutable import Immutable
 from console.cluster.layout import NodeLine
 from console.cluster.text import form, meant
+from console.ports.secrets import describe_error
 from console.ports.system.files import changeable_by_anyone
 
 if TYPE_CHECKING:  # not imported before the first frame, to start faster
@@ -139,9 +140,7 @@ class Plugins(Immutable):
             spec.loader.exec_module(module)
         except Exception as broken:
             del sys.modules[qualified]
-            raise PluginError(
-                f"plugin '{name}' failed to load from {path}: {type(broken).__name__}: {broken}"
-            ) from broken
+            raise PluginError(f"plugin '{name}' failed to load from {path}: {describe_error(broken)}") from broken
         setattr(sys.modules["plugins"], _stem(name), module)  # as `import` does
         return module
 
@@ -189,9 +188,7 @@ def _installed(entry: "EntryPoint") -> ModuleType:
         module = entry.load()
     except Exception as broken:
         where = f"package {entry.dist.name}" if entry.dist else entry.value
-        raise PluginError(
-            f"plugin '{entry.name}' failed to load from {where}: {type(broken).__name__}: {broken}"
-        ) from broken
+        raise PluginError(f"plugin '{entry.name}' failed to load from {where}: {describe_error(broken)}") from broken
     if not isinstance(module, ModuleType):
         raise PluginError(f"plugin '{entry.name}': its entry point {entry.value} is not a module")
     return module

@@ -11,6 +11,7 @@ from textual.dom import DOMNode
 from textual.signal import Signal
 
 from console.cluster.text import clean
+from console.ports.secrets import describe_error
 from console.ports.system.error import OperatorError
 
 if TYPE_CHECKING:
@@ -144,7 +145,7 @@ class RunbookDriver:
         except OperatorError as error:
             self.problem = str(error)
         except Exception as crash:  # noqa: BLE001 - the operator must see a crash
-            self.problem = clean(f"internal error: {type(crash).__name__}: {crash}", limit=400)
+            self.problem = clean(f"internal error: {describe_error(crash)}", limit=400)
         finally:
             self._over.set()
         self.changed.publish(self)
