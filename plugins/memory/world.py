@@ -188,7 +188,7 @@ class Port:
     def document(self, view: object) -> tuple[RawDocument, ...]:
         """The observation as a raw document, because a world in memory has no raw answers."""
         text = json_text(msgspec.to_builtins(view, enc_hook=str.__str__))
-        return (RawDocument(title=f"{type(view).__name__} of {self.name}", text=text),)
+        return (RawDocument(title=f"state of {self.name}", text=text),)
 
     async def close(self) -> None:
         """Nothing to close."""

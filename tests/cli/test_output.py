@@ -25,10 +25,10 @@ def run(cluster: Path, *words: str) -> Result:
 def test_raw_prints_each_document_under_its_title(cluster: Path) -> None:
     done = run(cluster, "raw", "lb1")
     assert done.exit_code == 0
-    assert "── BalancerView of lb1" in done.stdout
+    assert "── state of lb1" in done.stdout
     found = json.loads(run(cluster, "raw", "lb1", "--json").stdout)
     assert found["node"] == "lb1"
-    assert found["documents"][0]["title"] == "BalancerView of lb1"
+    assert found["documents"][0]["title"] == "state of lb1"
     assert json.loads(found["documents"][0]["text"])["balancer"] == "lb1"
 
 

@@ -142,7 +142,7 @@ VIEWS = {
     "view.connections": ("0", "connections", "the settings of every plugin are valid"),
     "view.dashboard": ("1", "status", "db1"),
     "dashboard.detail": ("enter", "show app1", "L7OK/200 in 3 ms"),
-    "dashboard.raw": ("y", "raw app1", "HealthView of health"),
+    "dashboard.raw": ("y", "raw app1", "state of health"),
     "dashboard.logs": ("l", "logs app1", ""),
     "dashboard.run": ("R", "follow", "Drain app1: done"),
 }
