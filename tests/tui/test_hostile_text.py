@@ -12,13 +12,14 @@ from textual.pilot import Pilot
 from console.change.engine.run import Confirmation
 from console.change.journal import Record
 from console.change.model.events import EventKind
+from console.cluster.diagnoses import diagnose
 from console.cluster.diagnoses.finding import in_order, warning
 from console.cluster.snapshot import Snapshot
 from console.tui.app import Console
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.terminal.safety import SupportedCharacters, printable
 from console.tui.widgets.table import Table
-from tests.cluster.pictures import AT, calm
+from tests.cluster.pictures import AT, calm, with_server
 from tests.tui.fakes import StillSession, connected, console_on
 from tests.tui.records import FixedJournal
 
@@ -148,3 +149,20 @@ async def test_without_the_filter_a_widget_passes_on_control_characters(app: typ
         strips = instance.screen._compositor.render_strips(instance.screen.size)
         text = "".join(segment.text for strip in strips for segment in strip)
         assert ("\x1b]52" in text) is leaks
+
+
+async def test_a_name_of_10_kb_hides_no_other_server() -> None:
+    cluster = StillSession(with_server(calm(), "app1", name="app1" + "x" * 10_000))
+    async with console_on(cluster).run_test(size=(80, 24)) as pilot:
+        await connected(pilot)
+        lines = [strip.text for strip in pilot.app.screen._compositor.render_strips()]
+        assert any("app1x" in line and "…" in line for line in lines)
+        assert any("app2" in line and "● up" in line for line in lines)
+        assert "x" in await every_screen(pilot, cluster)
+        assert pilot.app.return_code is None
+
+
+def test_a_name_that_looks_like_another_is_flagged() -> None:
+    cyrillic = "\u0430pp2"
+    findings = diagnose(with_server(calm(), "app1", name=cyrillic))
+    assert [finding.subject for finding in findings if finding.code == "looks-alike"] == [cyrillic]
