@@ -111,6 +111,7 @@ async def test_a_hold_has_one_wording_and_its_date_if_that_is_not_today(
     assert status_document(snapshot)["holds"][0]["says"].replace("2026-11-23 ", "") == expected
     async with opened(StillSession(snapshot)) as pilot:
         assert keep_words(expected) in keep_words(shown(pilot, "now"))
+        assert pilot.app.screen.query_one("#now").content_size.height >= len(shown(pilot, "now").splitlines())
 
 
 def test_a_time_of_another_zone_is_shown_in_utc() -> None:

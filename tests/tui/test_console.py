@@ -217,7 +217,8 @@ async def test_the_journal_is_read_and_verified(tmp_path: Path) -> None:
         await pilot.press("enter")
         await pilot.pause()
         await pilot.press("enter")
-        assert '"event.reason": "kernel"' in shown(pilot, "text")
+        assert "reason kernel" in " ".join(shown(pilot, "text").split())
+        assert '"event.reason": "kernel"' in getattr(pilot.app.screen, "copied", "")
     journal.close()
 
 

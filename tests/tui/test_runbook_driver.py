@@ -422,7 +422,7 @@ async def test_a_resumed_change_shows_its_completed_steps_with_their_results(
         assert console.guide.asks is not None
         assert console.guide.asks.task.key == "4/app1/2"
         events = shown(pilot, "text").partition("EVENTS")[2]
-        assert "● verified step 2" in events
+        assert "● proved   step 2" in events
         assert "running" not in events
 
 

@@ -189,7 +189,7 @@ def now_and_next(feed: Feed, guide: RunbookDriver, width: int) -> Part:
         lines.append(line(Cell(" reading…", CHANGING)))
     if not lines:
         lines = [line(Cell(" ● ", UP), "nothing is running, nothing is out of service by plan")]
-    return "NOW", lines
+    return "NOW", [row for text in lines for row in text.split("\n")]  # the panel's height is their number
 
 
 def _out_of_service(snapshot: Snapshot) -> list[AppServer]:
