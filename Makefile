@@ -90,7 +90,7 @@ test-outages: $(READY)  ## what real clients get during faults and plans, compar
 		$(if $(STARTS),--starts $(STARTS)) $(PARTS) $(NAMES)
 
 snapshots: $(READY)  ## approve the screens as they are now; look at each of them first
-	APPROVE=1 $(BIN)/pytest tests/screens --numprocesses 2
+	$(BIN)/pytest tests/screens --snapshot-update
 
 documents: $(READY)  ## the generated parts of docs/
 	$(BIN)/python -m tests.documents

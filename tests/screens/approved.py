@@ -1,19 +1,24 @@
 """Compares screens with the files in `screenshots/`: one size as a picture, the others as text.
 
 One console is resized from size to size: that is faster than one for each, and shows that it draws itself anew.
-With APPROVE=1 the files are written instead; with PICTURES=DIR a picture of every size is also written to DIR.
+With PICTURES=DIR a picture of every size is also written to DIR.
 """
 
 import os
 import re
 import time
+import warnings
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from difflib import unified_diff
 from pathlib import Path
+from typing import Any
 from xml.etree import ElementTree
 
+from pytest_textual_snapshot import SVGImageExtension, normalize_svg  # type: ignore[import-untyped]
 from rich.cells import cell_len
+from syrupy.assertion import SnapshotAssertion
+from syrupy.data import SnapshotCollections
 from textual.geometry import Size
 from textual.pilot import Pilot
 
@@ -21,7 +26,6 @@ from console.tui.app import Console
 from tests.tui.fakes import connected
 
 SCREENSHOTS = Path(__file__).resolve().parents[2] / "screenshots"
-APPROVE = os.environ.get("APPROVE") == "1"
 PICTURES = Path(os.environ["PICTURES"]).absolute() if os.environ.get("PICTURES") else None
 
 PICTURE_SIZE = "120x40"
@@ -70,10 +74,30 @@ def extract_text(svg: str) -> str:
     return "\n".join(line.rstrip() for line in lines).rstrip() + "\n"
 
 
+def _make_extension(path: Path) -> type[Any]:
+    """The extension of pytest-textual-snapshot, with this file instead of one that is named after the test."""
+
+    class Approved(SVGImageExtension):  # type: ignore[misc]
+        @classmethod
+        def get_location(cls, **_: Any) -> str:
+            return str(path)
+
+        @classmethod
+        def write_snapshot(cls, **arguments: Any) -> None:
+            with warnings.catch_warnings(action="ignore"):  # about names that do not begin with the test's
+                super().write_snapshot(**arguments)
+
+        def discover_snapshots(self) -> SnapshotCollections:
+            return SnapshotCollections()  # test_files.py finds unused files, also if only some tests run
+
+    return Approved
+
+
 @dataclass
 class Gallery:
     """Compares what a console shows with the approved files."""
 
+    snapshot: SnapshotAssertion
     folder: Path
     """Where pictures of screens that differ are written."""
 
@@ -97,17 +121,17 @@ class Gallery:
         current = None
         while current != approved and time.monotonic() - started_s < TIMEOUT_S:
             await pilot.pause(0.03)
-            svg = re.sub(r"\bterminal-\d+-", "terminal-", pilot.app.export_screenshot(simplify=True))
+            svg = normalize_svg(pilot.app.export_screenshot(simplify=True))
             previous, current = current, svg if file.suffix == ".svg" else extract_text(svg)
             if current != previous:
                 changed_s = time.monotonic()
-            elif APPROVE and time.monotonic() - changed_s > SETTLE_S:
-                approved = current
-                _write(path, approved)
+            elif self.snapshot.session.update_snapshots and time.monotonic() - changed_s > SETTLE_S:
+                break
+        matches = self.snapshot(name=path.stem, extension_class=_make_extension(path)) == current
         picture = (PICTURES or self.folder) / file.with_suffix(".svg")
-        if PICTURES or current != approved:
+        if PICTURES or not matches:
             _write(picture, svg)
-        if current == approved:
+        if matches:
             return ""
         expected = extract_text(approved) if approved and file.suffix == ".svg" else approved
         lines = unified_diff(expected.splitlines(), extract_text(svg).splitlines(), "approved", "current", lineterm="")

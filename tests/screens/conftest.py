@@ -4,6 +4,7 @@ import os
 from pathlib import Path
 
 import pytest
+from syrupy.assertion import SnapshotAssertion
 from textual import constants
 from textual.widgets import Input
 
@@ -20,5 +21,5 @@ recent.MOMENT_S = 3600.0  # a change is still marked however slow the machine is
 
 
 @pytest.fixture
-def as_approved(tmp_path: Path) -> Gallery:
-    return Gallery(tmp_path)
+def as_approved(snapshot: SnapshotAssertion, tmp_path: Path) -> Gallery:
+    return Gallery(snapshot, tmp_path)
