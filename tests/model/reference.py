@@ -288,7 +288,7 @@ def count_fatal_losses(state: State) -> dict[str, int]:
             if place.balancer in answering and _serves(server, place.balancer, place.backend):
                 losses[f"service of {place.backend} on {place.balancer}"] += 1
     left = _left(state, set())
-    if left.takes_majority_writes:
+    if left.takes_majority_writes and not any(state.members[primary].locked for primary in state.primaries[:1]):
         further = [_left(state, {number}) for number in _find_running(state)]
         losses["majority writes"] = 1 + all(rest.takes_majority_writes for rest in further)
         losses["default writes"] = left.takes_writes * (1 + all(rest.takes_writes for rest in further))

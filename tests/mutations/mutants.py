@@ -38,6 +38,7 @@ class Mutation:
 
     key: str
     """Depends on the file and the shape of the statement, not on names, texts or line numbers."""
+    path: str
     kind: str
     node: ast.AST
     description: str
@@ -74,7 +75,7 @@ def find_mutations(path: str, tree: ast.Module) -> Iterator[Mutation]:
             shape = " ".join((path, kind, *(type(part).__name__ for child in header for part in ast.walk(child))))
             occurrences[shape] += 1
             key = hashlib.sha256(f"{shape} {occurrences[shape]}".encode()).hexdigest()[:10]
-            yield Mutation(key, kind, node, f"{path}:{node.lineno}: {kind}: {ast.unparse(node)[:80]}")
+            yield Mutation(key, path, kind, node, f"{path}:{node.lineno}: {kind}: {ast.unparse(node)[:80]}")
 
 
 def choose_sample(mutations: list[Mutation], count: int, seed: int) -> list[Mutation]:

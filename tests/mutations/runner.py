@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import chain
 from multiprocessing.connection import Connection
+from pathlib import Path
 from typing import Any, Literal
 
 import pytest
@@ -81,9 +82,10 @@ class MutationRunner:
         print(f"{len(self.baseline)} tests pass without a mutation, in {cpu_s:.0f} s of CPU time", flush=True)
 
     def _judge(self, mutation: Mutation) -> tuple[bool, str]:
-        """Only tests in which the mutation changes a value can notice it; the fastest run first."""
+        """Only tests in which the mutation changes a value can notice it: first those of its module, each by speed."""
         tests = [test for test, trial in self.baseline.items() if mutation.key in trial.effective]
-        tests.sort(key=lambda test: self.baseline[test].cpu_s)
+        module = Path(mutation.path).stem
+        tests.sort(key=lambda test: (module not in self._tests[test].path.stem, self.baseline[test].cpu_s))
         passed, used_s = 0, 0.0
         with closing(self._run(tests, mutation.key)) as trials:
             for trial in trials:

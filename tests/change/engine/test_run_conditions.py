@@ -1,0 +1,206 @@
+"""What is checked before the steps of a run, and what is recorded after them."""
+
+import asyncio
+import time
+from collections.abc import AsyncIterator
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from console.change.engine.lease import HeldLease
+from console.change.engine.reconcile import StepState, cannot_be_undone, look_again, next_step, settled
+from console.change.engine.run import Confirmation, Run
+from console.change.journal import Journal, JournalError
+from console.change.model.events import Outcome
+from console.change.model.plan import PlanError
+from console.cluster.snapshot import Admin, SetChange
+from console.session import Session
+from plugins.memory import WORLDS, World
+from tests.change.memory_session import memory_session
+
+YES = Confirmation("a test", "app2")
+
+
+@pytest.fixture
+async def session(tmp_path: Path) -> AsyncIterator[Session]:
+    async with memory_session(tmp_path) as (session, _):
+        yield session
+
+
+@pytest.fixture
+def world(session: Session) -> World:
+    return WORLDS[session.cluster]
+
+
+async def finish(run: Run, outcome: Outcome = Outcome.DONE) -> str:
+    assert await run.finished() is outcome, run.events[-1].says
+    return run.events[-1].says
+
+
+async def interrupt(session: Session, world: World, action: str = "maint") -> str:
+    """The id of a run that was stopped after its drain."""
+    run = session.start(session.plan(action, "app2"), YES)
+    world.balancers["lb2"].before = lambda _: run.stop("a test")
+    await finish(run, Outcome.PARTIAL)
+    return run.id
+
+
+def read_details(session: Session, kind: str) -> list[dict[str, object]]:
+    return [record.detail for record in session.journal.records() if record.kind == kind]
+
+
+async def test_an_outdated_plan_names_the_last_change(session: Session) -> None:
+    plan = session.plan("set-weight", "app2", {"weight": 5})
+    await finish(session.start(session.plan("set-weight", "app2", {"weight": 9}), Confirmation("tuning")))
+    assert "reason: tuning" in await finish(session.start(plan, YES), Outcome.REFUSED)
+    assert read_details(session, "plan.confirmed")[0]["fence"] == 1
+
+
+async def test_without_a_lease_a_run_can_be_closed_and_an_outdated_plan_is_refused(tmp_path: Path) -> None:
+    async with memory_session(tmp_path, more="\n[safety]\nlease = false\n") as (session, world):
+        plan = session.plan("drain", "app2")
+        await session.close_run(await interrupt(session, world), "checked")
+        assert session.unfinished() == []
+        assert (await finish(session.start(plan, YES), Outcome.REFUSED)).startswith("the cluster has changed")
+
+
+async def test_a_stopped_run_does_not_block_its_target(session: Session, world: World) -> None:
+    await interrupt(session, world)
+    await finish(session.start(session.plan("ready", "app2"), YES))
+    assert world.admins("app2") == {Admin.READY}
+
+
+async def test_a_run_cannot_be_closed_while_it_runs_or_from_another_cluster(
+    session: Session, world: World, tmp_path: Path
+) -> None:
+    stopped = await interrupt(session, world)
+    async with memory_session(tmp_path) as (other, _):
+        with pytest.raises(PlanError, match="interrupted runs: none"):
+            await other.close_run(stopped, "checked")
+    run = session.resume(stopped, YES)
+    await asyncio.sleep(0.7)
+    with pytest.raises(PlanError, match="running in another console"):
+        await session.close_run(stopped, "checked")
+    run.stop("a test")
+    assert "plan" not in read_details(session, "plan.resumed")[0]
+
+
+@pytest.mark.parametrize("continue_run", [Session.resume, Session.undo])
+async def test_a_load_balancer_that_fails_after_the_confirmation_refuses_the_run(
+    session: Session, world: World, continue_run
+) -> None:
+    run = continue_run(session, await interrupt(session, world), YES)
+    world.kill("lb2")
+    assert "has changed since this plan was shown" in await finish(run, Outcome.REFUSED)
+
+
+async def test_a_resumed_run_needs_a_valid_confirmation_and_other_servers(session: Session, world: World) -> None:
+    stopped = await interrupt(session, world, "restart")
+    assert "out of date" in await finish(session.resume(stopped, replace(YES, plan_hash="0" * 16)), Outcome.REFUSED)
+    world.kill("app1")
+    world.kill("app3")
+    assert "other servers in service" in await finish(session.resume(stopped, YES), Outcome.REFUSED)
+
+
+async def test_a_rollback_without_the_lease_needs_the_name_of_the_cluster(session: Session, world: World) -> None:
+    stopped = await interrupt(session, world)
+    world.kept.refuses = "denied"
+    run = session.undo(stopped, replace(YES, without_lease=True))
+    assert f"Type {session.cluster} to confirm" in await finish(run, Outcome.REFUSED)
+
+
+@pytest.mark.parametrize(
+    ("broken", "outcome"),
+    [("plan.resumed", Outcome.REFUSED), ("step.intent", Outcome.UNKNOWN), ("plan.finished", Outcome.UNKNOWN)],
+)
+async def test_a_journal_that_fails_during_a_resumed_run(
+    session: Session, world: World, monkeypatch: pytest.MonkeyPatch, broken: str, outcome: Outcome
+) -> None:
+    stopped, append = await interrupt(session, world, "drain"), Journal.append
+
+    async def append_or_fail(journal: Journal, kind: str, **fields: object) -> object:
+        if kind in (broken, "refused"):
+            raise JournalError("the disk is full")
+        return await append(journal, kind, **fields)
+
+    monkeypatch.setattr(Journal, "append", append_or_fail)
+    message = await finish(session.resume(stopped, YES), outcome)
+    assert (message.count("the disk is full"), message.count("internal error")) == (1, 0)
+
+
+@pytest.mark.parametrize(
+    ("margin_s", "finished", "outcome"),
+    [(1, True, Outcome.DONE), (-1, True, Outcome.REFUSED), (1, False, Outcome.REFUSED)],
+)
+async def test_the_time_between_two_changes_of_the_set(
+    session: Session, world: World, margin_s: int, finished: bool, outcome: Outcome
+) -> None:
+    changed_at = datetime.now(UTC) - timedelta(seconds=session.file.table.safety.block_s + margin_s)
+    change = SetChange(what="step-down db2", by="ann", run="ffff", at=changed_at, finished=finished, ago_s=0)
+    world.kept.state = replace(world.kept.state, set_change=change)
+    assert await session.start(session.plan("step-down", "db1"), YES).finished() is outcome
+
+
+async def test_a_repeated_drain_keeps_the_hold_unless_it_sets_an_end(session: Session, world: World) -> None:
+    for target, reason in (("app1", "other server"), ("app2", "kernel"), ("app2", "again")):
+        message = await finish(session.start(session.plan("drain", target), Confirmation(reason, target)))
+    assert "kernel" in message
+    assert world.kept.holds["app2"].reason == "kernel"
+    assert "hold until" in await finish(session.start(session.plan("drain", "app2", {"until": "1h"}), YES))
+    ends = [detail["until"] for detail in read_details(session, "hold.begun")]
+    assert ends == [None, None, world.kept.holds["app2"].until.isoformat()]
+
+
+async def test_the_end_of_a_hold_that_cannot_be_stored_is_reported(session: Session, world: World) -> None:
+    await interrupt(session, world)
+    world.balancers["lb2"].before = lambda _: world.kept.take_away("bob")
+    assert "the end of the hold was recorded in the local" in await finish(
+        session.start(session.plan("ready", "app2"), YES)
+    )
+    assert len(read_details(session, "hold.ended")) == 1
+
+
+async def test_a_lease_is_lost_after_a_suspension(session: Session) -> None:
+    lease = await HeldLease.begin(session.lease_store, owner="ann", run="aaaa", reason="", words=str, ttl_s=0.02)
+    time.sleep(0.03)  # noqa: ASYNC251 - blocks the console
+    assert "suspended or blocked" in await lease.lost()
+    await lease.end()
+
+
+async def test_an_unchanged_lease_is_renewed_four_times_in_its_lifetime(session: Session, world: World) -> None:
+    lease = await HeldLease.begin(session.lease_store, owner="ann", run="aaaa", reason="", words=str, ttl_s=4)
+    expiries = set()
+    for _ in range(22):
+        await asyncio.sleep(0.2)
+        expiries.add(world.kept.expires)
+    assert len(expiries) == 1 + 4
+    await session.lease_store.release(lease.state.rid)
+    assert "it is free now" in await lease.lost()
+    await lease.end()
+
+
+async def test_a_step_down_blocks_a_rollback_unless_it_certainly_had_no_effect(session: Session) -> None:
+    plan = session.plan("step-down", "db1")
+    seen, unseen = (look_again(plan, 1, session.snapshot, since_s) for since_s in (9, -1))
+    assert (seen[0].found, unseen[0].found) == (StepState.NOT_APPLIED, StepState.INDETERMINATE)
+    assert [bool(cannot_be_undone(plan, found)) for found in (seen, unseen)] == [False, True]
+    assert [settled(plan, found) for found in ((), seen, unseen)] == [True, True, False]
+    applied = (replace(unseen[0], found=StepState.APPLIED),)
+    assert (settled(plan, applied), next_step(plan, applied), next_step(plan, unseen)) == (True, 2, 1)
+    drain = session.plan("drain", "app2")
+    assert [settled(drain, look_again(drain, started, session.snapshot, 9)) for started in (1, 2)] == [False, True]
+
+
+async def test_a_pool_change_does_not_delay_the_next_change_of_the_set(session: Session, world: World) -> None:
+    await interrupt(session, world)
+    assert world.kept.state.set_change is None
+
+
+async def test_a_change_that_times_out_without_its_lease_is_not_reported_as_harmless(
+    session: Session, world: World
+) -> None:
+    world.lose_answers("lb2", applied=False)
+    world.balancers["lb2"].before = lambda _: world.kept.take_away("bob")
+    assert "Not rolled back: step 1" in await finish(session.start(session.plan("drain", "app2"), YES), Outcome.UNKNOWN)

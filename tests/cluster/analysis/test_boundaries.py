@@ -1,0 +1,213 @@
+"""Exact results of the analysis, in the cases in which a single condition decides."""
+
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+from console.cluster.analysis import assumptions, oplog
+from console.cluster.analysis.candidates import has_newest, heartbeat_age_s, successor
+from console.cluster.analysis.reachability import applies_writes, find_broken_links
+from console.cluster.analysis.redundancy import quorum, standing
+from console.cluster.analysis.whatif import impact
+from console.cluster.analysis.write_concern import changed_default, unmet_reason
+from console.cluster.configuration import configuration
+from console.cluster.snapshot import Admin, Health, MemberState, ServiceState
+from tests.cluster.pictures import (
+    calm,
+    primary_lost,
+    unknown,
+    with_balancer,
+    with_member,
+    with_pools,
+    with_server,
+    with_spare,
+    with_spare_server,
+)
+from tests.cluster.replica_sets import FAILED, build_set, with_default, with_lost, with_view
+
+CALM = calm()
+
+
+@pytest.mark.parametrize("arbiter", [False, True])
+def test_a_started_member_follows_the_primary_and_is_seen_by_the_running_ones(arbiter: bool) -> None:
+    before = with_member(
+        with_lost(with_lost(build_set(5), "db4"), "db5"), "db5", arbiter=arbiter, believes_primary=None
+    )
+    after = assumptions.with_started(before, "db5")
+    member = after.member("db5")
+    assert (member.state, member.lag_s) == ((MemberState.ARBITER, None) if arbiter else (MemberState.SECONDARY, 0))
+    assert member.believes_primary == before.member("db1").address
+    assert [name for name, _ in member.seen_by] == ["db1", "db2", "db3"]
+    assert after.replica_set.members[:4] == before.replica_set.members[:4]
+    assert assumptions.with_started(before, "db1").replica_set == before.replica_set
+
+
+def test_a_start_or_stop_changes_only_its_node() -> None:
+    stopped = assumptions.with_stopped(CALM, "app2")
+    assert [node.name for node in stopped.nodes if node.service is ServiceState.STOPPED] == ["app2"]
+    assert [server.name for server in stopped.app_servers if server.health is Health.DOWN] == ["app2"]
+    started = assumptions.with_started(with_pools(unknown(), "app2", balancer="lb2", checked=False), "app2")
+    assert [node.name for node in started.nodes if node.service is ServiceState.RUNNING] == ["app2"]
+    assert [node.name for node in (*started.app_servers, *started.balancers) if node.health is Health.UP] == ["app2"]
+    assert {entry.balancer for entry in started.app_server("app2").pools if entry.check is Health.UP} == {"lb1"}
+    started = assumptions.with_started(started, "lb2")
+    assert [balancer.health for balancer in started.balancers] == [Health.UNKNOWN, Health.UP]
+    assert {entry.balancer for entry in started.app_server("app1").known_pools} == {"lb2"}
+
+
+@pytest.mark.parametrize(("name", "domain", "spares"), [("app4", "rack-a", 0), ("app5", "", 1)])
+def test_a_new_server_is_like_the_regular_ones(name: str, domain: str, spares: int) -> None:
+    after = assumptions.with_new_server(with_pools(with_spare_server(CALM), "app1", backup=True), name)
+    assert (after.app_server(name).domain, len(after.spare_servers), standing(after).serving) == (domain, spares, 3)
+    assert assumptions.with_joined(after, after.app_server(name)).app_servers == after.app_servers
+
+
+@pytest.mark.parametrize(
+    ("name", "votes", "expected"),
+    [
+        ("10.0.2.14:27017", 1, ("db4", "10.0.2.14:27017", "rack-a", 1, 0)),
+        ("db4", 1, ("db4", "10.0.2.14:27017", "rack-a", 1, 0)),
+        ("db5", 0, ("db5", "db5", "", 0, 1)),
+    ],
+)
+def test_a_new_member_takes_the_place_of_its_spare(name: str, votes: int, expected: tuple[object, ...]) -> None:
+    after = assumptions.with_member_added(with_spare(CALM), name, votes)
+    member = after.replica_set.members[-1]
+    assert (member.name, member.address, member.domain, member.priority, len(after.spare_members)) == expected
+
+
+def test_an_election_changes_the_term_and_the_two_members() -> None:
+    before = with_member(with_view(CALM, "db3", "db2", **FAILED), "db3", lag_s=5.0)
+    after = assumptions.led_by(before.replica_set, CALM.member("db2").address)
+    assert after.term == 8
+    assert [(member.state, member.writable, member.lag_s) for member in after.members] == [
+        (MemberState.SECONDARY, False, 0),
+        (MemberState.PRIMARY, True, 0),
+        (MemberState.SECONDARY, False, 5),
+    ]
+    assert [view.state for _, view in after.members[1].seen_by] == [MemberState.PRIMARY, MemberState.DOWN]
+
+
+def test_without_a_majority_no_member_sees_a_primary() -> None:
+    after = assumptions.set_without(with_member(CALM, "db1", believes_primary=None).replica_set, {"db2", "db3"})
+    assert [member.state for member in after.members] == [MemberState.SECONDARY, MemberState.DOWN, MemberState.DOWN]
+    assert {(member.writable, member.believes_primary) for member in after.members} == {(False, None)}
+
+
+def test_a_primary_has_the_newest_writes_without_a_measured_lag() -> None:
+    member = replace(CALM.member("db2"), lag_s=None)
+    variants = (member, replace(member, writable=True), replace(member, state=MemberState.PRIMARY))
+    assert list(map(has_newest, variants)) == [False, True, True]
+
+
+def test_the_heartbeat_of_one_peer_or_the_newest() -> None:
+    member = with_view(CALM, "db1", "db2", heartbeat_age_s=9.0).member("db2")
+    assert (heartbeat_age_s(member), heartbeat_age_s(member, CALM.member("db1"))) == (1.1, 9.0)
+
+
+def test_a_small_lag_does_not_change_the_successor() -> None:
+    assert [successor(with_member(CALM, "db2", lag_s=lag_s)) for lag_s in (2.0, 2.1)] == ["db2", "db3"]
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"too_stale": True},
+        {"delay_s": 1},
+        {"backup_lock": True},
+        {"arbiter": True},
+        {"configured": False},
+        {"health": Health.UNKNOWN},
+        {"state": MemberState.RECOVERING},
+    ],
+)
+def test_each_reason_why_a_member_applies_no_writes(change: dict[str, Any]) -> None:
+    assert applies_writes(CALM.member("db2"))
+    assert not applies_writes(replace(CALM.member("db2"), **change))
+
+
+@pytest.mark.parametrize(
+    ("reverse", "age_s", "broken"),
+    [
+        ({"up_s": 10}, 4.0, True),
+        ({"up_s": 9.9}, 4.0, False),
+        ({}, 4.1, False),
+        ({}, None, False),
+        ({"health": Health.UNKNOWN}, 4.0, False),
+    ],
+)
+def test_a_link_that_fails_in_one_direction(reverse: dict[str, Any], age_s: float | None, broken: bool) -> None:
+    snapshot = with_view(
+        with_view(build_set(3), "db2", "db3", **FAILED, heartbeat_age_s=age_s), "db3", "db2", **reverse
+    )
+    assert bool(find_broken_links(snapshot.replica_set)) is broken
+
+
+@pytest.mark.parametrize(
+    ("compatibility", "versions", "refused"),
+    [
+        ("", ("4.4.9", ""), False),
+        ("", ("5.0.1", "4.4.9"), True),
+        ("4.4", ("5.0.1", "5.0.1"), False),
+        ("4.4", ("", ""), False),
+        ("", ("", ""), True),
+        ("", ("x", "x"), True),
+    ],
+)
+def test_the_implicit_default_matters_from_version_5(
+    compatibility: str, versions: tuple[str, str], refused: bool
+) -> None:
+    members = tuple(replace(CALM.member("db2"), compatibility=compatibility, version=version) for version in versions)
+    after = configuration(with_member(CALM, "db3", arbiter=True).replica_set)
+    assert bool(changed_default(replace(CALM.replica_set, members=members), after)) is refused
+
+
+def test_an_unmet_default_is_reported_only_for_a_known_set_with_a_primary() -> None:
+    unmet = with_default(CALM, 4).replica_set
+    sets = (
+        unmet,
+        replace(unmet, known=False),
+        with_default(primary_lost(), 4).replica_set,
+        with_default(CALM, 3).replica_set,
+    )
+    assert [unmet_reason(replica_set)[:11] for replica_set in sets] == ["the default", "", "", ""]
+    assert [quorum(replica_set).default_acknowledged for replica_set in sets] == [False, None, None, True]
+
+
+def test_each_tag_of_a_custom_mode_is_counted_on_its_own() -> None:
+    tagged = with_member(CALM, "db1", tags=(("site", "a"), ("disk", "ssd")))
+    assert [
+        quorum(with_default(tagged, "custom", site=sites, disk=1).replica_set).default_spare for sites in (1, 2)
+    ] == [0, -1]
+
+
+def test_votes_are_unknown_only_if_unread_voters_could_decide() -> None:
+    one_lost = with_lost(build_set(3, 1), "db3")
+    cases = ((CALM, "db2"), (one_lost, "db2"), (with_lost(one_lost, "db2"), "db4"))
+    sets = (with_member(snapshot, name, health=Health.UNKNOWN).replica_set for snapshot, name in cases)
+    assert [quorum(replica_set).votes_known for replica_set in sets] == [True, False, True]
+
+
+def test_capacity_is_that_of_the_weakest_backend_without_backups() -> None:
+    snapshot = with_pools(with_pools(CALM, "app3", backup=True), "app2", backend="web", admin=Admin.DRAIN)
+    numbers = standing(snapshot)
+    assert (numbers.serving, numbers.app_servers, numbers.backups, numbers.capacity) == (1, 2, 1, 0.5)
+    assert standing(with_server(snapshot, "app3", health=Health.DOWN)).backups == 0
+    assert standing(with_pools(CALM, "app3", backend="web", backup=True)).backups == 0
+    unread = standing(with_balancer(with_pools(unknown(), "app3", backup=True), "lb1", health=Health.DOWN))
+    assert (unread.app_servers, unread.servers_known) == (2, False)
+
+
+def test_one_more_loss_is_that_of_the_heaviest_server_and_only_in_the_changed_tier() -> None:
+    snapshot = with_pools(CALM, "app2", weight=200)
+    losses = (impact(snapshot, snapshot, tier).after_one_more for tier in ("app", "replica_set"))
+    assert [(numbers.capacity, numbers.votes_up) for numbers in losses] == [(0.5, 3), (1.0, 2)]
+
+
+def test_the_oplog_is_weighed_only_for_the_member_with_data_that_goes_down() -> None:
+    before = with_member(with_lost(build_set(5), "db5"), "db4", arbiter=True)
+    for name, absence_s, count in (("db2", 60, 1), ("db2", 0, 0), ("db4", 60, 0)):
+        considered = impact(before, assumptions.without_member(before, name), absence_s=absence_s).weighed
+        assert sum("oplog" in sentence for sentence in considered) == count
+    assert [oplog.limit_s(window_s, 60) for window_s in (None, 119, 120, 3599, 3600)] == [120, 120, 3600, 3600, 120]
