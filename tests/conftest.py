@@ -21,11 +21,14 @@ from tests import speed
 from tests.virtual_time import use_virtual_time
 
 VIRTUAL_IF_ASYNCHRONOUS = (
-    *("change/", "contract/", "ports/", "tui/", "faults/test_operators.py", "test_changed_file.py", "test_fleet.py"),
+    *("change/", "ports/", "tui/", "faults/test_operators.py", "test_changed_file.py", "test_fleet.py"),
+    *("contract/test_balancer.py", "contract/test_journal.py", "contract/test_replica_set.py"),
     *("plugins/test_memory.py", "plugins/mongodb/test_handover.py"),
 )
 VIRTUAL = ("compat/", "cli/test_cli.py", "cli/test_plain", "cli/test_runbook.py")
 """Tests whose paths begin like this run in virtual time, unless they are marked `real_time` or `live`."""
+WITH_REAL_WAITS = ("plugins/haproxy/", "plugins/health/", "plugins/mongodb/", "plugins/nginx/")
+"""Their servers run in the loop of the test. Commands on hosts need real time, because `timeout` ends them."""
 
 speed.collect_garbage_rarely()
 speed.remember_missing_sniffio()
@@ -65,14 +68,14 @@ def pytest_collection_finish() -> None:
 
 @pytest.fixture(autouse=True)
 def _choose_time(request: pytest.FixtureRequest) -> Iterator[None]:
-    marks = {mark.name for mark in request.node.iter_markers()}
+    marks = {mark.name: mark.kwargs for mark in request.node.iter_markers()}
     path, is_asynchronous = request.node.nodeid.removeprefix("tests/"), inspect.iscoroutinefunction(request.function)
     is_listed = path.startswith(VIRTUAL) or (is_asynchronous and path.startswith(VIRTUAL_IF_ASYNCHRONOUS))
     with ExitStack() as stack:
-        if not marks & {"real_time", "live"} and "typing" not in request.fixturenames:
+        if not marks.keys() & {"real_time", "live"} and "typing" not in request.fixturenames:
             if is_listed or "virtual_time" in marks:
-                stack.enter_context(use_virtual_time())
-            elif is_asynchronous and path.startswith("plugins/"):
+                stack.enter_context(use_virtual_time(**marks.get("virtual_time", {})))
+            elif is_asynchronous and path.startswith(WITH_REAL_WAITS):
                 stack.enter_context(use_virtual_time(real_waits=True))
         yield
 

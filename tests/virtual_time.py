@@ -31,7 +31,8 @@ WORK_S = 0.005
 class Clock:
     """The monotonic clock and the time of day."""
 
-    def __init__(self, traveller: time_machine.Traveller, real_waits: bool) -> None:
+    def __init__(self, traveller: time_machine.Traveller, real_waits: bool, step_s: float) -> None:
+        self.step_s = step_s
         self.real_waits = real_waits
         self.stopped = False
         self._traveller = traveller
@@ -73,7 +74,7 @@ class Selector(selectors.DefaultSelector):
             self._clock.advance(min(timeout, monotonic() - start_s))
         elif not (events := super().select(THREAD_TIMEOUT_S if self.jobs else 0)):
             self.jobs.clear()
-            self._clock.advance(timeout)
+            self._clock.advance(max(timeout, self._clock.step_s))
         return events
 
 
@@ -133,13 +134,14 @@ def _patch_textual(patch: pytest.MonkeyPatch, clock: Clock) -> None:
 
 
 @contextmanager
-def use_virtual_time(*, real_waits: bool = False) -> Iterator[Clock]:
+def use_virtual_time(*, real_waits: bool = False, step_s: float = 0.0) -> Iterator[Clock]:
     """Within this block, the clocks and all new event loops use virtual time.
 
-    With `real_waits`, no time is skipped, but the work of the loop still takes none.
+    With `real_waits`, no time is skipped, but the work of the loop still takes none. `step_s` is the shortest jump:
+    timers fire up to that much too late, as on a slow machine, so that a long wait needs fewer snapshots.
     """
     with time_machine.travel(time.time(), tick=False) as traveller, pytest.MonkeyPatch.context() as patch:
-        clock = Clock(traveller, real_waits)
+        clock = Clock(traveller, real_waits, step_s)
         patch.setattr(time, "monotonic", clock.read)
         patch.setattr(time, "monotonic_ns", lambda: int(clock.read() * 1e9))
         patch.setattr(

@@ -23,6 +23,8 @@ from tests.change.action_cases import Example, complete, load_case, parametrize_
 from tests.change.memory_session import memory_session
 from tests.faults.state import things_of
 
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
+
 
 def is_in_service(snapshot: Snapshot, name: str) -> bool:
     server, member = snapshot.app_server(name), snapshot.member(name)

@@ -125,7 +125,7 @@ def test_a_plan_has_the_documented_keys(tmp_path: Path, memory: str) -> None:
     assert code == 0
     assert {"title", "hash", "fingerprint", "impact", "preflight", "steps"} <= set(document)
     assert {"grade", "says", "before", "after"} <= set(document["impact"])
-    assert set(document["preflight"][0]) == {"says", "ok", "warning", "value", "limit"}
+    assert set(document["preflight"][0]) == {"says", "ok", "warning", "value", "limit", "result"}
     assert set(document["steps"][0]) == {"does", "command", "only_if", "proof", "undo", "patience_s"}
 
 

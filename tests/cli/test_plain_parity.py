@@ -20,6 +20,8 @@ from plugins.memory import WORLDS, World
 from tests.change.engine.test_interrupted import sent, tell, whole, written
 from tests.cli.effects import Screens, by_keys, by_lines
 
+pytestmark = pytest.mark.virtual_time(step_s=0.25)
+
 MOVES = "next previous up down page-up page-down first last earlier later"
 LEAVES = "clear back tour pause wrap search themes keep remember"
 SCREEN = frozenset(f"{MOVES} {LEAVES} copy command palette redraw".split())

@@ -36,6 +36,8 @@ from tests.change.runbook.operator import Says, followed
 from tests.tui.fakes import shown
 from tests.tui.keyboard import pause_before_enter
 
+pytestmark = pytest.mark.virtual_time(step_s=0.25)
+
 TEXT = """
 title = "Out and in again"
 purpose = "a test"

@@ -3,6 +3,8 @@
 import asyncio
 from pathlib import Path
 
+import pytest
+
 from console.change.engine.run import Confirmation, Run
 from console.change.engine.sender import OP_DEADLINE_S
 from console.change.model.events import EventKind, Outcome
@@ -11,6 +13,8 @@ from console.cluster.snapshot import Admin, Size
 from console.session import Session
 from plugins.memory import World
 from tests.change.memory_session import memory_session
+
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
 GIB = 2**30
 

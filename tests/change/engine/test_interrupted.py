@@ -20,6 +20,8 @@ from plugins.memory import WORLDS, World
 from plugins.memory.lease import MemoryLease
 from tests.change.memory_session import memory_session
 
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
+
 YES = Confirmation("a test")
 HOLD = Hold(
     target="app2",

@@ -3,6 +3,8 @@
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from console.change.model.plan import Step
 from console.change.nodes.operations import TurnService
 from console.change.nodes.proofs import ServiceIs
@@ -12,6 +14,8 @@ from console.cluster.snapshot import Health, MemberState, ServiceState, Snapshot
 from tests.change.action_cases import Example, complete, parametrize_examples
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import calm, with_member
+
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
 
 def compared(snapshot: Snapshot) -> dict[str, Any]:

@@ -22,6 +22,8 @@ from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, followed, told
 from tests.cluster.pictures import calm
 
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
+
 
 class Patches(Says):
     """Confirms everything, and keeps what was known when a task was asked."""
