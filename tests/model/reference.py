@@ -128,7 +128,7 @@ def turn_member(state: State, target: int) -> str:
         return "it is already down"
     if away.locked:
         return "it is locked for a backup"
-    if _breaks_default(away, _left(state, {target} | _find_outdated(state))):
+    if any(_breaks_default(away, _left(state, {target} | gone)) for gone in (_find_outdated(state), set())):
         return "the default write concern needs it"
     if not away.votes and not away.priority:
         return YES  # no vote, cannot become Primary

@@ -54,10 +54,13 @@ def check_data(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
         return ()
     if not member.configured:
         return members.check_backup_lock(member)
-    after = without_member(members.with_old_data_unknown(snapshot), name).replica_set
+    # If recent data alone shows no majority, only the older data shows whether the default needs this member.
+    recent, known = (
+        without_member(state, name).replica_set for state in (members.with_old_data_unknown(snapshot), snapshot)
+    )
     return (
         *members.check_backup_lock(member),
-        *members.check_default_without(member, after),
+        *(members.check_default_without(member, recent) or members.check_default_without(member, known)),
         *_check_index_builds(snapshot, member),
     )
 
