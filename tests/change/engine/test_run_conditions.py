@@ -9,9 +9,11 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.lease import HeldLease
 from console.change.engine.reconcile import StepState, cannot_be_undone, look_again, next_step, settled
 from console.change.engine.run import Confirmation, Run
+from console.change.engine.step_runner import StepRunner
 from console.change.journal import Journal, JournalError
 from console.change.model.events import Outcome
 from console.change.model.plan import PlanError
@@ -204,3 +206,47 @@ async def test_a_change_that_times_out_without_its_lease_is_not_reported_as_harm
     world.lose_answers("lb2", applied=False)
     world.balancers["lb2"].before = lambda _: world.kept.take_away("bob")
     assert "Not rolled back: step 1" in await finish(session.start(session.plan("drain", "app2"), YES), Outcome.UNKNOWN)
+
+
+async def test_a_completed_wait_is_repeated_when_a_run_is_resumed(session: Session) -> None:
+    plan = session.plan("maint", "app2")
+    applied = [replace(found, found=StepState.APPLIED) for found in look_again(plan, 2, session.snapshot, 9)]
+    assert next_step(plan, applied) == 2
+
+
+async def test_a_lease_is_released_after_its_renewal_has_crashed(session: Session, world: World) -> None:
+    lease = await HeldLease.begin(
+        session.lease_store, owner="ann", run="aaaa", reason="", words=["Drain app2"].pop, ttl_s=60
+    )
+    await asyncio.sleep(0.1)  # the second call for its text raises an error
+    await lease.end()
+    assert world.kept.state.holder is None
+
+
+async def test_a_lease_that_was_given_up_is_not_renewed(session: Session, world: World) -> None:
+    lease = await HeldLease.begin(session.lease_store, owner="ann", run="aaaa", reason="", words=str, ttl_s=0.02)
+    time.sleep(0.03)  # noqa: ASYNC251 - blocks the console
+    assert await lease.lost()
+    await asyncio.sleep(0.1)
+    assert (await session.lease_store.look()).lease is None
+    await lease.end()
+
+
+async def test_a_reconfiguration_is_rolled_back_although_the_valid_lease_cannot_be_renewed(
+    session: Session, world: World
+) -> None:
+    plan, cluster = session.plan("set-priority", "db2", {"priority": 0}), session._live_cluster()
+    before = world.config
+    await plan.steps[0].op.apply(session.reach)
+
+    async def roll_back(run: Run) -> tuple[Outcome, str]:
+        lock = ClusterLock(run, cluster)
+        await lock.acquire()
+        world.kept.refuses = "no majority"
+        try:
+            return await StepRunner(run, cluster, lock).roll_back(1)
+        finally:
+            await lock.release()
+
+    await finish(Run(plan, roll_back))
+    assert world.config == before

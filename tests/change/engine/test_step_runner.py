@@ -265,3 +265,7 @@ async def test_cancelling_the_wait_for_a_run_stops_it_first(engine: Engine) -> N
     with pytest.raises(TimeoutError):
         await asyncio.wait_for(run.finish("the end"), 0.3)
     assert (run.outcome, run.stopped_by) == (Outcome.PARTIAL, "the end")
+
+
+async def test_one_observation_suffices_unless_the_step_asks_for_more(engine: Engine) -> None:
+    assert await finish(engine.start(make_wait(proof=WeightIs(()))), Outcome.DONE) < 0.05

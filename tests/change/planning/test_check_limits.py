@@ -333,3 +333,33 @@ def test_only_members_that_acknowledge_writes_follow_the_successor(change: dict[
         2,
         0,
     ]
+
+
+def test_old_data_of_a_voter_does_not_allow_the_stop_of_a_member_that_the_default_needs() -> None:
+    snapshot = with_default(with_member(build_set(2, 1), "db2", age_s=9.0), 3)
+    assert judge(make_plan(snapshot, "stop db3").checks, "writes without") == "failed"
+
+
+@pytest.mark.parametrize(
+    ("change", "result"),
+    [({}, "failed"), ({"sticky": False}, "ok"), ({"check": DOWN}, "ok"), ({"admin": Admin.MAINT}, "ok")],
+)
+def test_a_drained_server_needs_a_replacement_only_for_its_sticky_clients(change: dict[str, Any], result: str) -> None:
+    snapshot = with_pools(replace(CALM, app_servers=CALM.app_servers[:1]), "app1", **({"admin": Admin.DRAIN} | change))
+    assert [judge(make_plan(snapshot, f"{action} app1").checks, "other servers") for action in ("drain", "maint")] == [
+        "ok",
+        result,
+    ]
+
+
+def test_connections_are_not_proved_without_any_member() -> None:
+    assert judge(candidate_checks(SET(members=()).replica_set, CALM.spare_members[0], 1), "connections") == "failed"
+
+
+def test_a_hold_is_noted_only_in_plans_that_change_its_server() -> None:
+    plans = (make_plan(with_spares(CALM), command) for command in ("maint app2", "maint app1", "ready app2"))
+    assert [any("kernel update" in note for note in plan.notes) for plan in plans] == [True, False, False]
+
+
+def test_the_likely_successor_is_one_that_can_take_over_now() -> None:
+    assert make_plan(DB2(lag_s=20.0), "step-down db1").notes[0].startswith("db3 is likely")

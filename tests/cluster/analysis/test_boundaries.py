@@ -24,7 +24,7 @@ from tests.cluster.pictures import (
     with_spare,
     with_spare_server,
 )
-from tests.cluster.replica_sets import FAILED, build_set, with_default, with_lost, with_view
+from tests.cluster.replica_sets import FAILED, build_set, with_cut, with_default, with_lost, with_view
 
 CALM = calm()
 
@@ -211,3 +211,27 @@ def test_the_oplog_is_weighed_only_for_the_member_with_data_that_goes_down() -> 
         considered = impact(before, assumptions.without_member(before, name), absence_s=absence_s).weighed
         assert sum("oplog" in sentence for sentence in considered) == count
     assert [oplog.limit_s(window_s, 60) for window_s in (None, 119, 120, 3599, 3600)] == [120, 120, 3600, 3600, 120]
+
+
+def test_the_votes_of_an_unread_configuration_are_unknown() -> None:
+    assert not quorum(replace(CALM.replica_set, known=False, members=())).votes_known
+
+
+def test_one_more_loss_hits_the_backend_with_the_fewest_servers() -> None:
+    snapshot = with_pools(CALM, "app3", backend="web", admin=Admin.MAINT)
+    assert impact(snapshot, snapshot, "app").after_one_more.serving == 1
+
+
+@pytest.mark.parametrize(("absence_s", "text"), [(60, "the oplog covers"), (100_000, "the oplog is too short")])
+def test_the_impact_states_whether_the_oplog_suffices(absence_s: float, text: str) -> None:
+    assert impact(CALM, assumptions.without_member(CALM, "db2"), absence_s=absence_s).weighed[-1].startswith(text)
+
+
+def test_an_unmet_default_names_the_cause() -> None:
+    snapshots = (
+        with_cut(CALM, "db3", "db1", "db2"),
+        with_lost(CALM, "db3"),
+        with_member(CALM, "db3", state=MemberState.RECOVERING),
+    )
+    causes = [unmet_reason(with_default(snapshot, 3).replica_set).partition(";")[0] for snapshot in snapshots]
+    assert causes == ["db3 is cut off", "db3 is down", "db3 is RECOVERING"]
