@@ -17,6 +17,7 @@ import pytest
 
 from console import lab as labs
 from console.ports import secrets
+from plugins.memory import WORLDS
 from tests import speed
 from tests.virtual_time import use_virtual_time
 
@@ -104,6 +105,12 @@ def hide_lab_programs(request: pytest.FixtureRequest) -> Iterator[None]:
 def forget_secrets() -> None:
     """The password of an earlier test may be an ordinary word in the messages of this one."""
     secrets._VALUES.clear()
+
+
+@pytest.fixture(autouse=True)
+def forget_clusters_in_memory() -> None:
+    """An earlier test may have changed a cluster of the same name."""
+    WORLDS.clear()
 
 
 def pytest_unconfigure() -> None:

@@ -1,6 +1,7 @@
 """Raw documents and logs of a node: problems are reported, secrets hidden, and sizes limited."""
 
 import asyncio
+import json
 from pathlib import Path
 
 import pytest
@@ -23,10 +24,10 @@ def file() -> ClusterFile:
 
 async def test_a_node_gives_all_documents_and_a_tier_only_its_own(file: ClusterFile) -> None:
     reach = PluginInstances.of(file)
-    titles = [one.title.split()[0] for one in (await raw.read(reach, file.layout, "db1")).documents]
-    assert titles == ["MemberView", "HostView"]
+    member, host = (await raw.read(reach, file.layout, "db1")).documents
+    assert json.loads(member.text)["address"].startswith("db1:")
     [only] = (await raw.read(reach, file.layout, "db1", tier="node")).documents
-    assert only.title.startswith("HostView")
+    assert json.loads(only.text)["node"] == json.loads(host.text)["node"] == "db1"
 
 
 async def test_an_unknown_name_is_reported_with_the_nearest(file: ClusterFile) -> None:
