@@ -250,3 +250,20 @@ async def test_a_reconfiguration_is_rolled_back_although_the_valid_lease_cannot_
 
     await finish(Run(plan, roll_back))
     assert world.config == before
+
+
+async def test_a_resumed_run_is_not_delayed_by_its_own_change_of_the_set(session: Session, world: World) -> None:
+    run = session.start(session.plan("step-down", "db1", {"to": "db3"}), YES)
+    async for event in run.follow():
+        if event.step:
+            run.stop("a test")
+    assert (run.outcome, world.kept.state.set_change.run) == (Outcome.PARTIAL, run.id)
+    await finish(session.resume(run.id, YES))
+    assert world.primary == "db3"
+
+
+async def test_a_takeover_records_how_far_the_previous_run_got(session: Session, world: World) -> None:
+    stopped = await interrupt(session, world)
+    world.kept.state = replace(world.kept.state, holder=world.kept.state.last)  # expired, but not released
+    await finish(session.start(session.plan("ready", "app2"), YES))
+    assert f"run {stopped}: maint app2" in read_details(session, "lease.taken_over")[0]["says"]

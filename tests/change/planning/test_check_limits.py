@@ -1,5 +1,6 @@
 """Each safety check on its own, at its limit and beyond it: a plan that is refused for two reasons hides one."""
 
+import re
 from collections.abc import Callable
 from functools import partial
 from typing import Any
@@ -363,3 +364,22 @@ def test_a_hold_is_noted_only_in_plans_that_change_its_server() -> None:
 
 def test_the_likely_successor_is_one_that_can_take_over_now() -> None:
     assert make_plan(DB2(lag_s=20.0), "step-down db1").notes[0].startswith("db3 is likely")
+
+
+def test_capacity_is_not_assumed_while_no_pool_can_be_read() -> None:
+    assert judge(make_plan(with_pools(CALM, "app2", known=False), "drain app2").checks, "other servers") == "failed"
+
+
+def test_an_unread_replica_set_does_not_prevent_the_restart_of_a_server() -> None:
+    assert make_plan(SET(known=False, members=()), "restart app2").refusals == ()
+
+
+def test_too_little_memory_does_not_prevent_a_change_of_cpus() -> None:
+    assert make_plan(NODE(size=Size(cpus=1, memory_bytes=GIB, cache_bytes=GIB)), "resize db2 cpus=2").refusals == ()
+
+
+@pytest.mark.parametrize(("neighbours", "shortened"), [(5, False), (7, True)])
+def test_at_most_five_nodes_with_the_same_address_are_named(neighbours: int, shortened: bool) -> None:
+    servers = tuple(replace(CALM.app_servers[0], name=f"app{number}") for number in range(neighbours + 1))
+    note = make_plan(replace(CALM, app_servers=servers), "drain app1").notes[-1]
+    assert (note.count("(app, web)"), bool(re.search(r"\b2 other nodes", note))) == (5, shortened)

@@ -235,3 +235,20 @@ def test_an_unmet_default_names_the_cause() -> None:
     )
     causes = [unmet_reason(with_default(snapshot, 3).replica_set).partition(";")[0] for snapshot in snapshots]
     assert causes == ["db3 is cut off", "db3 is down", "db3 is RECOVERING"]
+
+
+def test_a_backup_that_is_down_takes_no_load() -> None:
+    alone = with_pools(replace(CALM, app_servers=CALM.app_servers[:1]), "app1", backup=True)
+    assert standing(alone).burden.server == "app1"
+    assert standing(with_server(alone, "app1", health=Health.DOWN)).burden.server == ""
+
+
+def test_a_loss_in_both_tiers_is_weighed_in_both() -> None:
+    further = impact(CALM, assumptions.without_server(assumptions.without_member(CALM, "db2"), "app2")).after_one_more
+    assert (further.serving, further.votes_up) == (1, 1)
+
+
+@pytest.mark.parametrize(("over_s", "marked"), [(59.0, True), (60.0, False)])
+def test_a_peak_from_less_than_a_minute_is_marked(over_s: float, marked: bool) -> None:
+    snapshot = replace(CALM, load=replace(CALM.load, peak_requests_s=90.0, over_s=over_s))
+    assert (" only" in impact(snapshot, snapshot).weighed[0]) is marked

@@ -193,6 +193,7 @@ async def test_a_server_joins_with_what_haproxy_accepts_of_its_neighbours_parame
         options = pools[backend].options_of("app2")
         await haproxy.add_server(backend, "app2", address="127.0.0.1:9", weight=1, options=options)
         await haproxy.enable_check(backend, "app2")
+        assert (backend, "app2") in {(entry.backend, entry.server) for entry in (await haproxy.look()).servers}
         await haproxy.delete_server(backend, "app2")
 
 
