@@ -19,7 +19,7 @@ demo: $(READY)  ## the console on the embedded lab
 	$(BIN)/watchkeeper demo
 
 lab-programs: $(READY)  ## download mongod and haproxy unless they are installed: tests have timeouts, and some have no network
-	$(BIN)/python -c 'from console.lab import programs; print(programs.mongod(), programs.haproxy())'
+	$(BIN)/python -c 'from console.lab import programs; print(programs.find_mongod(), programs.find_haproxy())'
 
 test-live changes test-hosts contract bench race kill kill-runbooks test-faults test-outages: lab-programs
 

@@ -11,16 +11,14 @@ from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.secrets import describe_error
 from console.session import Session
 
-PACE_S = 10.0
-"""Pause between two looks at the same cluster."""
-DEADLINE_S = 20.0
-"""Timeout for one look, with all its connections."""
-AT_ONCE = 8
-"""Clusters that are read at the same time."""
+POLL_INTERVAL_S = 10.0
+READ_TIMEOUT_S = 20.0
+"""For one cluster, with all its connections."""
+MAX_CONCURRENT_READS = 8
 
 
-class Look(Immutable, kw_only=True):
-    """The result of one look at a cluster; without snapshot and problem, the first look is still running."""
+class ClusterStatus(Immutable, kw_only=True):
+    """The result of one read of a cluster; without snapshot and problem, the first read is still running."""
 
     name: str
     path: Path
@@ -30,74 +28,76 @@ class Look(Immutable, kw_only=True):
     at: datetime | None = None
 
     @property
-    def worst(self) -> Finding | None:
-        """The most severe finding."""
+    def worst_finding(self) -> Finding | None:
         return self.snapshot.findings[0] if self.snapshot and self.snapshot.findings else None
 
     @property
-    def rank(self) -> tuple[int, int, str]:
+    def sort_key(self) -> tuple[int, int, str]:
         """Sort key, the worst first; an unreadable cluster counts as critical, one that was not read yet comes last."""
         if self.snapshot is None:
             return (0, 0, self.name) if self.problem else (4, 0, self.name)
-        left = self.snapshot.tolerates
-        severity = list(Severity).index(self.worst.severity) if self.worst else 3
-        return 0 if self.snapshot.service.failing else severity, min(left.app_servers, left.members), self.name
+        tolerance = self.snapshot.tolerance
+        severity = list(Severity).index(self.worst_finding.severity) if self.worst_finding else 3
+        return (
+            0 if self.snapshot.service.failing else severity,
+            min(tolerance.app_servers, tolerance.members),
+            self.name,
+        )
 
 
 class Fleet:
     """The clusters of one operator, by name."""
 
-    def __init__(self, paths: Mapping[str, Path], read: Callable[[Path], ClusterFile], state_dir: Path) -> None:
+    def __init__(self, paths: Mapping[str, Path], read_file: Callable[[Path], ClusterFile], state_dir: Path) -> None:
         self.paths = dict(paths)
-        self.read = read
+        self.read_file = read_file
         """Raises ClusterFileError."""
         self._state_dir = state_dir
 
-    async def once(self) -> tuple[Look, ...]:
+    async def read_all(self) -> tuple[ClusterStatus, ...]:
         """Read each cluster once; the worst first; never raises."""
-        room = asyncio.Semaphore(AT_ONCE)
-        looks = await asyncio.gather(*(self._look(name, room) for name in self.paths))
-        return in_order(looks)
+        slots = asyncio.Semaphore(MAX_CONCURRENT_READS)
+        statuses = await asyncio.gather(*(self._read_cluster(name, slots) for name in self.paths))
+        return sort_worst_first(statuses)
 
-    async def follow(self) -> AsyncGenerator[tuple[Look, ...]]:
-        """All clusters, the worst first; again after each look."""
-        looks = {name: Look(name=name, path=path) for name, path in self.paths.items()}
-        came: asyncio.Queue[Look] = asyncio.Queue()
-        room = asyncio.Semaphore(AT_ONCE)
-        tasks = [asyncio.create_task(self._again(name, room, came)) for name in self.paths]
+    async def follow(self) -> AsyncGenerator[tuple[ClusterStatus, ...]]:
+        """Yield all clusters, the worst first, and again after each read."""
+        statuses = {name: ClusterStatus(name=name, path=path) for name, path in self.paths.items()}
+        results: asyncio.Queue[ClusterStatus] = asyncio.Queue()
+        slots = asyncio.Semaphore(MAX_CONCURRENT_READS)
+        tasks = [asyncio.create_task(self._poll(name, slots, results)) for name in self.paths]
         try:
-            yield in_order(looks.values())
+            yield sort_worst_first(statuses.values())
             while True:
-                look = await came.get()
-                looks[look.name] = look
-                yield in_order(looks.values())
+                status = await results.get()
+                statuses[status.name] = status
+                yield sort_worst_first(statuses.values())
         finally:
             for task in tasks:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
 
-    async def _again(self, name: str, room: asyncio.Semaphore, came: "asyncio.Queue[Look]") -> None:
+    async def _poll(self, name: str, slots: asyncio.Semaphore, results: "asyncio.Queue[ClusterStatus]") -> None:
         while True:
-            await came.put(await self._look(name, room))
-            await asyncio.sleep(PACE_S)
+            await results.put(await self._read_cluster(name, slots))
+            await asyncio.sleep(POLL_INTERVAL_S)
 
-    async def _look(self, name: str, room: asyncio.Semaphore) -> Look:
+    async def _read_cluster(self, name: str, slots: asyncio.Semaphore) -> ClusterStatus:
         path, snapshot, problem = self.paths[name], None, ""
-        async with room:
+        async with slots:
             try:
-                async with asyncio.timeout(DEADLINE_S):
-                    file = await asyncio.to_thread(self.read, path)
+                async with asyncio.timeout(READ_TIMEOUT_S):
+                    file = await asyncio.to_thread(self.read_file, path)
                     async with Session.open(file, self._state_dir, read_only=True) as session:
-                        snapshot = await session.look()
-            except ClusterFileError as mistake:
-                problem = str(mistake)
+                        snapshot = await session.refresh()
+            except ClusterFileError as file_error:
+                problem = str(file_error)
             except TimeoutError:
-                problem = f"not read within {DEADLINE_S:g} s"
+                problem = f"not read within {READ_TIMEOUT_S:g} s"
             except Exception as error:  # noqa: BLE001 - an error in one cluster must not hide the others
                 problem = describe_error(error)
-        return Look(name=name, path=path, snapshot=snapshot, problem=problem, at=datetime.now(UTC))
+        return ClusterStatus(name=name, path=path, snapshot=snapshot, problem=problem, at=datetime.now(UTC))
 
 
-def in_order(looks: Iterable[Look]) -> tuple[Look, ...]:
-    """The worst first."""
-    return tuple(sorted(looks, key=lambda look: look.rank))
+def sort_worst_first(statuses: Iterable[ClusterStatus]) -> tuple[ClusterStatus, ...]:
+    return tuple(sorted(statuses, key=lambda status: status.sort_key))

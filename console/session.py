@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from console.cluster.diagnoses.finding import in_order
-from console.cluster.diagnoses.own_state import cluster_file_changed
+from console.cluster.diagnoses.console_state import report_cluster_file_changed
+from console.cluster.diagnoses.finding import sort_findings
 from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.sizing import Sizing
@@ -21,31 +21,33 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.config.clusterfile import ClusterFile, WatchTable
 from console.ports.inspection import logs, raw
-from console.ports.inspection.logs import Log
-from console.ports.inspection.raw import Raw
+from console.ports.inspection.logs import LogTail
+from console.ports.inspection.raw import RawOutput
 from console.ports.instances import PluginInstances
 from console.ports.protocols import KeepsLease, LeaseStore, ProbesWrites, TellsSizing
 from console.ports.system.resolver import Resolver
-from console.ports.watch.polling import Watch
+from console.ports.watch.polling import Poller
 
 if TYPE_CHECKING:
-    from console.change.engine.execution import Mode
+    from console.change.engine.execution import RunMode
     from console.change.engine.live_cluster import LiveCluster
     from console.change.engine.reconcile import StepObservation
-    from console.change.engine.run import Confirmation, Execute, Run
-    from console.change.journal import Copier, CopyState, Journal, Record, Unfinished
+    from console.change.engine.run import Confirmation, Run, RunExecutor
+    from console.change.journal import CopyState, Journal, JournalCopier, Record, RecordedRun
     from console.change.model.action import Action, Value
     from console.change.model.plan import Plan
-    from console.change.reports.aftercare import Aftercare, Before
+    from console.change.reports.aftercare import Baseline, PostChangeReport
     from console.change.runbook.progress import Progress
-    from console.ports.connections import Row
+    from console.ports.connections import ConnectionRow
 
 DAY_S = 86400.0
-ONCE = WatchTable(health_s=DAY_S, balancers_s=DAY_S, hosts_s=DAY_S, services_s=DAY_S, lease_s=DAY_S, probes_s=DAY_S)
+READ_ONCE_INTERVALS = WatchTable(
+    health_s=DAY_S, balancers_s=DAY_S, hosts_s=DAY_S, services_s=DAY_S, lease_s=DAY_S, probes_s=DAY_S
+)
 """Intervals for a command that reads the cluster once, and ends before the next read."""
-FILE_EVERY_S = 5.0
+FILE_CHECK_INTERVAL_S = 5.0
 """How often the cluster file is compared with the one in use."""
-ENDED = "the end of the console"
+SHUTDOWN_REASON = "the end of the console"
 """Why a run stops if the session ends by an error or is cancelled."""
 
 
@@ -55,14 +57,14 @@ class Session:
     def __init__(
         self,
         file: ClusterFile,
-        reach: PluginInstances,
-        watch: Watch,
+        plugins: PluginInstances,
+        watch: Poller,
         journal: "Journal | None",
         problem: str,
         state_dir: Path | None = None,
     ) -> None:
         self.file = file
-        self.reach = reach
+        self.plugins = plugins
         self.watch = watch
         self.journal = journal
         self.journal_problem = problem
@@ -70,46 +72,44 @@ class Session:
         self.run: Run | None = None
         self._state_dir = state_dir
         self._file_changed = False
-        self._copier = _copier(journal, reach)
-        self._before: tuple[Run, Before] | None = None
+        self._copier = _make_copier(journal, plugins)
+        self._baseline: tuple[Run, Baseline] | None = None
 
     @staticmethod
     @asynccontextmanager
     async def open(
         file: ClusterFile, state_dir: Path, *, read_only: bool = False, once: bool = False
     ) -> "AsyncIterator[Session]":
-        """Start watching a cluster; with `once`, it is read only by `look`, and nothing will be changed.
+        """Start watching a cluster; with `once`, it is read only by `refresh`, and nothing will be changed.
 
         Raises ClusterFileError; without a writable journal the session is read-only.
         """
         Resolver.install()
-        reach = await asyncio.to_thread(PluginInstances.of, file)
-        journal, problem = (None, "this session is read-only") if read_only else _journal(file, state_dir)
+        plugins = await asyncio.to_thread(PluginInstances.from_file, file)
+        journal, problem = (None, "this session is read-only") if read_only else _open_journal(file, state_dir)
         try:
             if journal:  # before the cluster is read: the first time may take long enough to make its data stale
                 await asyncio.to_thread(journal.update_checkpoint)
-            paces = ONCE if once else file.table.watch
-            async with Watch(reach, ObservationStore(file.layout), paces, observes=once) as watch:
-                session = Session(file, reach, watch, journal, problem, state_dir)
+            intervals = READ_ONCE_INTERVALS if once else file.table.watch
+            async with Poller(plugins, ObservationStore(file.layout), intervals, read_only=once) as watch:
+                session = Session(file, plugins, watch, journal, problem, state_dir)
                 if not session.read_only:
                     session.start_write_probe()
-                async with session._copying(), session._watching_file(), session._finishing_run():
+                async with session._copy_journal(), session._watch_file(), session._finish_run_on_exit():
                     yield session
         finally:
-            await reach.close()
+            await plugins.close()
             if journal:
                 journal.close()
 
     @property
     def actions(self) -> "tuple[Action, ...]":
-        """Every action."""
         from console.change.planning.registry import ACTIONS
 
         return ACTIONS
 
     @property
     def cluster(self) -> str:
-        """The cluster's name."""
         return self.file.table.name
 
     @property
@@ -125,7 +125,7 @@ class Session:
     @property
     def snapshot(self) -> Snapshot:
         """The latest state, with the age of each value; does not wait."""
-        return self._completed(self.watch.snapshot())
+        return self._add_local_state(self.watch.snapshot())
 
     @property
     def history(self) -> tuple[Sample, ...]:
@@ -133,160 +133,158 @@ class Session:
         return self.watch.history
 
     @property
-    def copies(self) -> "tuple[CopyState, ...]":
-        """The state of each journal copy."""
+    def journal_copies(self) -> "tuple[CopyState, ...]":
         return tuple(self._copier.states.values()) if self._copier else ()
 
-    async def copy_now(self) -> "tuple[CopyState, ...]":
+    async def sync_journal_copies(self) -> "tuple[CopyState, ...]":
         """Send missing records to every copy, within a deadline; never raises."""
-        return await self._copier.turn_all() if self._copier else ()
+        return await self._copier.sync_all() if self._copier else ()
 
     @property
     def sizing(self) -> Sizing | None:
         """The application vendor's sizing table, if the plugin has one."""
-        return self.reach.health.sizing() if isinstance(self.reach.health, TellsSizing) else None
+        return self.plugins.health.sizing() if isinstance(self.plugins.health, TellsSizing) else None
 
     def start_write_probe(self) -> None:
         """Start the write probe if the cluster file has one; a session that may make changes does so by itself."""
-        if isinstance(self.reach.replica_set, ProbesWrites):
-            self.reach.replica_set.start_write_probe()
+        if isinstance(self.plugins.replica_set, ProbesWrites):
+            self.plugins.replica_set.start_write_probe()
 
-    async def look(self, *nodes: str) -> Snapshot:
+    async def refresh(self, *nodes: str) -> Snapshot:
         """Read every source again, within the deadlines; also services and sizes of these nodes."""
-        return self._completed(await self.watch.measure(nodes))
+        return self._add_local_state(await self.watch.measure(nodes))
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
         """The current snapshot, then each one that differs."""
         async with aclosing(self.watch.follow()) as snapshots:
             async for snapshot in snapshots:
-                yield self._completed(snapshot)
+                yield self._add_local_state(snapshot)
 
-    async def raw(self, node: str, tier: str = "") -> Raw:
+    async def read_raw(self, node: str, tier: str = "") -> RawOutput:
         """Unprocessed output of the programs on a node, or of one tier. Raises OperatorError."""
-        return await raw.read(self.reach, self.file.layout, node, tier=tier, hide=self._secrets)
+        return await raw.read_raw_output(self.plugins, self.file.layout, node, tier=tier, secrets=self._secrets)
 
-    async def log(self, node: str, lines: int = logs.LINES) -> Log:
+    async def read_log(self, node: str, lines: int = logs.DEFAULT_LINES) -> LogTail:
         """The last lines of a service's log, or the problem with reading them."""
-        return await logs.read(self.reach, node, lines, hide=self._secrets)
+        return await logs.read_log(self.plugins, node, lines, secrets=self._secrets)
 
-    def connections(self, state_dir: Path) -> "AsyncGenerator[Row]":
+    def test_connections(self, state_dir: Path) -> "AsyncGenerator[ConnectionRow]":
         """Test the connections of the current cluster file, with new connections; close the generator after use."""
         from console.change.journal.self_test import check_journal
-        from console.ports.connections import connection_test
+        from console.ports.connections import run_connection_test
 
-        return connection_test(self.file.path, self.file.plugins, state_dir, check_journal)
+        return run_connection_test(self.file.path, self.file.plugins, state_dir, check_journal)
 
-    def plan(self, action: str, target: str, parameters: "Mapping[str, Value] | None" = None) -> "Plan":
+    def make_plan(self, action: str, target: str, parameters: "Mapping[str, Value] | None" = None) -> "Plan":
         """What an action would do in the current state; fast, without I/O. Raises PlanError."""
-        self.watch.attend(target)
-        return self.plan_in(self.snapshot, action, target, parameters or {})
+        self.watch.note_plan(target)
+        return self.plan_on_snapshot(self.snapshot, action, target, parameters or {})
 
-    def settle(self, plan: "Plan") -> None:
+    def forget_lost_drain(self, plan: "Plan") -> None:
         """If a server to make ready is in service already, forget a drain that it lost in a reload."""
         if plan.effect is Effect.READY and not plan.steps and not plan.refusals:
-            self.watch.settle(plan.target)
+            self.watch.forget_lost_state(plan.target)
 
     def start(self, plan: "Plan", confirmation: "Confirmation") -> "Run":
         """Run a plan. A refusal is an event of the run, not an exception."""
-        from console.change.engine.execution import Mode
-        from console.change.reports.aftercare import Before
+        from console.change.engine.execution import RunMode
+        from console.change.reports.aftercare import Baseline
 
-        before = Before(snapshot=self.snapshot, samples=self.history)
-        started = self._execute(Mode.START, plan, confirmation)
-        self._before = (started, before) if started is self.run else self._before
+        before = Baseline(snapshot=self.snapshot, samples=self.history)
+        started = self._execute(RunMode.START, plan, confirmation)
+        self._baseline = (started, before) if started is self.run else self._baseline
         return started
 
-    def aftercare(self) -> "Aftercare | None":
+    def assess_last_change(self) -> "PostChangeReport | None":
         """Compare the time after the last change with the time before it; None if there is no completed change."""
-        run, before = self._before or (None, None)
+        run, before = self._baseline or (None, None)
         if run is None or before is None or run is not self.run or run.ended_s is None:
             return None
         from console.change.model.events import Outcome
-        from console.change.reports.aftercare import aftercare
+        from console.change.reports.aftercare import compare_with_baseline
 
         changed = run.outcome is Outcome.DONE and bool(run.plan.steps)
-        return aftercare(run.plan, before, self.history, run.ended_s) if changed else None
+        return compare_with_baseline(run.plan, before, self.history, run.ended_s) if changed else None
 
-    def unfinished(self) -> "list[Unfinished]":
+    def list_unfinished_runs(self) -> "list[RecordedRun]":
         """Interrupted runs on this cluster, and runs with unknown result. Raises JournalError."""
-        return self._unfinished(self.journal.unfinished() if self.journal else [])
+        return self._filter_unfinished(self.journal.list_unfinished() if self.journal else [])
 
-    def stopped_runbooks(self) -> "list[Progress]":
+    def list_stopped_runbooks(self) -> "list[Progress]":
         """Runbook runs on this cluster that can be resumed. Raises JournalError."""
-        return self._stopped_runbooks(self.journal.read_open_records() if self.journal else ())
+        return self._find_stopped_runbooks(self.journal.read_open_records() if self.journal else ())
 
-    def interrupted(self) -> "tuple[list[Unfinished], list[Progress]]":
-        """Both of these, from one reading of the journal. Raises JournalError."""
-        from console.change.journal.unfinished import unfinished
+    def list_interrupted(self) -> "tuple[list[RecordedRun], list[Progress]]":
+        """Unfinished runs and stopped runbooks, from one read of the journal. Raises JournalError."""
+        from console.change.journal.unfinished import list_unfinished_runs
 
         records = self.journal.read_open_records() if self.journal else []
-        return self._unfinished(unfinished(records)), self._stopped_runbooks(records)
+        return self._filter_unfinished(list_unfinished_runs(records)), self._find_stopped_runbooks(records)
 
-    def interrupted_plan(self, run: str) -> "Plan":
+    def load_interrupted_plan(self, run: str) -> "Plan":
         """The stored plan of an interrupted run. Raises PlanError or JournalError."""
         from console.change.engine import interrupted
         from console.change.pools.down_balancers import adapt_stored_plan
 
-        journal = self._live_cluster().journal
-        plan = interrupted.stored_plan(journal, interrupted.find(journal, run))
-        return adapt_stored_plan(plan, self.snapshot, self.reach)
+        journal = self._make_live_cluster().journal
+        plan = interrupted.load_stored_plan(journal, interrupted.find_interrupted_run(journal, run))
+        return adapt_stored_plan(plan, self.snapshot, self.plugins)
 
     async def reconcile(self, run: str) -> "tuple[StepObservation, ...]":
         """Check which steps of an interrupted run are in effect, and record it. Raises PlanError or JournalError."""
         from console.change.engine import interrupted
 
-        return await interrupted.reconcile(self._live_cluster(), run)
+        return await interrupted.reconcile_run(self._make_live_cluster(), run)
 
     def resume(self, run: str, confirmation: "Confirmation") -> "Run":
         """Resume an interrupted run after its last completed step. Raises PlanError or JournalError."""
-        from console.change.engine.execution import Mode
+        from console.change.engine.execution import RunMode
 
-        return self._execute(Mode.RESUME, self.interrupted_plan(run), confirmation, run)
+        return self._execute(RunMode.RESUME, self.load_interrupted_plan(run), confirmation, run)
 
     def undo(self, run: str, confirmation: "Confirmation") -> "Run":
         """Roll back the started steps of an interrupted run, in reverse order. Raises PlanError or JournalError."""
-        from console.change.engine.execution import Mode
+        from console.change.engine.execution import RunMode
 
-        return self._execute(Mode.ROLL_BACK, self.interrupted_plan(run), confirmation, run)
+        return self._execute(RunMode.ROLL_BACK, self.load_interrupted_plan(run), confirmation, run)
 
     async def close_run(self, run: str, reason: str) -> None:
         """Close an interrupted run, and leave the cluster as it is. Raises PlanError or JournalError."""
         from console.change.engine import interrupted
 
-        await interrupted.close(self._live_cluster(), run, reason)
+        await interrupted.close_run(self._make_live_cluster(), run, reason)
 
-    def _unfinished(self, runs: "Iterable[Unfinished]") -> "list[Unfinished]":
+    def _filter_unfinished(self, runs: "Iterable[RecordedRun]") -> "list[RecordedRun]":
         return [run for run in runs if run.cluster == self.cluster and not run.running]
 
-    def _stopped_runbooks(self, records: "Iterable[Record]") -> "list[Progress]":
-        from console.change.runbook.progress import progress
+    def _find_stopped_runbooks(self, records: "Iterable[Record]") -> "list[Progress]":
+        from console.change.runbook.progress import list_runbook_runs
 
-        return [run for run in progress(records) if run.cluster == self.cluster and run.resumable]
+        return [run for run in list_runbook_runs(records) if run.cluster == self.cluster and run.resumable]
 
     @property
     def _secrets(self) -> list[str]:
-        """All secrets of the cluster file."""
         return [secret.reveal() for secret in self.file.secrets]
 
-    def _completed(self, snapshot: Snapshot) -> Snapshot:
+    def _add_local_state(self, snapshot: Snapshot) -> Snapshot:
         """Add what only this machine knows: dead runs, and findings about journal copies and the cluster file."""
-        if snapshot.lease and not snapshot.lease.ours and self._died(snapshot.lease.run):
+        if snapshot.lease and not snapshot.lease.ours and self._is_run_dead(snapshot.lease.run):
             snapshot = replace(snapshot, lease=None)  # the next change takes it over at once
-        if snapshot.expired_lease and (self.lease_store is None or self._died(snapshot.expired_lease.run)):
+        if snapshot.expired_lease and (self.lease_store is None or self._is_run_dead(snapshot.expired_lease.run)):
             snapshot = replace(snapshot, expired_lease=None)
-        found = [finding for state in self.copies for finding in state.findings]
+        findings = [finding for state in self.journal_copies for finding in state.findings]
         if self._file_changed:
-            found += cluster_file_changed(self.cluster, self.file.path)
-        return replace(snapshot, findings=in_order((*snapshot.findings, *found))) if found else snapshot
+            findings += report_cluster_file_changed(self.cluster, self.file.path)
+        return replace(snapshot, findings=sort_findings((*snapshot.findings, *findings))) if findings else snapshot
 
-    def _died(self, run: str) -> bool:
+    def _is_run_dead(self, run: str) -> bool:
         """Whether the process of a run died on this machine."""
-        from console.change.journal.host_lock import dead_runs
+        from console.change.journal.host_lock import list_dead_runs
 
-        return self._state_dir is not None and run in dead_runs(self._state_dir, self.cluster)
+        return self._state_dir is not None and run in list_dead_runs(self._state_dir, self.cluster)
 
     @asynccontextmanager
-    async def _copying(self) -> AsyncIterator[None]:
+    async def _copy_journal(self) -> AsyncIterator[None]:
         if self._copier:
             self._copier.start()
         try:
@@ -296,22 +294,22 @@ class Session:
                 await self._copier.close()
 
     @asynccontextmanager
-    async def _watching_file(self) -> AsyncIterator[None]:
+    async def _watch_file(self) -> AsyncIterator[None]:
         """Notice a change of the cluster file; it is not applied, because a run may depend on the former version."""
 
         async def watch() -> None:
             while True:
-                await asyncio.sleep(FILE_EVERY_S)
+                await asyncio.sleep(FILE_CHECK_INTERVAL_S)
                 self._file_changed = await asyncio.to_thread(self.file.has_changed)
 
-        watching = asyncio.create_task(watch())
+        task = asyncio.create_task(watch())
         try:
             yield
         finally:
-            watching.cancel()
+            task.cancel()
 
     @asynccontextmanager
-    async def _finishing_run(self) -> AsyncIterator[None]:
+    async def _finish_run_on_exit(self) -> AsyncIterator[None]:
         """At the end of the session, wait until the current run has ended: it needs the plugins and the journal.
 
         If the session ends by an error or is cancelled, the run stops after its current step.
@@ -320,42 +318,42 @@ class Session:
             yield
         except BaseException:
             if self.run:
-                self.run.stop(ENDED)
+                self.run.stop(SHUTDOWN_REASON)
             raise
         finally:
             if self.run:
-                await self.run.finish(ENDED)
+                await self.run.wait_shielded(SHUTDOWN_REASON)
 
-    def _execute(self, mode: "Mode", plan: "Plan", confirmation: "Confirmation", run: str | None = None) -> "Run":
+    def _execute(self, mode: "RunMode", plan: "Plan", confirmation: "Confirmation", run: str | None = None) -> "Run":
         """Start to execute a plan; a refusal is an event of the run, not an exception."""
-        from console.change.engine.execution import execute
+        from console.change.engine.execution import execute_run
         from console.change.engine.run import Run
         from console.change.journal import JournalError
 
         if self.run is not None and self.run.outcome is None:
-            return Run(plan, _refusing(f"another change is running: {self.run.plan.title}"))
+            return Run(plan, _make_refusal(f"another change is running: {self.run.plan.title}"))
         if not confirmation.reason.strip():
-            return Run(plan, _refusing("a reason is required; it is recorded in the journal"))
+            return Run(plan, _make_refusal("a reason is required; it is recorded in the journal"))
         try:
-            cluster = self._live_cluster()
+            cluster = self._make_live_cluster()
         except JournalError as error:
-            return Run(plan, _refusing(str(error)))
-        self.run = Run(plan, partial(execute, mode=mode, cluster=cluster), run, confirmation)
+            return Run(plan, _make_refusal(str(error)))
+        self.run = Run(plan, partial(execute_run, mode=mode, cluster=cluster), run, confirmation)
         return self.run
 
     @property
     def lease_store(self) -> LeaseStore | None:
         """Where the replica set stores the lease, holds and approvals; None if it stores none."""
-        replica_set = self.reach.replica_set
+        replica_set = self.plugins.replica_set
         return replica_set.lease if self.file.table.safety.lease and isinstance(replica_set, KeepsLease) else None
 
-    def plan_in(self, snapshot: Snapshot, name: str, target: str, parameters: "Mapping[str, Value]") -> "Plan":
+    def plan_on_snapshot(self, snapshot: Snapshot, name: str, target: str, parameters: "Mapping[str, Value]") -> "Plan":
         """What an action would do in an observed or predicted snapshot. Raises PlanError."""
         from console.change.planning.planner import make_plan
 
-        return make_plan(self.reach, snapshot, name, target, parameters)
+        return make_plan(self.plugins, snapshot, name, target, parameters)
 
-    def _live_cluster(self) -> "LiveCluster":
+    def _make_live_cluster(self) -> "LiveCluster":
         """The parts of this session that a run uses. Raises JournalError if changes are not possible."""
         from console.change.engine.live_cluster import LiveCluster
         from console.change.journal import JournalError
@@ -363,7 +361,7 @@ class Session:
         if self.journal is None:
             raise JournalError(f"changes are not possible: {self.journal_problem}")
         return LiveCluster(
-            reach=self.reach,
+            plugins=self.plugins,
             watch=self.watch,
             journal=self.journal,
             lease_store=self.lease_store,
@@ -372,28 +370,28 @@ class Session:
         )
 
 
-def _journal(file: ClusterFile, state_dir: Path) -> "tuple[Journal | None, str]":
+def _open_journal(file: ClusterFile, state_dir: Path) -> "tuple[Journal | None, str]":
     """The journal, or the reason why it cannot be written."""
     from console.change.journal import Journal, JournalError
 
     try:
         journal = Journal.open(state_dir, file.table.name)
         for secret in file.secrets:
-            journal.redact(secret.reveal())
+            journal.add_secret(secret.reveal())
     except JournalError as error:
         return None, str(error)
     return journal, ""
 
 
-def _copier(journal: "Journal | None", reach: PluginInstances) -> "Copier | None":
-    if journal is None or not reach.copies:
+def _make_copier(journal: "Journal | None", plugins: PluginInstances) -> "JournalCopier | None":
+    if journal is None or not plugins.journal_copies:
         return None
-    from console.change.journal import Copier
+    from console.change.journal import JournalCopier
 
-    return Copier(journal, reach.copies)
+    return JournalCopier(journal, plugins.journal_copies)
 
 
-def _refusing(reason: str) -> "Execute":
+def _make_refusal(reason: str) -> "RunExecutor":
     from console.change.model.events import Outcome
 
     async def refuse(_: "Run") -> "tuple[Outcome, str]":

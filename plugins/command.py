@@ -8,13 +8,13 @@ from collections.abc import Mapping
 import msgspec
 
 from console import api
-from plugins._shared.host.node_commands import Commands, Unread
-from plugins._shared.host.output import SHOWN_CHARACTERS, first_line
-from plugins._shared.host.sudo import Needed, literal
+from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.output import MAX_EXCERPT_LENGTH, get_first_line
+from plugins._shared.host.sudo import SudoCommand, escape_regex
 
-FIELD = re.compile(r"{([a-z_]*)}")
-FIELDS = api.Size.__struct_fields__
-STATES = {
+PLACEHOLDER_PATTERN = re.compile(r"{([a-z_]*)}")
+SIZE_FIELDS = api.Size.__struct_fields__
+SERVICE_STATES = {
     **dict.fromkeys(("running", "active"), api.ServiceState.RUNNING),
     **dict.fromkeys(("stopped", "inactive", "failed", "dead"), api.ServiceState.STOPPED),
 }
@@ -38,44 +38,44 @@ class CommandService:
         deadline_s: float = 60.0
 
     def __init__(self, settings: Settings, context: api.Context) -> None:
-        self._commands = Commands(context, settings.deadline_s, sudo=settings.sudo)
+        self._commands = CommandRunner(context, settings.deadline_s, sudo=settings.sudo)
         self._node = context.name
         self._settings = settings
 
     async def look(self) -> api.ServiceView:
         try:
-            word = (await _printed(self._commands, self._settings.state)).split()[0].lower()
-            declared = [argv for argv in (self._settings.stop, self._settings.start) if argv]
-            forbidden = await self._commands.forbidden(declared)
-        except Unread as problem:
+            status = (await _read_output(self._commands, self._settings.state)).split()[0].lower()
+            argvs = [argv for argv in (self._settings.stop, self._settings.start) if argv]
+            forbidden = await self._commands.check_sudo(argvs)
+        except ReadError as problem:
             return api.ServiceView(node=self._node, state=api.ServiceState.UNKNOWN, reason=str(problem))
-        state = STATES.get(word, api.ServiceState.UNKNOWN)
-        reason = "" if state is api.ServiceState.RUNNING else api.clean(word, SHOWN_CHARACTERS)
+        state = SERVICE_STATES.get(status, api.ServiceState.UNKNOWN)
+        reason = "" if state is api.ServiceState.RUNNING else api.clean(status, MAX_EXCERPT_LENGTH)
         return api.ServiceView(node=self._node, state=state, reason=reason, forbidden=forbidden)
 
     async def turn(self, verb: api.Verb) -> None:
-        await self._commands.change(self._declared(verb))
+        await self._commands.run_change(self._get_argv(verb))
 
     def command(self, verb: api.Verb) -> str:
-        return self._commands.line(self._declared(verb))
+        return self._commands.format(self._get_argv(verb))
 
     async def log(self, lines: int) -> str:
         if not self._settings.logs:
-            mend = 'add `logs = ["tail", "-n", "{lines}", "/path/of/its.log"]`'
-            raise api.ShellError(f"the service table of {self._node} has no `logs`: {mend}")
-        return (await self._commands.log(self._log_words(lines))).stdout
+            fix = 'add `logs = ["tail", "-n", "{lines}", "/path/of/its.log"]`'
+            raise api.ShellError(f"the service table of {self._node} has no `logs`: {fix}")
+        return (await self._commands.read_log(self._make_log_argv(lines))).stdout
 
     def log_command(self, lines: int) -> str:
-        return shlex.join(self._log_words(lines))
+        return shlex.join(self._make_log_argv(lines))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        declared = [] if use is api.Use.READ_ONLY else [self._settings.stop, self._settings.start]
-        return await self._commands.permissions([Needed(argv) for argv in declared if argv])
+        argvs = [] if use is api.Use.READ_ONLY else [self._settings.stop, self._settings.start]
+        return await self._commands.list_permissions([SudoCommand(argv) for argv in argvs if argv])
 
-    def _log_words(self, lines: int) -> list[str]:
-        return [word.replace("{lines}", str(lines)) for word in self._settings.logs]
+    def _make_log_argv(self, lines: int) -> list[str]:
+        return [arg.replace("{lines}", str(lines)) for arg in self._settings.logs]
 
-    def _declared(self, verb: api.Verb) -> list[str]:
+    def _get_argv(self, verb: api.Verb) -> list[str]:
         argv = self._settings.start if verb == "start" else self._settings.stop
         if not argv:
             raise api.Refused(f"the service table of {self._node} has no `{verb}`")
@@ -102,76 +102,75 @@ class CommandSize:
         deadline_s: float = 60.0
 
         def __post_init__(self) -> None:
-            for name in (name for word in self.set for name in FIELD.findall(word)):
-                if name not in FIELDS:
-                    raise ValueError(f"set: unknown field {{{name}}}; expected one of {', '.join(FIELDS)}")
+            for name in (name for arg in self.set for name in PLACEHOLDER_PATTERN.findall(arg)):
+                if name not in SIZE_FIELDS:
+                    raise ValueError(f"set: unknown field {{{name}}}; expected one of {', '.join(SIZE_FIELDS)}")
 
     def __init__(self, settings: Settings, context: api.Context) -> None:
-        self._commands = Commands(context, settings.deadline_s, sudo=settings.sudo)
+        self._commands = CommandRunner(context, settings.deadline_s, sudo=settings.sudo)
         self._node = context.name
         self._settings = settings
 
     async def look(self) -> api.SizeView:
         try:
-            values = _parsed(await _printed(self._commands, self._settings.read))
-            sized = _size(values)
-            forbidden = await self._commands.forbidden([self._filled(sized)] if self._settings.set else [])
-        except (Unread, ValueError) as problem:
+            values = _parse_values(await _read_output(self._commands, self._settings.read))
+            size = _make_size(values)
+            forbidden = await self._commands.check_sudo([self._make_argv(size)] if self._settings.set else [])
+        except (ReadError, ValueError) as problem:
             return api.SizeView(node=self._node, size=None, reason=str(problem), live=self._settings.live)
         return api.SizeView(
             node=self._node,
-            size=sized,
-            most=_size(values, "most_", "max_"),
-            in_use_bytes=_whole(values.get("in_use_bytes")),
+            size=size,
+            most=_make_size(values, "most_", "max_"),
+            in_use_bytes=_to_int(values.get("in_use_bytes")),
             live=self._settings.live,
             forbidden=forbidden,
         )
 
     async def resize(self, size: api.Size) -> None:
-        await self._commands.change(self._filled(size))
+        await self._commands.run_change(self._make_argv(size))
 
     def resize_command(self, size: api.Size) -> str:
-        return self._commands.line(self._filled(size))
+        return self._commands.format(self._make_argv(size))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         if use is not api.Use.ADMINISTRATOR or not self._settings.set:
             return ()
-        words = ("[0-9.]*".join(map(literal, re.split(r"{[a-z_]*}", word))) for word in self._settings.set[1:])
+        patterns = ("[0-9.]*".join(map(escape_regex, re.split(r"{[a-z_]*}", arg))) for arg in self._settings.set[1:])
         size = (await self.look()).size or api.Size()
-        return await self._commands.permissions([Needed(self._filled(size), " ".join(words))])
+        return await self._commands.list_permissions([SudoCommand(self._make_argv(size), " ".join(patterns))])
 
-    def _filled(self, size: api.Size) -> list[str]:
+    def _make_argv(self, size: api.Size) -> list[str]:
         if not self._settings.set:
             raise api.Refused(f"the size table of {self._node} has no `set`")
 
-        def number(name: str) -> str:
+        def format_field(name: str) -> str:
             value = getattr(size, name)
             return "" if value is None else f"{value:g}" if isinstance(value, float) else str(value)
 
-        return [FIELD.sub(lambda found: number(found[1]), word) for word in self._settings.set]
+        return [PLACEHOLDER_PATTERN.sub(lambda match: format_field(match[1]), arg) for arg in self._settings.set]
 
 
-async def _printed(commands: Commands, argv: list[str]) -> str:
-    """The output of a reading command. Raises Unread with the reason."""
-    done = await commands.completed(argv)
+async def _read_output(commands: CommandRunner, argv: list[str]) -> str:
+    result = await commands.run_unchecked(argv)
     # systemctl is-active reports the state in its exit status too.
-    if not done.stdout.strip():
-        raise Unread(first_line(done.stderr) or f"exit status {done.status} and no output")
-    return done.stdout
+    if not result.stdout.strip():
+        raise ReadError(get_first_line(result.stderr) or f"exit status {result.status} and no output")
+    return result.stdout
 
 
-def _parsed(text: str) -> dict[str, float]:
-    found = {}
+def _parse_values(text: str) -> dict[str, float]:
+    values = {}
     for line in text.splitlines():
         name, equals, value = line.strip().partition("=")
         if equals and value:
-            found[name.strip()] = _number(value, line)
-    if not found:
-        raise ValueError(f"not `key=value` lines: {api.clean(text, SHOWN_CHARACTERS)!r}")
-    return found
+            values[name.strip()] = _parse_number(value, line)
+    if not values:
+        raise ValueError(f"not `key=value` lines: {api.clean(text, MAX_EXCERPT_LENGTH)!r}")
+    return values
 
 
-def _size(values: Mapping[str, float], *prefixes: str) -> api.Size:
+def _make_size(values: Mapping[str, float], *prefixes: str) -> api.Size:
     """The size in the keys with the first of these prefixes that is present; by default, without a prefix."""
 
     def find(name: str) -> float | None:
@@ -179,23 +178,23 @@ def _size(values: Mapping[str, float], *prefixes: str) -> api.Size:
 
     return api.Size(
         cpus=find("cpus"),
-        memory_bytes=_whole(find("memory_bytes")),
-        cache_bytes=_whole(find("cache_bytes")),
-        workers=_whole(find("workers")),
+        memory_bytes=_to_int(find("memory_bytes")),
+        cache_bytes=_to_int(find("cache_bytes")),
+        workers=_to_int(find("workers")),
     )
 
 
-def _number(value: str, line: str) -> float:
+def _parse_number(value: str, line: str) -> float:
     try:
         number = float(value)
     except ValueError:
         number = math.nan
     if not math.isfinite(number):
-        raise ValueError(f"{api.clean(line, SHOWN_CHARACTERS)!r} is not a number")
+        raise ValueError(f"{api.clean(line, MAX_EXCERPT_LENGTH)!r} is not a number")
     return number
 
 
-def _whole(value: float | None) -> int | None:
+def _to_int(value: float | None) -> int | None:
     return None if value is None else int(value)
 
 

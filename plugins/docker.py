@@ -1,7 +1,7 @@
 """Docker: a container as the service and size of a node."""
 
 from plugins._shared.containers.service import ContainerService
-from plugins._shared.containers.sizes import ContainerSize, period_us
+from plugins._shared.containers.sizes import ContainerSize, get_period_us
 
 
 class DockerService(ContainerService):
@@ -15,11 +15,11 @@ class DockerSize(ContainerSize):
 
     program = "docker"
 
-    def _cpus(self, cpus: float) -> list[str]:
+    def _make_cpu_options(self, cpus: float) -> list[str]:
         """The options for CPUs; Docker refuses `--cpus` for a container that was created with a quota or period."""
         if self._limits.get("CpuQuota") or self._limits.get("CpuPeriod"):
-            return ["--cpu-quota", f"{cpus * period_us(self._limits):.0f}"]
-        return super()._cpus(cpus)
+            return ["--cpu-quota", f"{cpus * get_period_us(self._limits):.0f}"]
+        return super()._make_cpu_options(cpus)
 
 
 PROVIDES = {"service": DockerService, "size": DockerSize}

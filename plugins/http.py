@@ -9,20 +9,37 @@ from urllib.parse import quote
 import msgspec
 
 from console import api
-from plugins._shared.http.settings import BODY_LIMIT_BYTES, Answer, Connection, Unfit, transport_problem, trust
-from plugins._shared.http.stream import Request, answer_to
-from plugins._shared.text import asked, http_text
+from plugins._shared.http.settings import (
+    MAX_BODY_BYTES,
+    ClientSettings,
+    RequestError,
+    Response,
+    make_tls_context,
+    to_request_error,
+)
+from plugins._shared.http.stream import Request, send_request
+from plugins._shared.text import fetch_document, format_response
 
-__all__ = ["HTTP", "Answer", "Requests", "Unfit", "Where", "raw_answer", "transport_problem", "trust", "unfit_view"]
+__all__ = [
+    "HTTP",
+    "CheckClient",
+    "CheckSettings",
+    "RequestError",
+    "Response",
+    "fetch_raw_response",
+    "make_failure_view",
+    "make_tls_context",
+    "to_request_error",
+]
 
-STATUS_END = 1000
-SHORTEST_TOKEN = 4
-"""To hide a shorter one in every answer would also hide status codes."""
-URL_CHARACTERS = "/?&=%:;,@!$'()*+~[]"
+STATUS_CODE_LIMIT = 1000
+MIN_SECRET_LENGTH = 4
+"""Masking shorter secrets would also mask status codes."""
+URL_SAFE_CHARACTERS = "/?&=%:;,@!$'()*+~[]"
 """Characters that stay as they are in the path of a request; `%` begins one that is encoded already."""
 
 
-class Where(Connection, kw_only=True, forbid_unknown_fields=True):
+class CheckSettings(ClientSettings, kw_only=True, forbid_unknown_fields=True):
     """The settings of every HTTP health check."""
 
     port: int | None = None
@@ -40,15 +57,15 @@ class Where(Connection, kw_only=True, forbid_unknown_fields=True):
             raise ValueError(f"path {api.mask_query(self.path)!r} must begin with '/'")
 
 
-class Requests:
+class CheckClient:
     """Sends the requests of a health check to the address of any server."""
 
-    def __init__(self, where: Where) -> None:
+    def __init__(self, settings: CheckSettings) -> None:
         """Raises ValueError for an invalid ca_file."""
-        self._where = where
-        self._tls = trust(where.scheme, where.ca_file) if where.scheme == "https" else None
+        self._settings = settings
+        self._tls = make_tls_context(settings.scheme, settings.ca_file) if settings.scheme == "https" else None
 
-    async def answer(
+    async def request(
         self,
         method: str,
         address: str,
@@ -58,40 +75,40 @@ class Requests:
         query: str = "",
         json: object = None,
         read: bool = True,
-    ) -> Answer:
-        """Any answer of the server; its body only with `read`. Raises Unfit."""
-        where = self._where
-        usual_port = 443 if self._tls else 80
-        port = port or where.port or usual_port
-        place = f"[{address}]" if ":" in address else address
-        path = f"{where.path}{'&' if '?' in where.path else '?'}{query}" if query else where.path
+    ) -> Response:
+        """Any answer of the server; its body only with `read`. Raises RequestError."""
+        settings = self._settings
+        default_port = 443 if self._tls else 80
+        port = port or settings.port or default_port
+        host = f"[{address}]" if ":" in address else address
+        path = f"{settings.path}{'&' if '?' in settings.path else '?'}{query}" if query else settings.path
         body = b"" if json is None else msgspec.json.encode(json)
         headers = {
-            "Host": where.host or (place if port == usual_port else f"{place}:{port}"),
+            "Host": settings.host or (host if port == default_port else f"{host}:{port}"),
             "Accept": accept,
             "Accept-Encoding": "identity",  # a small compressed answer could expand to a very large one
             "User-Agent": "watchkeeper",
             **({} if json is None else {"Content-Type": "application/json"}),
             **({"Content-Length": str(len(body))} if body or method == "POST" else {}),
         }
-        request = Request(method=method, target=quote(path, safe=URL_CHARACTERS), headers=headers, body=body)
+        request = Request(method=method, target=quote(path, safe=URL_SAFE_CHARACTERS), headers=headers, body=body)
         try:
-            async with asyncio.timeout(where.deadline_s):
-                return await answer_to(
+            async with asyncio.timeout(settings.deadline_s):
+                return await send_request(
                     request,
                     address,
                     port,
                     tls=self._tls,
-                    name=where.host or address,
+                    name=settings.host or address,
                     read=read,
-                    limit_bytes=BODY_LIMIT_BYTES,
+                    limit_bytes=MAX_BODY_BYTES,
                 )
         except TimeoutError:
-            raise Unfit(api.describe_timeout(where.deadline_s), api.Health.UNKNOWN) from None
+            raise RequestError(api.describe_timeout(settings.deadline_s), api.Health.UNKNOWN) from None
         except OSError as error:
-            raise transport_problem(error, address) from None
+            raise to_request_error(error, address) from None
         except ValueError:  # of the resolver, for an address that is no host name
-            raise Unfit(f"invalid address {api.clean(address)}", api.Health.UNKNOWN, sent=False) from None
+            raise RequestError(f"invalid address {api.clean(address)}", api.Health.UNKNOWN, sent=False) from None
 
     async def close(self) -> None:
         """Nothing to close: every check has its own connection."""
@@ -100,7 +117,7 @@ class Requests:
 class HTTP:
     """A server is healthy if it answers with an expected status and, if configured, an expected text."""
 
-    class Settings(Where, kw_only=True, forbid_unknown_fields=True):
+    class Settings(CheckSettings, kw_only=True, forbid_unknown_fields=True):
         """The `[health]` table."""
 
         expect_status: list[int | str] = msgspec.field(default_factory=lambda: [200])
@@ -112,80 +129,83 @@ class HTTP:
 
         def __post_init__(self) -> None:
             super().__post_init__()
-            accepted(self.expect_status)
+            parse_statuses(self.expect_status)
 
     def __init__(self, settings: Settings, context: api.Context) -> None:
         self._settings = settings
-        self._accepted = accepted(settings.expect_status)
-        self._lines = context.lines
-        self._requests = Requests(settings)
+        self._ok_statuses = parse_statuses(settings.expect_status)
+        self._nodes = context.lines
+        self._client = CheckClient(settings)
         secrets = {name: secret.reveal() for name, secret in settings.secret_query.items()}
         self._query = "&".join(f"{name}={value}" for name, value in secrets.items())
-        self._hidden = (*api.find_query_secrets(f"{settings.path}&{self._query}", SHORTEST_TOKEN), *secrets.values())
+        self._secrets = (
+            *api.find_query_secrets(f"{settings.path}&{self._query}", MIN_SECRET_LENGTH),
+            *secrets.values(),
+        )
 
     async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
-        async def ask(address: str, port: int | None) -> Answer:
-            return await self._requests.answer("GET", address, port, accept="*/*", query=self._query)
+        async def send(address: str, port: int | None) -> Response:
+            return await self._client.request("GET", address, port, accept="*/*", query=self._query)
 
-        return (await raw_answer(self._lines, node, f"GET {self._settings.path}", ask, self._hidden),)
+        return (await fetch_raw_response(self._nodes, node, f"GET {self._settings.path}", send, self._secrets),)
 
     async def look(self, server: str, address: str, port: int | None) -> api.HealthView:
-        wanted = self._settings.expect
-        began_s = time.monotonic()
+        expected = self._settings.expect
+        started_s = time.monotonic()
         try:
-            answer = await self._requests.answer(
-                "GET", address, port, accept="*/*", query=self._query, read=bool(wanted)
+            response = await self._client.request(
+                "GET", address, port, accept="*/*", query=self._query, read=bool(expected)
             )
-            if answer.status not in self._accepted:
-                raise Unfit(answer.unexpected())
-            if wanted and wanted.encode() not in (body := answer.body()):
-                raise Unfit(f"the answer does not contain '{wanted}'" if body else "empty answer")
-        except Unfit as problem:
-            return unfit_view(server, problem, hide=self._hidden)
-        return api.HealthView(server=server, health=api.Health.UP, latency_ms=(time.monotonic() - began_s) * 1000)
+            if response.status not in self._ok_statuses:
+                raise RequestError(response.describe_status())
+            if expected and expected.encode() not in (body := response.get_body()):
+                raise RequestError(f"the answer does not contain '{expected}'" if body else "empty answer")
+        except RequestError as problem:
+            return make_failure_view(server, problem, hide=self._secrets)
+        return api.HealthView(server=server, health=api.Health.UP, latency_ms=(time.monotonic() - started_s) * 1000)
 
     async def close(self) -> None:
-        await self._requests.close()
+        await self._client.close()
 
 
-def accepted(statuses: Iterable[int | str]) -> frozenset[int]:
+def parse_statuses(statuses: Iterable[int | str]) -> frozenset[int]:
     """The single status codes. Raises ValueError for a text that is not a range."""
-    found: set[int] = set()
+    codes: set[int] = set()
     for status in statuses:
         first, _, last = str(status).partition("-")
         begin, end = api.parse_digits(first.strip()), api.parse_digits((last or first).strip())
-        if begin is None or end is None or not begin <= end < STATUS_END:
+        if begin is None or end is None or not begin <= end < STATUS_CODE_LIMIT:
             raise ValueError(
                 f"expect_status {status!r}: expected a status code such as 200, or a range such as '200-399'"
             )
-        found.update(range(begin, end + 1))
-    return frozenset(found)
+        codes.update(range(begin, end + 1))
+    return frozenset(codes)
 
 
-async def raw_answer(
-    lines: Sequence[api.NodeLine],
+async def fetch_raw_response(
+    nodes: Sequence[api.NodeLine],
     node: str,
     request: str,
-    ask: Callable[[str, int | None], Awaitable[Answer]],
+    send: Callable[[str, int | None], Awaitable[Response]],
     hide: Collection[str] = (),
 ) -> api.RawDocument:
     """The raw answer of a node; `request` is the method and path, whose query is not shown."""
     request = request.partition("?")[0]
-    line = next((line for line in lines if line.name == node), None)
-    if line is None:
+    entry = next((entry for entry in nodes if entry.name == node), None)
+    if entry is None:
         return api.RawDocument(title=f"{request} on {node}", problem="not a node of the cluster file")
 
-    async def answered() -> str:
-        answer = await ask(line.address, line.check_port)
-        text = http_text(answer.status, answer.headers, answer.raw, BODY_LIMIT_BYTES)
+    async def fetch_text() -> str:
+        response = await send(entry.address, entry.check_port)
+        text = format_response(response.status, response.headers, response.raw_body, MAX_BODY_BYTES)
         for secret in hide:
             text = text.replace(secret, "***")
         return text
 
-    return await asked(f"{request} on {node} ({line.address})", answered, (Unfit,))
+    return await fetch_document(f"{request} on {node} ({entry.address})", fetch_text, (RequestError,))
 
 
-def unfit_view(server: str, problem: Unfit, *, hide: Collection[str] = ()) -> api.HealthView:
+def make_failure_view(server: str, problem: RequestError, *, hide: Collection[str] = ()) -> api.HealthView:
     """The observation for a problem, with a short, printable message and without an echoed secret."""
     reason = str(problem)
     for secret in hide:

@@ -7,12 +7,12 @@ import time
 import msgspec
 
 from console import api
-from plugins._shared.host.cgroups import CpuUse
-from plugins._shared.host.node_commands import Commands, Unread
-from plugins._shared.host.sizes import example, require_from_outside
-from plugins._shared.host.sudo import Needed
+from plugins._shared.host.cgroups import CpuMeter
+from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.sizes import make_example_size, reject_config_fields
+from plugins._shared.host.sudo import SudoCommand
 
-STATES = {
+SERVICE_STATES = {
     "running": api.ServiceState.RUNNING,
     "idle": api.ServiceState.RUNNING,
     "paused": api.ServiceState.RUNNING,
@@ -21,11 +21,11 @@ STATES = {
 }
 """The states for the output of domstate; `in shutdown` and `pmsuspended` mean unknown."""
 KIB = 1024
-LOOK_EVERY_S = 0.5
-COUNTS = re.compile(r"^(maximum|current)\s+(config|live)\s+(\d+)$", re.MULTILINE)
+POLL_INTERVAL_S = 0.5
+VCPU_COUNT_PATTERN = re.compile(r"^(maximum|current)\s+(config|live)\s+(\d+)$", re.MULTILINE)
 
 
-class _Domain(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+class _DomainSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     domain: str
     """The name of the virtual machine."""
     host: str
@@ -44,29 +44,29 @@ class _Domain(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 class _Virsh:
     """Runs virsh commands for one domain."""
 
-    def __init__(self, settings: _Domain, context: api.Context) -> None:
+    def __init__(self, settings: _DomainSettings, context: api.Context) -> None:
         self.name = settings.domain
         self.deadline_s = settings.deadline_s
-        self.commands = Commands(context, settings.deadline_s, host=settings.host, sudo=settings.sudo)
+        self.commands = CommandRunner(context, settings.deadline_s, host=settings.host, sudo=settings.sudo)
         self._connect = settings.connect
 
-    def words(self, verb: str, *arguments: str) -> list[str]:
+    def make_argv(self, verb: str, *arguments: str) -> list[str]:
         """The command with its arguments, without sudo."""
         return ["virsh", "--quiet", "--connect", self._connect, verb, self.name, *arguments]
 
-    async def ask(self, verb: str, *arguments: str) -> str:
-        """The output of virsh. Raises Unread."""
-        return (await self.commands.read(self.commands.words(self.words(verb, *arguments)))).strip()
+    async def read(self, verb: str, *arguments: str) -> str:
+        """The output of virsh. Raises ReadError."""
+        return (await self.commands.read(self.commands.full_argv(self.make_argv(verb, *arguments)))).strip()
 
-    async def state(self) -> str:
-        """The state as `domstate` prints it. Raises Unread."""
-        return await self.ask("domstate")
+    async def read_state(self) -> str:
+        """The state as `domstate` prints it. Raises ReadError."""
+        return await self.read("domstate")
 
 
 class LibvirtService:
     """Starts and shuts down one virtual machine, without ever forcing it off."""
 
-    class Settings(_Domain, kw_only=True, forbid_unknown_fields=True):
+    class Settings(_DomainSettings, kw_only=True, forbid_unknown_fields=True):
         """The `service` table of a node."""
 
     def __init__(self, settings: Settings, context: api.Context) -> None:
@@ -75,47 +75,47 @@ class LibvirtService:
 
     async def look(self) -> api.ServiceView:
         try:
-            said = await self._virsh.ask("domstate", "--reason")
-            forbidden = await self._virsh.commands.forbidden([self._words("stop"), self._words("start")])
-        except Unread as problem:
+            output = await self._virsh.read("domstate", "--reason")
+            forbidden = await self._virsh.commands.check_sudo([self._make_argv("stop"), self._make_argv("start")])
+        except ReadError as problem:
             return api.ServiceView(node=self._node, state=api.ServiceState.UNKNOWN, reason=str(problem))
-        word = re.sub(r" \(.*\)$", "", said)
-        state = STATES.get(word, api.ServiceState.UNKNOWN)
+        status = re.sub(r" \(.*\)$", "", output)
+        state = SERVICE_STATES.get(status, api.ServiceState.UNKNOWN)
         return api.ServiceView(
-            node=self._node, state=state, reason="" if word == "running" else said, forbidden=forbidden
+            node=self._node, state=state, reason="" if status == "running" else output, forbidden=forbidden
         )
 
     async def turn(self, verb: api.Verb) -> None:
-        until_s = time.monotonic() + self._virsh.deadline_s
-        wanted = api.ServiceState.RUNNING if verb == "start" else api.ServiceState.STOPPED
+        deadline_s = time.monotonic() + self._virsh.deadline_s
+        target = api.ServiceState.RUNNING if verb == "start" else api.ServiceState.STOPPED
         try:
-            if STATES.get(await self._virsh.state()) is wanted:
+            if SERVICE_STATES.get(await self._virsh.read_state()) is target:
                 return
-            await self._virsh.commands.change(self._words(verb))
+            await self._virsh.commands.run_change(self._make_argv(verb))
             # `shutdown` only sends a request to the guest.
-            while STATES.get(said := await self._virsh.state()) is not wanted:
-                if time.monotonic() > until_s:
-                    raise api.Unclear(f"{self._virsh.name}: still {said} {self._virsh.deadline_s:g} s after `{verb}`")
-                await asyncio.sleep(LOOK_EVERY_S)
-        except Unread as problem:
+            while SERVICE_STATES.get(output := await self._virsh.read_state()) is not target:
+                if time.monotonic() > deadline_s:
+                    raise api.Unclear(f"{self._virsh.name}: still {output} {self._virsh.deadline_s:g} s after `{verb}`")
+                await asyncio.sleep(POLL_INTERVAL_S)
+        except ReadError as problem:
             raise api.Unclear(f"{self._virsh.name}: {problem}") from None
 
     def command(self, verb: api.Verb) -> str:
-        return self._virsh.commands.line(self._words(verb))
+        return self._virsh.commands.format(self._make_argv(verb))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        reads = [self._virsh.words("domstate", "--reason"), self._virsh.words("domstate")]
-        changes = [] if use is api.Use.READ_ONLY else [self._words("stop"), self._words("start")]
-        return await self._virsh.commands.permissions([Needed(argv) for argv in (*reads, *changes)])
+        reads = [self._virsh.make_argv("domstate", "--reason"), self._virsh.make_argv("domstate")]
+        changes = [] if use is api.Use.READ_ONLY else [self._make_argv("stop"), self._make_argv("start")]
+        return await self._virsh.commands.list_permissions([SudoCommand(argv) for argv in (*reads, *changes)])
 
-    def _words(self, verb: api.Verb) -> list[str]:
-        return self._virsh.words("start" if verb == "start" else "shutdown")
+    def _make_argv(self, verb: api.Verb) -> list[str]:
+        return self._virsh.make_argv("start" if verb == "start" else "shutdown")
 
 
 class LibvirtSize:
     """Memory and CPUs of one virtual machine, changed live up to its maximum and in its configuration."""
 
-    class Settings(_Domain, kw_only=True, forbid_unknown_fields=True):
+    class Settings(_DomainSettings, kw_only=True, forbid_unknown_fields=True):
         """The `size` table of a node."""
 
         live: bool = True
@@ -123,87 +123,89 @@ class LibvirtSize:
 
     def __init__(self, settings: Settings, context: api.Context) -> None:
         self._live = settings.live
-        self._cpu = CpuUse()
+        self._cpu = CpuMeter()
         self._virsh = _Virsh(settings, context)
         self._node = context.name
 
     async def look(self) -> api.SizeView:
         """The size of a running machine, or the configured size of one that is off."""
         try:
-            info = dict(_pairs(await self._virsh.ask("dominfo")))
-            on = STATES.get(info.get("State", "")) is api.ServiceState.RUNNING
-            counts = {(a, b): int(c) for a, b, c in COUNTS.findall(await self._virsh.ask("vcpucount"))}
-            which = "live" if on else "config"
-            size = api.Size(cpus=float(counts["current", which]), memory_bytes=_kib(info["Used memory"]))
-            most = api.Size(cpus=float(counts["maximum", which]), memory_bytes=_kib(info["Max memory"]))
-            in_use_bytes = await self._in_use_bytes() if on else 0
+            info = dict(_parse_pairs(await self._virsh.read("dominfo")))
+            running = SERVICE_STATES.get(info.get("State", "")) is api.ServiceState.RUNNING
+            counts = {(a, b): int(c) for a, b, c in VCPU_COUNT_PATTERN.findall(await self._virsh.read("vcpucount"))}
+            scope = "live" if running else "config"
+            size = api.Size(cpus=float(counts["current", scope]), memory_bytes=_parse_bytes(info["Used memory"]))
+            max_size = api.Size(cpus=float(counts["maximum", scope]), memory_bytes=_parse_bytes(info["Max memory"]))
+            in_use_bytes = await self._read_used_bytes() if running else 0
             used_s = info.get("CPU time", "").removesuffix("s")
-            cpus_used = self._cpu.at(info["Id"], time.monotonic(), float(used_s) if on and used_s else None)
-            forbidden = await self._virsh.commands.forbidden(self._words(size))
+            cpus_used = self._cpu.measure(info["Id"], time.monotonic(), float(used_s) if running and used_s else None)
+            forbidden = await self._virsh.commands.check_sudo(self._make_argvs(size))
         except api.MALFORMED as problem:
             reason = f"unexpected output of virsh: {problem}"
             return api.SizeView(node=self._node, size=None, reason=reason, live=self._live)
-        except Unread as problem:
+        except ReadError as problem:
             return api.SizeView(node=self._node, size=None, reason=str(problem), live=self._live)
         return api.SizeView(
             node=self._node,
             size=size,
             in_use_bytes=in_use_bytes,
             cpus_used=cpus_used,
-            most=most if self._live else api.Size(),
+            most=max_size if self._live else api.Size(),
             live=self._live,
             forbidden=forbidden,
         )
 
     async def resize(self, size: api.Size) -> None:
-        for words in self._words(size):
-            await self._virsh.commands.change(words)
+        for argv in self._make_argvs(size):
+            await self._virsh.commands.run_change(argv)
 
     def resize_command(self, size: api.Size) -> str:
-        return "\n".join(self._virsh.commands.line(words) for words in self._words(size))
+        return "\n".join(self._virsh.commands.format(argv) for argv in self._make_argvs(size))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        needed = [Needed(self._virsh.words(verb)) for verb in ("dominfo", "vcpucount", "dommemstat")]
+        commands = [SudoCommand(self._virsh.make_argv(verb)) for verb in ("dominfo", "vcpucount", "dommemstat")]
         if use is api.Use.ADMINISTRATOR:
-            size = example((await self.look()).size)
-            needed += [Needed.with_numbers(argv) for argv in self._words(size)]
-        return await self._virsh.commands.permissions(needed)
+            size = make_example_size((await self.look()).size)
+            commands += [SudoCommand.with_any_numbers(argv) for argv in self._make_argvs(size)]
+        return await self._virsh.commands.list_permissions(commands)
 
-    def _words(self, size: api.Size) -> list[list[str]]:
-        require_from_outside(size, self._node, "a virtual machine")
+    def _make_argvs(self, size: api.Size) -> list[list[str]]:
+        reject_config_fields(size, self._node, "a virtual machine")
         if size.cpus is not None and size.cpus != int(size.cpus):
             raise api.Refused(f"{self._node}: a virtual machine needs a whole number of CPUs, not {size.cpus:g}")
         commands = []
         if size.memory_bytes is not None:
             kib = str(size.memory_bytes // KIB)
-            most = [] if self._live else [self._virsh.words("setmaxmem", kib, "--config")]
-            commands += [*most, *(self._virsh.words("setmem", kib, where) for where in self._where)]
+            set_max = [] if self._live else [self._virsh.make_argv("setmaxmem", kib, "--config")]
+            commands += [*set_max, *(self._virsh.make_argv("setmem", kib, scope) for scope in self._scopes)]
         if size.cpus is not None:
             count = str(int(size.cpus))
-            most = [] if self._live else [self._virsh.words("setvcpus", count, "--maximum", "--config")]
-            commands += [*most, *(self._virsh.words("setvcpus", count, where) for where in self._where)]
+            set_max = [] if self._live else [self._virsh.make_argv("setvcpus", count, "--maximum", "--config")]
+            commands += [*set_max, *(self._virsh.make_argv("setvcpus", count, scope) for scope in self._scopes)]
         return commands
 
     @property
-    def _where(self) -> tuple[str, ...]:
+    def _scopes(self) -> tuple[str, ...]:
         """Separate commands, because some drivers do not accept both at once; the configuration is changed last."""
         return ("--live", "--config") if self._live else ("--config",)
 
-    async def _in_use_bytes(self) -> int | None:
+    async def _read_used_bytes(self) -> int | None:
         """Memory in use by the guest, as its balloon driver reports it; None without one."""
-        done = await self._virsh.commands.completed(self._virsh.commands.words(self._virsh.words("dommemstat")))
-        memory = dict(line.split() for line in done.stdout.splitlines() if len(line.split()) == 2)
+        result = await self._virsh.commands.run_unchecked(
+            self._virsh.commands.full_argv(self._virsh.make_argv("dommemstat"))
+        )
+        memory = dict(line.split() for line in result.stdout.splitlines() if len(line.split()) == 2)
         if "available" not in memory or not (unused := memory.get("usable", memory.get("unused"))):
             return None
         return (int(memory["available"]) - int(unused)) * KIB
 
 
-def _pairs(text: str) -> list[tuple[str, str]]:
+def _parse_pairs(text: str) -> list[tuple[str, str]]:
     pairs = (line.partition(":") for line in text.splitlines() if ":" in line)
     return [(name.strip(), value.strip()) for name, _, value in pairs]
 
 
-def _kib(text: str) -> int:
+def _parse_bytes(text: str) -> int:
     number, unit = text.split()
     if unit != "KiB":
         raise ValueError(f"{text!r} is not in KiB")

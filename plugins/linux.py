@@ -7,26 +7,26 @@ import msgspec
 from msgspec.structs import replace
 
 from console.api import MALFORMED, Context, Health, HostView, Immutable, RawDocument, Shell, ShellError, parse_digits
-from plugins._shared.text import asked
+from plugins._shared.text import fetch_document
 
-BOOT_ID = "/proc/sys/kernel/random/boot_id"
-COMMAND = (
+BOOT_ID_FILE = "/proc/sys/kernel/random/boot_id"
+FACTS_COMMAND = (
     *("sh", "-c"),
     "nproc; cat /proc/meminfo /proc/loadavg; df -P -k /; cd /sys/fs/cgroup; ls -di . cpuacct/; "
-    f"grep -sm 1 '' /proc/stat /proc/uptime {BOOT_ID} "
+    f"grep -sm 1 '' /proc/stat /proc/uptime {BOOT_ID_FILE} "
     "cgroup.type cpu.stat cpuacct/cgroup.sane_behavior cpuacct/cpuacct.usage",
 )
-SHOWN_CHARACTERS = 60
+MAX_EXCERPT_LENGTH = 60
 TICKS_PER_S = 100
 """The unit of /proc/stat, USER_HZ: the same on every architecture that is in use."""
-INTERVAL_LEAST_S = 2.0
-"""Minimum interval in seconds: over a shorter one, a single short task looks like a busy host."""
+MIN_SAMPLE_INTERVAL_S = 2.0
+"""Over a shorter interval, a single short task looks like a busy host."""
 
 
 class CpuTime(Immutable):
     """CPU seconds used so far by a whole machine or one container."""
 
-    machine: str
+    boot_id: str
     """The boot ID of the kernel: two nodes with the same one run on one machine."""
     cgroup: str
     """The container that was measured; empty for the whole machine."""
@@ -35,21 +35,23 @@ class CpuTime(Immutable):
 
     def includes(self, other: "CpuTime") -> bool:
         """Whether the CPU time of another node is a part of this one."""
-        return self.machine == other.machine and self.cgroup in ("", other.cgroup)
+        return self.boot_id == other.boot_id and self.cgroup in ("", other.cgroup)
 
 
-class Usage(Immutable):
+class CpuUsage(Immutable):
     """The CPU time at one reading, and the average number of busy CPUs since the previous one."""
 
     time: CpuTime
     cpus: float | None = None
 
-    def next(self, time: CpuTime) -> "Usage":
+    def advance(self, time: CpuTime) -> "CpuUsage":
         """The usage at a later reading; unchanged if the interval is too short."""
-        if time.machine != self.time.machine or time.cgroup != self.time.cgroup or time.used_s < self.time.used_s:
-            return Usage(time)
+        if time.boot_id != self.time.boot_id or time.cgroup != self.time.cgroup or time.used_s < self.time.used_s:
+            return CpuUsage(time)
         elapsed_s = time.uptime_s - self.time.uptime_s
-        return Usage(time, (time.used_s - self.time.used_s) / elapsed_s) if elapsed_s >= INTERVAL_LEAST_S else self
+        return (
+            CpuUsage(time, (time.used_s - self.time.used_s) / elapsed_s) if elapsed_s >= MIN_SAMPLE_INTERVAL_S else self
+        )
 
 
 class Linux:
@@ -67,105 +69,107 @@ class Linux:
     def __init__(self, settings: Settings, context: Context) -> None:
         self._deadline_s = settings.deadline_s
         self._context = context
-        self._usages: dict[str, Usage] = {}
+        self._usages: dict[str, CpuUsage] = {}
 
     async def look(self, node: str, shell: Shell) -> HostView:
         try:
             async with asyncio.timeout(self._deadline_s):
-                completed = await shell.run(COMMAND, timeout_s=self._deadline_s)
-            view = parse(node, completed.stdout)
-            return replace(view, cpus_used=self._cpus_used(node, cpu_time(completed.stdout)))
+                completed = await shell.run(FACTS_COMMAND, timeout_s=self._deadline_s)
+            view = parse_host_view(node, completed.stdout)
+            return replace(view, cpus_used=self._measure_cpus(node, parse_cpu_time(completed.stdout)))
         except TimeoutError:
             reason = f"no answer within {self._deadline_s:g} s"
         except ShellError as problem:
             reason = str(problem)
         except ValueError as problem:
-            said = completed.stderr.strip()[:SHOWN_CHARACTERS]
-            reason = f"unexpected output: {problem}" + (f"; on stderr: {said}" if said else "")
+            stderr = completed.stderr.strip()[:MAX_EXCERPT_LENGTH]
+            reason = f"unexpected output: {problem}" + (f"; on stderr: {stderr}" if stderr else "")
         return HostView(node=node, health=Health.UNKNOWN, reason=reason)
 
-    def _cpus_used(self, node: str, time: CpuTime | None) -> float | None:
+    def _measure_cpus(self, node: str, time: CpuTime | None) -> float | None:
         """Busy CPUs since the previous reading; None for the first one, or if the number includes other nodes."""
         if time is None:
             self._usages.pop(node, None)
             return None
         before = self._usages.get(node)
-        self._usages[node] = usage = before.next(time) if before else Usage(time)
+        self._usages[node] = usage = before.advance(time) if before else CpuUsage(time)
         others = (other.time for name, other in self._usages.items() if name != node)
         return None if any(time.includes(other) for other in others) else usage.cpus
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        title = f"{shlex.join(COMMAND)}  on {node}"
+        title = f"{shlex.join(FACTS_COMMAND)}  on {node}"
         shells, host = self._context.shells, self._context.hosts.get(node)
         if shells is None or host is None:
             return (RawDocument(title=title, problem=f"{node} has no shell: set `ssh` of the node"),)
 
-        async def ask() -> str:
+        async def fetch() -> str:
             async with asyncio.timeout(self._deadline_s):
-                done = await shells.on(host).run(COMMAND, timeout_s=self._deadline_s)
-            said = [done.stdout, f"(exit status {done.status})" if done.status else "", done.stderr]
-            return "\n".join(part.strip("\n") for part in said if part)
+                result = await shells.on(host).run(FACTS_COMMAND, timeout_s=self._deadline_s)
+            parts = [result.stdout, f"(exit status {result.status})" if result.status else "", result.stderr]
+            return "\n".join(part.strip("\n") for part in parts if part)
 
         try:
-            return (await asked(title, ask, (ShellError,)),)
+            return (await fetch_document(title, fetch, (ShellError,)),)
         except TimeoutError:
             return (RawDocument(title=title, problem=f"no answer within {self._deadline_s:g} s"),)
 
 
-def parse(node: str, text: str) -> HostView:
+def parse_host_view(node: str, text: str) -> HostView:
     """The observation from the output of the command. Raises ValueError."""
     lines = text.splitlines()
-    memory_kib = dict(_memory(line) for line in lines if line.startswith(("MemTotal:", "MemAvailable:")))
-    load = [words for line in lines if len(words := line.split()) == 5 and "/" in words[3]]
+    memory_kib = dict(_parse_meminfo_line(line) for line in lines if line.startswith(("MemTotal:", "MemAvailable:")))
+    load = [fields for line in lines if len(fields := line.split()) == 5 and "/" in fields[3]]
     disk = [line.rsplit(maxsplit=5) for line in lines if line.endswith(" /")]
     if len(memory_kib) != 2 or len(load) != 1 or len(disk) != 1 or len(disk[0]) != 6:
         raise ValueError(
-            f"a value of nproc, /proc/meminfo, /proc/loadavg or df is missing in {text[:SHOWN_CHARACTERS]!r}"
+            f"a value of nproc, /proc/meminfo, /proc/loadavg or df is missing in {text[:MAX_EXCERPT_LENGTH]!r}"
         )
     _, disk_kib, disk_used_kib, *_ = disk[0]
     return HostView(
         node=node,
         health=Health.UP,
-        cpus=_whole(lines[0]),
+        cpus=_parse_int(lines[0]),
         memory_bytes=memory_kib["MemTotal"] * 1024,
         # Without the kernel's caches: they are freed when a program needs the memory.
         memory_used_bytes=(memory_kib["MemTotal"] - memory_kib["MemAvailable"]) * 1024,
-        disk_bytes=_whole(disk_kib) * 1024,
-        disk_used_bytes=_whole(disk_used_kib) * 1024,
+        disk_bytes=_parse_int(disk_kib) * 1024,
+        disk_used_bytes=_parse_int(disk_used_kib) * 1024,
         load1=float(load[0][0]),
-        boot_id=next((line.removeprefix(f"{BOOT_ID}:") for line in lines if line.startswith(f"{BOOT_ID}:")), ""),
+        boot_id=next(
+            (line.removeprefix(f"{BOOT_ID_FILE}:") for line in lines if line.startswith(f"{BOOT_ID_FILE}:")), ""
+        ),
     )
 
 
-def cpu_time(text: str) -> CpuTime | None:
+def parse_cpu_time(text: str) -> CpuTime | None:
     """The CPU time in the output: of the container that the shell is in, else of the whole machine."""
     lines = text.splitlines()
     files = {path: value for path, colon, value in (line.partition(":") for line in lines) if colon}
-    inodes = {words[1]: words[0] for line in lines if len(words := line.split()) == 2}
+    inodes = {fields[1]: fields[0] for line in lines if len(fields := line.split()) == 2}
     try:
-        machine, uptime_s = files[BOOT_ID], float(files["/proc/uptime"].split()[0])
+        boot_id, uptime_s = files[BOOT_ID_FILE], float(files["/proc/uptime"].split()[0])
         # Linux has cgroup.type in every group but the root group, and v1's cgroup.sane_behavior in the root group only.
         if "cgroup.type" in files:
-            return CpuTime(machine, inodes["."], int(files["cpu.stat"].removeprefix("usage_usec ")) / 1e6, uptime_s)
+            return CpuTime(boot_id, inodes["."], int(files["cpu.stat"].removeprefix("usage_usec ")) / 1e6, uptime_s)
         if "cpuacct/cpuacct.usage" in files and "cpuacct/cgroup.sane_behavior" not in files:
-            return CpuTime(machine, inodes["cpuacct/"], int(files["cpuacct/cpuacct.usage"]) / 1e9, uptime_s)
+            return CpuTime(boot_id, inodes["cpuacct/"], int(files["cpuacct/cpuacct.usage"]) / 1e9, uptime_s)
         user, nice, system, _idle, _iowait, irq, softirq = map(int, files["/proc/stat"].split()[1:8])
-        return CpuTime(machine, "", (user + nice + system + irq + softirq) / TICKS_PER_S, uptime_s)
+        return CpuTime(boot_id, "", (user + nice + system + irq + softirq) / TICKS_PER_S, uptime_s)
     except MALFORMED:
         return None
 
 
-def _whole(text: str) -> int:
-    if (found := parse_digits(text)) is None:
-        raise ValueError(f"{text[:SHOWN_CHARACTERS]!r} is not a number")
-    return found
+def _parse_int(text: str) -> int:
+    if (number := parse_digits(text)) is None:
+        raise ValueError(f"{text[:MAX_EXCERPT_LENGTH]!r} is not a number")
+    return number
 
 
-def _memory(line: str) -> tuple[str, int]:
+def _parse_meminfo_line(line: str) -> tuple[str, int]:
     match line.replace(":", " ").split():
         case [name, amount, "kB"]:
-            return name, _whole(amount)
-    raise ValueError(f"{line[:SHOWN_CHARACTERS]!r} is not a line of /proc/meminfo")
+            return name, _parse_int(amount)
+    raise ValueError(f"{line[:MAX_EXCERPT_LENGTH]!r} is not a line of /proc/meminfo")
 
 
 PROVIDES = {"facts": Linux}

@@ -22,26 +22,25 @@ from console.api import (
     Sizing,
     SizingRow,
 )
-from plugins.http import Answer, Requests, Unfit, Where, raw_answer, unfit_view
+from plugins.http import CheckClient, CheckSettings, RequestError, Response, fetch_raw_response, make_failure_view
 
 JSON_TYPE = "application/json"
-TOKEN_REFUSED = (401, 403)
-DATABASE = "mongodb"
-"""The name of the database state."""
+AUTH_FAILURE_STATUSES = (401, 403)
+DATABASE_STATE_KEY = "mongodb"
 
 
-def _need(cpus: int, least_gb: int, most_gb: int, disk_gb: int) -> Need:
-    return Need(cpus=cpus, memory_bytes=least_gb * GB, memory_most_bytes=most_gb * GB, disk_bytes=disk_gb * GB)
+def _make_need(cpus: int, min_gb: int, max_gb: int, disk_gb: int) -> Need:
+    return Need(cpus=cpus, memory_bytes=min_gb * GB, memory_most_bytes=max_gb * GB, disk_bytes=disk_gb * GB)
 
 
-SIZING = Sizing(
+SIZING_GUIDE = Sizing(
     source="passwork.pro/tech-guides/technical-requirements",
     rows=(
-        SizingRow(users=50, app=_need(4, 4, 4, 100), member=_need(4, 2, 4, 100)),
-        SizingRow(users=100, app=_need(8, 6, 6, 100), member=_need(4, 4, 4, 150)),
-        SizingRow(users=500, app=_need(8, 12, 12, 100), member=_need(8, 8, 16, 200)),
-        SizingRow(users=1000, app=_need(8, 16, 16, 100), member=_need(8, 16, 16, 200)),
-        SizingRow(users=10000, app=_need(16, 32, 32, 100), member=_need(16, 16, 32, 200)),
+        SizingRow(users=50, app=_make_need(4, 4, 4, 100), member=_make_need(4, 2, 4, 100)),
+        SizingRow(users=100, app=_make_need(8, 6, 6, 100), member=_make_need(4, 4, 4, 150)),
+        SizingRow(users=500, app=_make_need(8, 12, 12, 100), member=_make_need(8, 8, 16, 200)),
+        SizingRow(users=1000, app=_make_need(8, 16, 16, 100), member=_make_need(8, 16, 16, 200)),
+        SizingRow(users=10000, app=_make_need(16, 32, 32, 100), member=_make_need(16, 16, 32, 200)),
     ),
 )
 
@@ -49,7 +48,7 @@ SIZING = Sizing(
 class Passwork:
     """A server is healthy if its answer has only states that are ok, and no errors."""
 
-    class Settings(Where, kw_only=True, forbid_unknown_fields=True):
+    class Settings(CheckSettings, kw_only=True, forbid_unknown_fields=True):
         """The `[health]` table."""
 
         token: Secret
@@ -60,102 +59,106 @@ class Passwork:
 
     def __init__(self, settings: Settings, context: Context) -> None:
         self._settings = settings
-        self._lines = context.lines
-        self._requests = Requests(settings)
+        self._nodes = context.lines
+        self._client = CheckClient(settings)
 
     async def look(self, server: str, address: str, port: int | None) -> HealthView:
-        began_s, said = time.monotonic(), None
+        started_s, database = time.monotonic(), None
         try:
-            answer = await self._answer(address, port)
-            said = database(answer)
-            judge(answer)
-        except Unfit as problem:
+            response = await self._request(address, port)
+            database = get_database_health(response)
+            require_healthy(response)
+        except RequestError as problem:
             token = self._settings.token.reveal()
-            view = unfit_view(server, problem, hide=(token, quote(token, safe="")))
-            return replace(view, database=said)
-        latency_ms = (time.monotonic() - began_s) * 1000
-        return HealthView(server=server, health=Health.UP, latency_ms=latency_ms, database=said)
+            view = make_failure_view(server, problem, hide=(token, quote(token, safe="")))
+            return replace(view, database=database)
+        latency_ms = (time.monotonic() - started_s) * 1000
+        return HealthView(server=server, health=Health.UP, latency_ms=latency_ms, database=database)
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
         token = self._settings.token.reveal()
         request = f"{self._settings.method} {self._settings.path}"
-        return (await raw_answer(self._lines, node, request, self._answer, (token, quote(token, safe=""))),)
+        return (await fetch_raw_response(self._nodes, node, request, self._request, (token, quote(token, safe=""))),)
 
     async def close(self) -> None:
-        await self._requests.close()
+        await self._client.close()
 
     def sizing(self) -> Sizing:
-        return SIZING
+        return SIZING_GUIDE
 
-    async def _answer(self, address: str, port: int | None) -> Answer:
+    async def _request(self, address: str, port: int | None) -> Response:
         token = self._settings.token.reveal()
-        carried: dict[str, Any] = {"query": f"token={quote(token, safe='')}"}
+        content: dict[str, Any] = {"query": f"token={quote(token, safe='')}"}
         if self._settings.method == "POST":
-            carried = {"json": {"token": token}}
-        return await self._requests.answer(self._settings.method, address, port, accept=JSON_TYPE, **carried)
+            content = {"json": {"token": token}}
+        return await self._client.request(self._settings.method, address, port, accept=JSON_TYPE, **content)
 
 
-def judge(answer: Answer) -> None:
-    """Raises Unfit if the answer reports a problem."""
-    if answer.status in TOKEN_REFUSED:
-        raise Unfit(Reason(f"the token was refused (HTTP {answer.status})", ReasonCode.TOKEN_REFUSED), Health.UNKNOWN)
-    if answer.status != 200:
-        said: list[str] = [answer.unexpected()]
-        with suppress(Unfit):  # the body may still contain the failed states
-            said += failing(answer)
-        raise Unfit(Reason("; ".join(said), answer.unexpected().code))
-    if said := failing(answer):
-        raise Unfit("; ".join(said))
+def require_healthy(response: Response) -> None:
+    """Raises RequestError if the answer reports a problem."""
+    if response.status in AUTH_FAILURE_STATUSES:
+        raise RequestError(
+            Reason(f"the token was refused (HTTP {response.status})", ReasonCode.TOKEN_REFUSED), Health.UNKNOWN
+        )
+    if response.status != 200:
+        failures: list[str] = [response.describe_status()]
+        with suppress(RequestError):  # the body may still contain the failed states
+            failures += list_failures(response)
+        raise RequestError(Reason("; ".join(failures), response.describe_status().code))
+    if failures := list_failures(response):
+        raise RequestError("; ".join(failures))
 
 
-def database(answer: Answer) -> Health | None:
+def get_database_health(response: Response) -> Health | None:
     """Whether the database state is ok; None if the answer has none."""
     try:
-        states = _said(answer)["states"]
-    except Unfit:
+        states = _parse_payload(response)["states"]
+    except RequestError:
         return None
-    return None if DATABASE not in states else Health.UP if states[DATABASE] == "ok" else Health.DOWN
+    return (
+        None if DATABASE_STATE_KEY not in states else Health.UP if states[DATABASE_STATE_KEY] == "ok" else Health.DOWN
+    )
 
 
-def failing(answer: Answer) -> list[str]:
-    """All states that are not ok, and all errors. Raises Unfit for any other kind of answer."""
-    said = _said(answer)
-    found = [f"{name}: {_words(state)}" for name, state in said["states"].items() if state != "ok"]
-    if errors := said.get("errors"):
-        found += [f"error: {_words(error)}" for error in (errors if isinstance(errors, list) else [errors])]
-    return found
+def list_failures(response: Response) -> list[str]:
+    """All states that are not ok, and all errors. Raises RequestError for any other kind of answer."""
+    payload = _parse_payload(response)
+    failures = [f"{name}: {_format_value(state)}" for name, state in payload["states"].items() if state != "ok"]
+    if errors := payload.get("errors"):
+        failures += [f"error: {_format_value(error)}" for error in (errors if isinstance(errors, list) else [errors])]
+    return failures
 
 
-def _said(answer: Answer) -> dict[str, Any]:
-    """The parsed answer with its states. Raises Unfit for any other kind of answer."""
-    body = answer.body()
+def _parse_payload(response: Response) -> dict[str, Any]:
+    """The parsed answer with its states. Raises RequestError for any other kind of answer."""
+    body = response.get_body()
     if not body.strip():
-        raise Unfit("empty answer")
-    if "html" in answer.headers.get("content-type", "").lower() or body.lstrip().startswith(b"<"):
-        raise Unfit("HTML page instead of JSON")
-    said = _decoded(body)
-    if isinstance(said, dict) and said.get("format") == "base64":
-        said = _decoded(_from_base64(said.get("content")))
-    if not isinstance(said, dict) or not isinstance(states := said.get("states"), dict) or not states:
-        raise Unfit("JSON without states")
-    return said
+        raise RequestError("empty answer")
+    if "html" in response.headers.get("content-type", "").lower() or body.lstrip().startswith(b"<"):
+        raise RequestError("HTML page instead of JSON")
+    payload = _decode_json(body)
+    if isinstance(payload, dict) and payload.get("format") == "base64":
+        payload = _decode_json(_from_base64(payload.get("content")))
+    if not isinstance(payload, dict) or not isinstance(states := payload.get("states"), dict) or not states:
+        raise RequestError("JSON without states")
+    return payload
 
 
-def _decoded(body: bytes) -> object:
+def _decode_json(body: bytes) -> object:
     try:
-        return json.loads(body.decode("utf-8"), object_pairs_hook=_once, parse_constant=_refused)
+        return json.loads(body.decode("utf-8"), object_pairs_hook=_reject_duplicates, parse_constant=_reject_constant)
     except (ValueError, RecursionError):
-        raise Unfit("not JSON") from None
+        raise RequestError("not JSON") from None
 
 
-def _once(pairs: list[tuple[str, object]]) -> dict[str, object]:
+def _reject_duplicates(pairs: list[tuple[str, object]]) -> dict[str, object]:
     """Reject duplicate names, because either value could be the right one."""
-    if len(found := dict(pairs)) != len(pairs):
+    if len(fields := dict(pairs)) != len(pairs):
         raise ValueError("duplicate name")
-    return found
+    return fields
 
 
-def _refused(constant: str) -> object:
+def _reject_constant(constant: str) -> object:
     raise ValueError(f"{constant} is not JSON")
 
 
@@ -163,10 +166,10 @@ def _from_base64(content: object) -> bytes:
     try:
         return base64.b64decode(content if isinstance(content, str) else "?", validate=True)
     except ValueError:
-        raise Unfit("the content is not base64") from None
+        raise RequestError("the content is not base64") from None
 
 
-def _words(value: object) -> str:
+def _format_value(value: object) -> str:
     return str(value) if isinstance(value, str | int | float) else "not ok"
 
 

@@ -4,14 +4,14 @@ import re
 
 from console.api import Size
 from plugins._shared.containers.service import ContainerService
-from plugins._shared.containers.sizes import ContainerSize, period_us
-from plugins._shared.host.node_commands import Unread
+from plugins._shared.containers.sizes import ContainerSize, get_period_us
+from plugins._shared.host.node_commands import ReadError
 
-KEEPS = (5, 1)
+MIN_RESIZE_VERSION = (5, 1)
 """The first version that keeps a new size after a restart of the container."""
-KEEPS_OTHERS = (5, 4)
+MIN_PARTIAL_UPDATE_VERSION = (5, 4)
 """The first version in which `podman update` keeps limits that are not in its options."""
-OTHERS = {
+LIMIT_OPTIONS = {
     "MemoryReservation": "--memory-reservation",
     "PidsLimit": "--pids-limit",
     "CpuShares": "--cpu-shares",
@@ -32,33 +32,35 @@ class PodmanSize(ContainerSize):
     """Reads and changes the size of a Podman container."""
 
     program = "podman"
-    options = (*ContainerSize.options, *OTHERS.values())
+    update_options = (*ContainerSize.update_options, *LIMIT_OPTIONS.values())
     _version: tuple[int, int] = (0, 0)
 
-    async def _unfit(self) -> str:
-        if self._version < KEEPS:  # it may have been upgraded
+    async def _check_engine(self) -> str:
+        if self._version < MIN_RESIZE_VERSION:  # it may have been upgraded
             text = await self._commands.read(["podman", "--version"])
-            found = re.search(r"(\d+)\.(\d+)", text)
-            if not found:
-                raise Unread(f"podman --version on {self._commands.where} printed no version: {text[:60]!r}")
-            self._version = int(found[1]), int(found[2])
-        if self._version >= KEEPS:
+            match = re.search(r"(\d+)\.(\d+)", text)
+            if not match:
+                raise ReadError(f"podman --version on {self._commands.host_label} printed no version: {text[:60]!r}")
+            self._version = int(match[1]), int(match[2])
+        if self._version >= MIN_RESIZE_VERSION:
             return ""
         return (
             f"podman {'.'.join(map(str, self._version))} loses a new size when the container restarts: upgrade to "
             "podman 5.1 or newer, or create the container again with other values for --memory and --cpus"
         )
 
-    def _kept(self, size: Size) -> list[str]:
-        if self._version >= KEEPS_OTHERS:
+    def _repeat_limits(self, size: Size) -> list[str]:
+        if self._version >= MIN_PARTIAL_UPDATE_VERSION:
             return []
         limits = self._limits
-        words = [word for name, option in OTHERS.items() if limits.get(name) for word in (option, str(limits[name]))]
+        args = [
+            arg for name, option in LIMIT_OPTIONS.items() if limits.get(name) for arg in (option, str(limits[name]))
+        ]
         if size.memory_bytes is None and limits.get("Memory"):
-            words += ["--memory", str(limits["Memory"]), "--memory-swap", str(self._swap_bytes(limits["Memory"]))]
+            args += ["--memory", str(limits["Memory"]), "--memory-swap", str(self._get_swap_bytes(limits["Memory"]))]
         if size.cpus is None and (limits.get("CpuQuota") or 0) > 0:
-            words += ["--cpus", f"{limits['CpuQuota'] / period_us(limits):g}"]
-        return words
+            args += ["--cpus", f"{limits['CpuQuota'] / get_period_us(limits):g}"]
+        return args
 
 
 PROVIDES = {"service": PodmanService, "size": PodmanSize}

@@ -5,10 +5,10 @@ import time
 from urllib.parse import urlsplit
 
 from console.api import Context, ProbeFailure, ProbeReply
-from plugins._shared.http.settings import Endpoint, Unfit
-from plugins.http import Requests, Where
+from plugins._shared.http.settings import Endpoint, RequestError
+from plugins.http import CheckClient, CheckSettings
 
-FIRST_SERVER_ERROR = 500
+MIN_SERVER_ERROR_STATUS = 500
 CERTIFICATE_HAS_EXPIRED = 10
 """OpenSSL's X509_V_ERR_CERT_HAS_EXPIRED."""
 
@@ -29,31 +29,31 @@ class URLProbe:
             self._host, self._port, self._query = url.hostname or "", url.port, url.query
         except ValueError:
             raise ValueError("url: expected a port from 1 to 65535") from None
-        where = Where(
+        check_settings = CheckSettings(
             scheme="https" if url.scheme == "https" else "http",
             path=url.path or "/",
             host=settings.host,
             ca_file=settings.ca_file,
             deadline_s=settings.deadline_s,
         )
-        self._requests = Requests(where)
+        self._client = CheckClient(check_settings)
 
     async def look(self) -> ProbeReply:
-        began_s = time.monotonic()
+        started_s = time.monotonic()
         try:
-            answer = await self._requests.answer(
+            response = await self._client.request(
                 "GET", self._host, self._port, accept="*/*", query=self._query, read=False
             )
-        except Unfit as problem:
+        except RequestError as problem:
             cause = problem.__context__
             expired = isinstance(cause, ssl.SSLCertVerificationError) and cause.verify_code == CERTIFICATE_HAS_EXPIRED
             return ProbeReply(failure=ProbeFailure.EXPIRED if expired else ProbeFailure.UNREACHED, reason=str(problem))
-        failed = answer.status >= FIRST_SERVER_ERROR
+        failed = response.status >= MIN_SERVER_ERROR_STATUS
         return ProbeReply(
             failure=ProbeFailure.ERROR if failed else None,
-            reason=answer.unexpected() if failed else "",
-            latency_ms=(time.monotonic() - began_s) * 1000,
-            certificate_expires_at=answer.certificate_expires_at,
+            reason=response.describe_status() if failed else "",
+            latency_ms=(time.monotonic() - started_s) * 1000,
+            certificate_expires_at=response.certificate_expires_at,
         )
 
 

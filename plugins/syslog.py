@@ -13,14 +13,14 @@ from urllib.parse import urlsplit
 import msgspec
 
 from console.api import Context, CopiedRecord, NotKept
-from plugins._shared.text import rfc3339
+from plugins._shared.text import format_rfc3339
 
-PORT = 514
-MESSAGE_BYTES = {"unix": 60_000, "udp": 1400, "tcp": 8000}
+DEFAULT_PORT = 514
+MAX_MESSAGE_BYTES = {"unix": 60_000, "udp": 1400, "tcp": 8000}
 """The longest message by transport: one packet for UDP, and less than the 8 KiB that rsyslog accepts for TCP."""
-LEAST_BYTES = 480
+MIN_MESSAGE_BYTES = 480
 """What every receiver accepts (RFC 5424, 6.1)."""
-ESSENTIAL = (
+ESSENTIAL_FIELDS = (
     "event.kind",
     "event.action",
     "target.name",
@@ -36,7 +36,7 @@ ESSENTIAL = (
     "plan.hash",
 )
 """The fields of a long record that are sent first: action, target, result and operator."""
-SHORTER = (200, 40)
+TRUNCATION_LENGTHS = (200, 40)
 """Length in characters to which a long essential text is cut."""
 
 
@@ -56,9 +56,9 @@ class Syslog:
         deadline_s: float = 3.0
 
         def __post_init__(self) -> None:
-            if self.most_bytes and self.most_bytes < LEAST_BYTES:
-                raise ValueError(f"most_bytes: expected at least {LEAST_BYTES}")
-            if _kind(self.address) not in MESSAGE_BYTES:
+            if self.most_bytes and self.most_bytes < MIN_MESSAGE_BYTES:
+                raise ValueError(f"most_bytes: expected at least {MIN_MESSAGE_BYTES}")
+            if _parse_transport(self.address) not in MAX_MESSAGE_BYTES:
                 raise ValueError(f"address {self.address!r}: expected unix:///path, udp://host:port or tcp://host:port")
             if self.facility not in SysLogHandler.facility_names:
                 names = ", ".join(sorted(SysLogHandler.facility_names))
@@ -71,96 +71,100 @@ class Syslog:
         try:
             await asyncio.to_thread(self._send, records)
         except (OSError, ValueError) as error:  # ValueError: an invalid host name or port
-            why = getattr(error, "strerror", None) or str(error) or type(error).__name__
-            raise NotKept(f"cannot send to {self._settings.address}: {why}") from None
+            reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
+            raise NotKept(f"cannot send to {self._settings.address}: {reason}") from None
 
     async def close(self) -> None:
         """Nothing to close."""
 
     def _send(self, records: Sequence[CopiedRecord]) -> None:
-        settings, kind = self._settings, _kind(self._settings.address)
-        most_bytes = settings.most_bytes or MESSAGE_BYTES[kind]
-        with _connected(settings.address, settings.deadline_s) as log:
+        settings, transport = self._settings, _parse_transport(self._settings.address)
+        max_bytes = settings.most_bytes or MAX_MESSAGE_BYTES[transport]
+        with _connect(settings.address, settings.deadline_s) as sock:
             for record in records:
-                sent = message(record, _header(record, kind, settings.facility), most_bytes)
-                if kind != "tcp":
-                    log.send(sent)
+                message = format_message(record, _format_header(record, transport, settings.facility), max_bytes)
+                if transport != "tcp":
+                    sock.send(message)
                 elif settings.framing == "octets":
-                    log.sendall(b"%d %s" % (len(sent), sent))
+                    sock.sendall(b"%d %s" % (len(message), message))
                 else:
-                    log.sendall(sent + b"\n")
+                    sock.sendall(message + b"\n")
 
 
-def message(record: CopiedRecord, header: str, most_bytes: int) -> bytes:
+def format_message(record: CopiedRecord, header: str, max_bytes: int) -> bytes:
     """One line with the record's place in the hash chain and its body, which is shortened if too long."""
-    head = _bytes(f"{header}journal {record.journal_id} seq {record.seq} hash {record.hash} {record.kind} ")
-    room = most_bytes - len(head)
-    body = _bytes(record.body)
-    return (head + (body if len(body) <= room else _shortened(body, room))).replace(b"\n", b" ")
+    head = _encode(f"{header}journal {record.journal_id} seq {record.seq} hash {record.hash} {record.kind} ")
+    free_bytes = max_bytes - len(head)
+    body = _encode(record.body)
+    return (head + (body if len(body) <= free_bytes else _shorten(body, free_bytes))).replace(b"\n", b" ")
 
 
-def _shortened(body: bytes, room: int) -> bytes:
+def _shorten(body: bytes, free_bytes: int) -> bytes:
     """A JSON object within the size limit: the essential fields, then the shortest others, and the full length."""
     kept: dict[str, object] = {"shortened": f"{len(body)} bytes; the journal has the whole record"}
     try:
         fields = dict(json.loads(body))
     except (ValueError, TypeError):  # not in the format of the journal
         fields = {}
-    others = sorted(fields.keys() - {*ESSENTIAL}, key=lambda name: len(_json(fields[name])))
-    for name in (*(name for name in ESSENTIAL if name in fields), *others):
+    others = sorted(fields.keys() - {*ESSENTIAL_FIELDS}, key=lambda name: len(_encode_json(fields[name])))
+    for name in (*(name for name in ESSENTIAL_FIELDS if name in fields), *others):
         value = fields[name]
-        cuts = [f"{value[:limit]}…" for limit in SHORTER] if isinstance(value, str) and name in ESSENTIAL else []
-        fitting = (one for one in (value, *cuts) if len(_json({**kept, name: one})) <= room)
-        if (found := next(fitting, None)) is not None:
-            kept[name] = found
-    text = _json(kept)
-    return text if len(text) <= room else b""
+        cuts = (
+            [f"{value[:limit]}…" for limit in TRUNCATION_LENGTHS]
+            if isinstance(value, str) and name in ESSENTIAL_FIELDS
+            else []
+        )
+        fitting = (variant for variant in (value, *cuts) if len(_encode_json({**kept, name: variant})) <= free_bytes)
+        if (best := next(fitting, None)) is not None:
+            kept[name] = best
+    text = _encode_json(kept)
+    return text if len(text) <= free_bytes else b""
 
 
-def _json(value: object) -> bytes:
-    return _bytes(json.dumps(value, ensure_ascii=False, separators=(",", ":")))
+def _encode_json(value: object) -> bytes:
+    return _encode(json.dumps(value, ensure_ascii=False, separators=(",", ":")))
 
 
-def _bytes(text: str) -> bytes:
+def _encode(text: str) -> bytes:
     return text.encode("utf-8", "replace")
 
 
-def _header(record: CopiedRecord, kind: str, facility: str) -> str:
+def _format_header(record: CopiedRecord, transport: str, facility: str) -> str:
     """As syslog(3) writes it for a local socket, and otherwise as RFC 5424 does."""
-    priority = _priority(facility)
-    if kind == "unix":
+    priority = _get_priority(facility)
+    if transport == "unix":
         return f"<{priority}>watchkeeper: "
     host = re.sub(r"[^!-~]", "?", socket.gethostname())[:255] or "-"
-    return f"<{priority}>1 {rfc3339(record.at)} {host} watchkeeper - - - "
+    return f"<{priority}>1 {format_rfc3339(record.at)} {host} watchkeeper - - - "
 
 
-def _connected(address: str, deadline_s: float) -> socket.socket:
-    kind, place = _kind(address), urlsplit(address)
-    if kind == "tcp":
-        return socket.create_connection((place.hostname or "", place.port or PORT), timeout=deadline_s)
-    where: Any = place.path
+def _connect(address: str, deadline_s: float) -> socket.socket:
+    transport, url = _parse_transport(address), urlsplit(address)
+    if transport == "tcp":
+        return socket.create_connection((url.hostname or "", url.port or DEFAULT_PORT), timeout=deadline_s)
+    target: Any = url.path
     family = socket.AF_UNIX
-    if kind == "udp":
-        family, _, _, _, where = socket.getaddrinfo(place.hostname, place.port or PORT, type=socket.SOCK_DGRAM)[0]
-    log = socket.socket(family, socket.SOCK_DGRAM)
+    if transport == "udp":
+        family, _, _, _, target = socket.getaddrinfo(url.hostname, url.port or DEFAULT_PORT, type=socket.SOCK_DGRAM)[0]
+    sock = socket.socket(family, socket.SOCK_DGRAM)
     try:
-        log.settimeout(deadline_s)
-        log.connect(where)
+        sock.settimeout(deadline_s)
+        sock.connect(target)
     except OSError:
-        log.close()
+        sock.close()
         raise
-    return log
+    return sock
 
 
-def _priority(facility: str) -> int:
+def _get_priority(facility: str) -> int:
     return SysLogHandler.facility_names[facility] << 3 | SysLogHandler.LOG_INFO
 
 
-def _kind(address: str) -> str:
+def _parse_transport(address: str) -> str:
     """The transport of an address; empty if it has no host or path."""
-    place = urlsplit(address)
-    there = place.path.startswith("/") and Path(place.path).name if place.scheme == "unix" else place.hostname
-    return place.scheme if there else ""
+    url = urlsplit(address)
+    target = url.path.startswith("/") and Path(url.path).name if url.scheme == "unix" else url.hostname
+    return url.scheme if target else ""
 
 
 PROVIDES = {"journal": Syslog}

@@ -7,7 +7,7 @@ from contextlib import suppress
 import msgspec
 
 from console.api import Context, Health, HealthView, describe_timeout, open_connection
-from plugins.http import Unfit, transport_problem, unfit_view
+from plugins.http import RequestError, make_failure_view, to_request_error
 
 
 class TCP:
@@ -29,17 +29,17 @@ class TCP:
         self._settings = settings
 
     async def look(self, server: str, address: str, port: int | None) -> HealthView:
-        began_s = time.monotonic()
+        started_s = time.monotonic()
         try:
             async with asyncio.timeout(self._settings.deadline_s):
                 _, writer = await open_connection(address, port or self._settings.port)
         except TimeoutError:
-            return unfit_view(server, Unfit(describe_timeout(self._settings.deadline_s), Health.UNKNOWN))
+            return make_failure_view(server, RequestError(describe_timeout(self._settings.deadline_s), Health.UNKNOWN))
         except OSError as error:
-            return unfit_view(server, transport_problem(error, address))
+            return make_failure_view(server, to_request_error(error, address))
         except ValueError:  # of the resolver, for an address that is no host name
-            return unfit_view(server, Unfit(f"invalid address {address}", Health.UNKNOWN))
-        latency_ms = (time.monotonic() - began_s) * 1000
+            return make_failure_view(server, RequestError(f"invalid address {address}", Health.UNKNOWN))
+        latency_ms = (time.monotonic() - started_s) * 1000
         writer.close()
         with suppress(OSError):
             await writer.wait_closed()

@@ -8,13 +8,13 @@ import msgspec
 
 from console.api import Context, CopiedRecord, Forked, NotKept, Secret, clean
 from plugins._shared.http.client import Client
-from plugins._shared.http.settings import Endpoint, Unfit
-from plugins._shared.text import rfc3339
+from plugins._shared.http.settings import Endpoint, RequestError
+from plugins._shared.text import format_rfc3339
 
 CONTENT_TYPE = "application/cloudevents+json"
-CONFLICT = 409
+HTTP_CONFLICT = 409
 """The HTTP status of a receiver that has a different event with the same ID."""
-PATH_CHARACTERS = "/!$&'()*+,;=:@"
+PATH_SAFE_CHARACTERS = "/!$&'()*+,;=:@"
 """Characters allowed in a URI path besides letters, digits and `_.-~` (RFC 3986, 3.3); others are percent-encoded."""
 
 
@@ -37,28 +37,28 @@ class Webhook:
     async def keep(self, records: Sequence[CopiedRecord]) -> None:
         for record in records:
             try:
-                answer = await self._client.answer(
-                    "POST", self._url, read=False, content=msgspec.json.encode(event(record))
+                response = await self._client.request(
+                    "POST", self._url, read_body=False, content=msgspec.json.encode(to_cloud_event(record))
                 )
-            except Unfit as problem:
+            except RequestError as problem:
                 raise NotKept(f"{self._host}: {clean(str(problem))}") from None
-            if answer.status == CONFLICT:
+            if response.status == HTTP_CONFLICT:
                 raise Forked(f"{self._host} already has a different event with id {record.id}")
-            if not 200 <= answer.status < 300:
-                raise NotKept(f"{self._host} returned HTTP {answer.status}")
+            if not 200 <= response.status < 300:
+                raise NotKept(f"{self._host} returned HTTP {response.status}")
 
     async def close(self) -> None:
         await self._client.close()
 
 
-def event(record: CopiedRecord) -> dict[str, Any]:
+def to_cloud_event(record: CopiedRecord) -> dict[str, Any]:
     """A record as a CloudEvent; the extensions `journalhash` and `journalprev` allow a check of the hash chain."""
     return {
         "specversion": "1.0",
         "id": record.id,
-        "source": f"/watchkeeper/{quote(record.cluster, safe=PATH_CHARACTERS, errors='replace')}",
+        "source": f"/watchkeeper/{quote(record.cluster, safe=PATH_SAFE_CHARACTERS, errors='replace')}",
         "type": f"watchkeeper.journal.{record.kind}",
-        "time": rfc3339(record.at),
+        "time": format_rfc3339(record.at),
         **({"subject": subject} if (subject := clean(record.target).strip()) else {}),
         "datacontenttype": "application/json",
         "journalseq": record.seq,

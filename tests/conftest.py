@@ -86,8 +86,8 @@ def hide_machine_load(request: pytest.FixtureRequest) -> Iterator[None]:
     """A simulated node is silent because its test says so, never because this machine is busy."""
     with pytest.MonkeyPatch.context() as patch:
         if not (request.node.get_closest_marker("live") or request.node.get_closest_marker("hosts")):
-            patch.setattr("console.ports.watch.starvation.MOST_S", float("inf"))
-            patch.setattr("console.ports.watch.starvation.STARVED_SHARE", float("inf"))
+            patch.setattr("console.ports.watch.starvation.MAX_CPU_WAIT_S", float("inf"))
+            patch.setattr("console.ports.watch.starvation.STARVED_WAIT_SHARE", float("inf"))
         yield
 
 
@@ -104,7 +104,7 @@ def hide_lab_programs(request: pytest.FixtureRequest) -> Iterator[None]:
 @pytest.fixture(autouse=True)
 def forget_secrets() -> None:
     """The password of an earlier test may be an ordinary word in the messages of this one."""
-    secrets._VALUES.clear()
+    secrets._SECRET_VALUES.clear()
 
 
 @pytest.fixture(autouse=True)
@@ -148,7 +148,7 @@ class RunningLab:
     def heal_all(self) -> None:
         for node in self.status.nodes:
             self.heal(node.name)
-        labs.await_green(self.name, self.state_dir)
+        labs.wait_until_healthy(self.name, self.state_dir)
 
 
 @pytest.fixture(scope="session")
@@ -162,7 +162,7 @@ def short_dir(pytestconfig: pytest.Config) -> Path:
 @pytest.fixture(scope="session")
 def lab(short_dir: Path, pytestconfig: pytest.Config) -> RunningLab:
     state_dir = short_dir / "shared"
-    status = labs.up("lab", state_dir, say=lambda text: None)
+    status = labs.up("lab", state_dir, report=lambda text: None)
     pytestconfig.add_cleanup(lambda: labs.down("lab", state_dir))
     return RunningLab("lab", state_dir, status)
 

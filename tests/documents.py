@@ -13,7 +13,7 @@ from console.change.planning.registry import ACTIONS
 from console.change.runbook import schema
 from console.cluster.diagnoses.finding import DECLARATIONS
 from console.ports.protocols.declaration import CAPABILITIES
-from console.tui.key_table import as_declared
+from console.tui.key_table import format_default_keys
 from tests.api_reference import describe_api
 from tests.faults.catalogue import tabulate_marks
 
@@ -39,7 +39,9 @@ def list_actions() -> str:
     for action in ACTIONS:
         target = {"app": "SERVER", "replica_set": "MEMBER"}.get(action.tier, action.tier.upper())
         needs = ", ".join(CAPABILITIES[protocol].name for protocol in action.capabilities)
-        rows.append(f"| `{action.name} {target if action.needs_target else f'[{target}]'}` | {action.does} | {needs} |")
+        rows.append(
+            f"| `{action.name} {target if action.needs_target else f'[{target}]'}` | {action.description} | {needs} |"
+        )
     return "\n".join(rows)
 
 
@@ -47,8 +49,10 @@ def list_options(action: Action) -> str:
     """One row for each parameter."""
     rows = [f"| option of `{action.name}` | default | values | meaning |", "|---|---|---|---|"]
     for option in action.parameters:
-        default = "none" if option.default == "" else f"`{option.written(option.default)}`"
-        limits = " to ".join(option.written(limit) for limit in (option.least, option.most) if limit is not None)
+        default = "none" if option.default == "" else f"`{option.format_value(option.default)}`"
+        limits = " to ".join(
+            option.format_value(limit) for limit in (option.minimum, option.maximum) if limit is not None
+        )
         values = ", ".join(f"`{choice}`" for choice in option.choices) or limits
         scope = {"app": " (application servers only)", "replica_set": " (members only)"}.get(option.tier or "", "")
         rows.append(f"| `--{option.name}` | {default} | {values} | {option.help}{scope} |")
@@ -58,7 +62,7 @@ def list_options(action: Action) -> str:
 GENERATED: dict[str, Callable[[], str]] = {
     "api": describe_api,
     "faults": tabulate_marks,
-    "keys": as_declared,
+    "keys": format_default_keys,
     "findings": list_findings,
 }
 """By the name in the comments around a part."""
@@ -86,4 +90,4 @@ def written(name: str) -> str:
 if __name__ == "__main__":
     for part, page in PAGES.items():
         page.write_text(written(part), "utf-8")
-    (ROOT / "console/runbooks" / schema.FILE).write_bytes(schema.encoded())
+    (ROOT / "console/runbooks" / schema.SCHEMA_FILE).write_bytes(schema.encode_schema())

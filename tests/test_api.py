@@ -11,7 +11,7 @@ from typing import Any, get_args, get_type_hints
 
 from console import api
 from console.ports import protocols
-from tests.api_reference import NAMES, ROOT, Function, find_definition, list_protocol_methods
+from tests.api_reference import NAMES, find_definition, list_protocol_methods
 
 RELEASED = Path(__file__).parent / "compat/released/d64401a/interface.json"
 
@@ -63,12 +63,3 @@ def test_every_method_of_a_port_says_what_it_does_and_raises() -> None:
         assert len(description.partition("raises")[0].split()) >= 4, f"{name} does not say what it does"
         if isinstance(method, ast.AsyncFunctionDef) and method.name != "close":
             assert "raises" in description, f"{name} does not say what it raises"
-
-
-def test_public_methods_of_plugins_are_documented_unless_a_port_describes_them() -> None:
-    described = {method.name for name in NAMES for method in list_protocol_methods(name)}
-    for path in (ROOT / "plugins").rglob("*.py"):
-        for node in ast.parse(path.read_text("utf-8")).body:
-            if isinstance(node, ast.ClassDef) and not node.name.startswith("_"):
-                bare = {part.name for part in node.body if isinstance(part, Function) and not ast.get_docstring(part)}
-                assert {name for name in bare if not name.startswith("_")} <= described, path

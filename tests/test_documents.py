@@ -17,15 +17,15 @@ from jsonschema import Draft202012Validator
 from console.change.planning.registry import ACTIONS
 from console.change.runbook import Runbook
 from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS
-from console.change.runbook.schema import schema
+from console.change.runbook.schema import make_schema
 from console.change.runbook.selectors import SELECTORS
 from console.cli.root import root
 from console.ports.config.clusterfile import ClusterFile, ClusterTable, NodeTable, SafetyTable, WatchTable
-from console.ports.plugins import PORTS, PluginError, Plugins, bundled
+from console.ports.plugins import PORT_NAMES, PluginError, PluginLoader, find_bundled_dir
 from tests.documents import DOCS, GENERATED, PAGES, ROOT, written
 
 DOCUMENTS = [*ROOT.glob("*.md"), *DOCS.glob("*.md")]
-PLUGINS = Plugins((bundled("plugins"),))
+PLUGINS = PluginLoader((find_bundled_dir("plugins"),))
 IN_MEMORY = "memory"
 """The plugin for tests."""
 PLACEHOLDER = re.compile("COMMAND|ACTION")
@@ -110,7 +110,7 @@ def test_every_runbook_condition_and_selector_is_listed() -> None:
 def test_the_runbook_example_is_valid() -> None:
     [text] = re.findall(r"```toml\n(#:schema .*?)```", page("runbooks"), re.DOTALL)
     Runbook.decode("example", text, Path("example.toml"))
-    assert Draft202012Validator(schema()).is_valid(tomllib.loads(text))
+    assert Draft202012Validator(make_schema()).is_valid(tomllib.loads(text))
 
 
 def test_the_cluster_file_example_is_valid() -> None:
@@ -121,8 +121,8 @@ def test_the_cluster_file_example_is_valid() -> None:
 
 def settings() -> Iterator[tuple[str, str, type[Any]]]:
     """(heading, plugin, its settings) of every bundled plugin."""
-    for port in PORTS:
-        for name in PLUGINS.names():
+    for port in PORT_NAMES:
+        for name in PLUGINS.list_names():
             try:
                 provided = PLUGINS.load(name, port)
             except PluginError:

@@ -12,10 +12,10 @@ import pytest
 from click.testing import CliRunner
 
 from console.cli.root import root
-from console.cluster.snapshot import Finding, Severity, Snapshot, Tolerates
-from console.fleet import Fleet, Look, in_order
+from console.cluster.snapshot import FaultTolerance, Finding, Severity, Snapshot
+from console.fleet import ClusterStatus, Fleet, sort_worst_first
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from plugins.memory import cluster_file
 from tests.cluster.pictures import calm
@@ -23,22 +23,22 @@ from tests.cluster.pictures import calm
 NOWHERE = Path("/nowhere.toml")
 
 
-def look(name: str, severity: Severity | None = None, members: int = 1) -> Look:
-    findings = (Finding(code="x", severity=severity, subject=name, says="a finding"),) if severity else ()
-    snapshot: Snapshot = replace(calm(), findings=findings, tolerates=Tolerates(app_servers=2, members=members))
-    return Look(name=name, path=NOWHERE, snapshot=snapshot)
+def look(name: str, severity: Severity | None = None, members: int = 1) -> ClusterStatus:
+    findings = (Finding(code="x", severity=severity, subject=name, message="a finding"),) if severity else ()
+    snapshot: Snapshot = replace(calm(), findings=findings, tolerance=FaultTolerance(app_servers=2, members=members))
+    return ClusterStatus(name=name, path=NOWHERE, snapshot=snapshot)
 
 
 def test_the_worst_comes_first_and_what_is_not_known_yet_last() -> None:
     looks = [
         look("calm"),
-        Look(name="loading", path=NOWHERE),
+        ClusterStatus(name="loading", path=NOWHERE),
         look("thin", members=0),
         look("warned", Severity.WARNING),
         look("critical", Severity.CRITICAL),
-        Look(name="broken", path=NOWHERE, problem="$.name: missing"),
+        ClusterStatus(name="broken", path=NOWHERE, problem="$.name: missing"),
     ]
-    assert [one.name for one in in_order(looks)] == ["broken", "critical", "warned", "thin", "calm", "loading"]
+    assert [one.name for one in sort_worst_first(looks)] == ["broken", "critical", "warned", "thin", "calm", "loading"]
 
 
 def fleet(folder: Path, **files: str) -> Fleet:
@@ -46,12 +46,12 @@ def fleet(folder: Path, **files: str) -> Fleet:
     for name, text in files.items():
         paths[name] = folder / f"{name}.toml"
         paths[name].write_text(text)
-    plugins = Plugins((bundled("plugins"),))
+    plugins = PluginLoader((find_bundled_dir("plugins"),))
     return Fleet(paths, lambda path: ClusterFile.read(path, plugins), folder)
 
 
 async def test_each_cluster_is_looked_at_and_a_broken_file_is_a_row_of_its_own(tmp_path: Path) -> None:
-    looks = await fleet(tmp_path, one=cluster_file("fleet1"), two=cluster_file("fleet2"), bad="namr = 'x'").once()
+    looks = await fleet(tmp_path, one=cluster_file("fleet1"), two=cluster_file("fleet2"), bad="namr = 'x'").read_all()
     assert looks[0].name == "bad"
     assert "did you mean 'name'?" in looks[0].problem
     assert all(one.snapshot is not None and one.snapshot.replica_set.primary for one in looks[1:])
@@ -74,10 +74,10 @@ async def test_a_cluster_that_hangs_says_so_and_holds_up_no_other(
         return never() if file.table.name == "fleet4" else opened(file, *given, **more)
 
     monkeypatch.setattr(Session, "open", staticmethod(opening))
-    looks = {one.name: one for one in await there.once()}
+    looks = {one.name: one for one in await there.read_all()}
     assert looks["one"].snapshot is not None
     assert "not read within 20 s" in looks["slow"].problem
-    assert looks["slow"].rank[0] == 0
+    assert looks["slow"].sort_key[0] == 0
 
 
 async def test_following_tells_at_once_what_there_is_and_then_each_look(tmp_path: Path) -> None:

@@ -5,17 +5,17 @@ import os
 import resource
 import sys
 
-from console.cli.common.codes import code_of
+from console.cli.common.exit_codes import run_for_exit_code
 
-STARTING = 200_000
+GC_THRESHOLD = 200_000
 """New objects before the garbage collector runs: with the default, 700, it takes a tenth of the time of a command."""
 
 
 def main() -> None:
     """Run the command line and exit with a documented exit code, without a traceback."""
     _protect_memory()
-    gc.set_threshold(STARTING)
-    sys.exit(code_of(_run))
+    gc.set_threshold(GC_THRESHOLD)
+    sys.exit(run_for_exit_code(_run))
 
 
 def _run() -> int | None:

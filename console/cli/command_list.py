@@ -1,6 +1,6 @@
 """The commands. Their modules are loaded when they are used."""
 
-VERBS = {
+COMMAND_MODULES = {
     "status": "status",
     "check": "status",
     "advise": "advise",

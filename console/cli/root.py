@@ -8,46 +8,44 @@ from typing import TYPE_CHECKING, Any
 import click
 
 import console
-from console.cli.command_list import VERBS
-from console.cli.common.settings import Mistake, Settings, drawable, settings, shared
-from console.cluster.text import meant
+from console.cli.command_list import COMMAND_MODULES
+from console.cli.common.settings import Settings, UsageError, can_show_tui, get_settings, with_common_options
+from console.cluster.text import suggest_name
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 
 if TYPE_CHECKING:
     from console.fleet import Fleet
 
 
-class Verbs(click.Group):
+class LazyGroup(click.Group):
     """Loads the module of a command only when it is used, so that the console opens faster."""
 
     def list_commands(self, context: click.Context) -> list[str]:
-        """All command names, sorted."""
-        return sorted(VERBS)
+        return sorted(COMMAND_MODULES)
 
     def get_command(self, context: click.Context, name: str) -> click.Command | None:
-        """The command of that name, or None."""
-        if name not in VERBS:
+        if name not in COMMAND_MODULES:
             return None
-        verb: click.Command = getattr(import_module(f"console.cli.commands.{VERBS[name]}"), name)
-        return verb
+        command: click.Command = getattr(import_module(f"console.cli.commands.{COMMAND_MODULES[name]}"), name)
+        return command
 
     def resolve_command(self, context: click.Context, args: list[str]) -> Any:
-        """The command. Raises Mistake with the nearest one; actions are commands of `run`."""
+        """The command. Raises UsageError with the nearest one; actions are commands of `run`."""
         name = args[0] if args else ""
-        if not name or name.startswith("-") or name in VERBS:
+        if not name or name.startswith("-") or name in COMMAND_MODULES:
             return super().resolve_command(context, args)
         from console.change.planning.registry import ACTIONS  # here, because other commands start faster without it
 
         actions = [action.name for action in ACTIONS]
         if name in actions:
-            raise Mistake(
+            raise UsageError(
                 f"No such command '{name}'. To run this action: `{shlex.join(['watchkeeper', 'run', *args])}`"
             )
-        hint = meant(name, [*VERBS, *actions])
-        raise Mistake(f"No such command '{name}'; {hint}`watchkeeper --help` lists all commands")
+        hint = suggest_name(name, [*COMMAND_MODULES, *actions])
+        raise UsageError(f"No such command '{name}'; {hint}`watchkeeper --help` lists all commands")
 
 
-@click.group(cls=Verbs, invoke_without_command=True, context_settings={"help_option_names": ["-h", "--help"]})
+@click.group(cls=LazyGroup, invoke_without_command=True, context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(console.__version__, prog_name="watchkeeper")
 @click.option("--read-only", is_flag=True, help="Do not allow changes.")
 @click.option("--theme", metavar="NAME", help="Color theme of the console.")
@@ -62,7 +60,7 @@ class Verbs(click.Group):
     help="Line-based prompt instead of the full-screen UI; also reads commands from stdin.",
 )
 @click.option("--keep-going", is_flag=True, help="With --plain: continue a script after a command that fails.")
-@shared
+@with_common_options
 @click.pass_context
 def root(
     context: click.Context,
@@ -80,14 +78,14 @@ def root(
     context.ensure_object(Settings).read_only |= read_only
     if context.invoked_subcommand is not None:
         return
-    drawn = not in_words and drawable()
-    several = drawn and settings().several
-    file = _readable(several) if several else settings().file()
+    full_screen = not in_words and can_show_tui()
+    candidates = full_screen and get_settings().ambiguous_clusters
+    file = _read_first_valid(candidates) if candidates else get_settings().read_cluster_file()
     if in_words:
-        from console.cli.commands.plain import plain
+        from console.cli.commands.plain import run_plain_mode
 
-        context.exit(plain(file, settings(), context.command, keep_going=keep_going))
-    if not drawn:
+        context.exit(run_plain_mode(file, get_settings(), context.command, keep_going=keep_going))
+    if not full_screen:
         from console.cli.commands.status import print_status
 
         print_status(file)
@@ -97,31 +95,31 @@ def root(
     context.exit(
         run_console(
             file,
-            settings().state_dir,
+            get_settings().state_dir,
             read_only=read_only,
             theme=theme,
             mouse=not no_mouse,
-            in_ascii=in_ascii,
-            config_dir=settings().config_dir,
-            fleet=known_fleet,
-            opens="fleet" if several else "dashboard",
+            ascii_only=in_ascii,
+            config_dir=get_settings().config_dir,
+            load_fleet=load_fleet_lazily,
+            first_view="fleet" if candidates else "dashboard",
         )
     )
 
 
-def _readable(paths: list[Path]) -> ClusterFile:
+def _read_first_valid(paths: list[Path]) -> ClusterFile:
     """The first valid cluster file; the fleet screen opens on top of it. Raises ClusterFileError."""
     for number, path in enumerate(paths, 1):
         try:
-            return ClusterFile.read(path, settings().plugins)
+            return ClusterFile.read(path, get_settings().plugins)
         except ClusterFileError:
             if number == len(paths):
                 raise
-    raise Mistake("No cluster file found; `watchkeeper init` writes one")
+    raise UsageError("No cluster file found; `watchkeeper init` writes one")
 
 
-def known_fleet() -> "Fleet":
+def load_fleet_lazily() -> "Fleet":
     """Every cluster in the configuration directory, and the lab while it runs."""
-    from console.cli.commands.fleet import known
+    from console.cli.commands.fleet import load_fleet
 
-    return known()
+    return load_fleet()

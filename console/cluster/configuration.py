@@ -1,7 +1,4 @@
-"""The replica set's configuration as one line a member, and how two configurations differ.
-
-The options of a member that is still to be added are unknown, and are not compared.
-"""
+"""The replica set's configuration, and how two differ. The unknown options of a member to be added are ignored."""
 
 from collections.abc import Sequence
 
@@ -10,16 +7,16 @@ from msgspec.structs import replace
 from console.cluster.snapshot import Member, ReplicaSet
 from console.cluster.views import MemberConfig
 
-Lines = tuple[MemberConfig, ...]
+MemberConfigs = tuple[MemberConfig, ...]
 
 
-def configuration(replica_set: ReplicaSet) -> Lines:
-    """The line of every configured member, in the configuration's order."""
-    return tuple(line(member) for member in replica_set.members if member.configured)
+def list_member_configs(replica_set: ReplicaSet) -> MemberConfigs:
+    """In the order of the replica set's configuration."""
+    return tuple(to_member_config(member) for member in replica_set.members if member.configured)
 
 
-def line(member: Member) -> MemberConfig:
-    """A member's line as an operator wrote it, without the server's own mark `newlyAdded`."""
+def to_member_config(member: Member) -> MemberConfig:
+    """A member as an operator configured it, without the server's own mark `newlyAdded`."""
     return MemberConfig(
         address=member.address,
         votes=member.votes,
@@ -32,61 +29,62 @@ def line(member: Member) -> MemberConfig:
 
 
 def difference(expected: Sequence[MemberConfig], found: Sequence[MemberConfig]) -> str:
-    """How the found lines differ from the expected ones; empty if they do not. Order does not count."""
-    wanted, there = _by_address(expected), _by_address(found)
-    words = []
-    for address in dict.fromkeys((*wanted, *there)):
+    """How the found members differ from the expected ones; empty if they do not. The order is ignored."""
+    wanted, actual = _index_by_address(expected), _index_by_address(found)
+    differences = []
+    for address in dict.fromkeys((*wanted, *actual)):
         if address not in wanted:
-            words.append(f"{address} is not expected")
-        elif address not in there:
-            words.append(f"{address} is missing")
-        elif values := _differing(wanted[address], there[address]):
-            words.append(f"{address} has {values}")
-    return "; ".join(words)
+            differences.append(f"{address} is not expected")
+        elif address not in actual:
+            differences.append(f"{address} is missing")
+        elif mismatch := _describe_mismatch(wanted[address], actual[address]):
+            differences.append(f"{address} has {mismatch}")
+    return "; ".join(differences)
 
 
-def moved(before: Sequence[MemberConfig], after: Sequence[MemberConfig]) -> tuple[str, ...]:
-    """The addresses whose lines differ."""
-    old, new = _by_address(before), _by_address(after)
-    return tuple(a for a in dict.fromkeys((*old, *new)) if not _alike(old.get(a), new.get(a)))
+def list_changed_addresses(before: Sequence[MemberConfig], after: Sequence[MemberConfig]) -> tuple[str, ...]:
+    old, new = _index_by_address(before), _index_by_address(after)
+    return tuple(a for a in dict.fromkeys((*old, *new)) if not _is_equal(old.get(a), new.get(a)))
 
 
-def mended(before: Sequence[MemberConfig], after: Sequence[MemberConfig], found: Sequence[MemberConfig]) -> Lines:
-    """The found lines, with those that still equal `before` set to `after`; other operators' changes stay."""
-    old, new, there = _by_address(before), _by_address(after), _by_address(found)
-    for address in moved(before, after):
-        if _alike(old.get(address), there.get(address)):
-            there.pop(address, None)
-            there |= {address: new[address]} if address in new else {}
-    order = [*new, *(address for address in there if address not in new)]
-    return tuple(there[address] for address in order if address in there)
+def rebase_config(
+    before: Sequence[MemberConfig], after: Sequence[MemberConfig], found: Sequence[MemberConfig]
+) -> MemberConfigs:
+    """Apply the change from `before` to `after` to `found`, except to members that another operator has changed."""
+    old, new, actual = _index_by_address(before), _index_by_address(after), _index_by_address(found)
+    for address in list_changed_addresses(before, after):
+        if _is_equal(old.get(address), actual.get(address)):
+            actual.pop(address, None)
+            actual |= {address: new[address]} if address in new else {}
+    order = [*new, *(address for address in actual if address not in new)]
+    return tuple(actual[address] for address in order if address in actual)
 
 
-def _alike(one: MemberConfig | None, other: MemberConfig | None) -> bool:
-    if one is None or other is None:
-        return one is other
-    return not _differing(one, other)
+def _is_equal(first: MemberConfig | None, second: MemberConfig | None) -> bool:
+    if first is None or second is None:
+        return first is second
+    return not _describe_mismatch(first, second)
 
 
-def _by_address(lines: Sequence[MemberConfig]) -> dict[str, MemberConfig]:
-    return {line.address: replace(line, newly_added=False) for line in lines}
+def _index_by_address(members: Sequence[MemberConfig]) -> dict[str, MemberConfig]:
+    return {member.address: replace(member, newly_added=False) for member in members}
 
 
-def _differing(wanted: MemberConfig, found: MemberConfig) -> str:
-    should, is_now = _values(wanted), _values(found)
+def _describe_mismatch(wanted: MemberConfig, found: MemberConfig) -> str:
+    expected, actual = _format_values(wanted), _format_values(found)
     if not wanted.options or not found.options:
-        del should["options"]
+        del expected["options"]
     return ", ".join(
-        f"{name} {is_now[name]} instead of {value}" for name, value in should.items() if is_now[name] != value
+        f"{name} {actual[name]} instead of {value}" for name, value in expected.items() if actual[name] != value
     )
 
 
-def _values(line: MemberConfig) -> dict[str, str]:
+def _format_values(member: MemberConfig) -> dict[str, str]:
     return {
-        "votes": str(line.votes),
-        "priority": f"{line.priority:g}",
-        "hidden": str(line.hidden).lower(),
-        "arbiter": str(line.arbiter).lower(),
-        "delay": f"{line.delay_s} s",
-        "options": " ".join(line.options),
+        "votes": str(member.votes),
+        "priority": f"{member.priority:g}",
+        "hidden": str(member.hidden).lower(),
+        "arbiter": str(member.arbiter).lower(),
+        "delay": f"{member.delay_s} s",
+        "options": " ".join(member.options),
     }

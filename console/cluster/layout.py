@@ -11,7 +11,7 @@ class NodeLine(Immutable, kw_only=True):
     domain: str = ""
     roles: tuple[str, ...] = ()
     port: int | None = None
-    """Of its service, where several nodes share one address."""
+    """The port of its service, if several nodes share one address."""
     own_check_port: bool = False
     """Its health check has a port in the settings of the check."""
     shell: bool = True

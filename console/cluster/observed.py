@@ -4,9 +4,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Any, Generic, TypeVar
 
-from console.cluster.base.freshness import NOT_LOOKED_AT
+from console.cluster.base.freshness import NOT_READ_YET
 from console.cluster.base.immutable import Immutable
-from console.cluster.identity import Nodes, split
+from console.cluster.identity import NodeIndex, split
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.snapshot import Health, Probe
 from console.cluster.views import (
@@ -21,16 +21,25 @@ from console.cluster.views import (
     View,
 )
 
-__all__ = ["Known", "Latest", "Observed", "known", "node_at", "source", "split", "unanswered"]
+__all__ = [
+    "AgedHealth",
+    "LatestObservations",
+    "Observed",
+    "get_source_key",
+    "is_unanswered",
+    "judge_health",
+    "node_at",
+    "split",
+]
 
-V = TypeVar("V", bound=View, covariant=True)
-Kind = TypeVar("Kind", bound=View)
+ViewT_co = TypeVar("ViewT_co", bound=View, covariant=True)
+ViewT = TypeVar("ViewT", bound=View)
 
-INTERVALS = 2.5
+STALE_AFTER_INTERVALS = 2.5
 """An observation counts for this many intervals of its source: one read may be late."""
 
 
-_NAMED_BY: dict[type[View], str] = {
+_SOURCE_NAME_FIELDS: dict[type[View], str] = {
     HealthView: "server",
     BalancerView: "balancer",
     MemberView: "address",
@@ -43,56 +52,54 @@ _NAMED_BY: dict[type[View], str] = {
 """The field with the name of the source; there is only one source of the other views."""
 
 
-class Observed(Immutable, Generic[V]):
+class Observed(Immutable, Generic[ViewT_co]):
     """A view, and the second of the monotonic clock at which it was seen."""
 
-    view: V
+    view: ViewT_co
     at_s: float
-    every_s: float = 0.0
+    interval_s: float = 0.0
     """The longest interval at which its source is read."""
 
     def age_s(self, now_s: float) -> float:
-        """Seconds since then; never negative."""
         return max(0.0, now_s - self.at_s)
 
-    def stale(self, now_s: float, after_s: float) -> bool:
+    def is_stale(self, now_s: float, after_s: float) -> bool:
         """Whether it is too old to count: older than `after_s` and than the intervals of its source allow."""
-        return self.age_s(now_s) > max(after_s, INTERVALS * self.every_s)
+        return self.age_s(now_s) > max(after_s, STALE_AFTER_INTERVALS * self.interval_s)
 
 
-class Latest:
+class LatestObservations:
     """The latest observation of each source, by the kind of its view."""
 
     def __init__(self, observed: Iterable[Observed[View]] = ()) -> None:
-        self._kinds: defaultdict[type, dict[str, Observed[Any]]] = defaultdict(dict)
-        for one in observed:
-            self.put(source(one.view), one)
+        self._by_kind: defaultdict[type, dict[str, Observed[Any]]] = defaultdict(dict)
+        for observation in observed:
+            self.put(get_source_key(observation.view), observation)
 
-    def put(self, place: tuple[type[View], str], observed: Observed[View]) -> None:
-        """Replace the observation of a source."""
-        kind, name = place
-        self._kinds[kind][name] = observed
+    def put(self, key: tuple[type[View], str], observed: Observed[View]) -> None:
+        kind, name = key
+        self._by_kind[kind][name] = observed
 
-    def of(self, kind: type[Kind]) -> Mapping[str, Observed[Kind]]:
-        """By the name of the source."""
-        return self._kinds[kind]
+    def get_all(self, kind: type[ViewT]) -> Mapping[str, Observed[ViewT]]:
+        """The observations of one kind, by the name of their source."""
+        return self._by_kind[kind]
 
 
-class Known(Immutable, kw_only=True):
-    """The health of an observed thing, with its age taken into account."""
+class AgedHealth(Immutable, kw_only=True):
+    """An observed health, which is UNKNOWN if the observation is stale."""
 
     health: Health
     reason: str
     age_s: float | None
 
 
-def source(view: View) -> tuple[type[View], str]:
+def get_source_key(view: View) -> tuple[type[View], str]:
     """The source of a view: its kind, and the name of the node, load balancer or address."""
     kind = type(view)
-    return kind, getattr(view, _NAMED_BY[kind]) if kind in _NAMED_BY else ""
+    return kind, getattr(view, _SOURCE_NAME_FIELDS[kind]) if kind in _SOURCE_NAME_FIELDS else ""
 
 
-def unanswered(view: View) -> bool:
+def is_unanswered(view: View) -> bool:
     """The read gave no result, neither good nor bad."""
     match view:
         case MemberView():
@@ -105,16 +112,18 @@ def unanswered(view: View) -> bool:
             return False
 
 
-def known(observed: Observed[View] | None, health: Health, reason: str, now_s: float, stale_after_s: float) -> Known:
+def judge_health(
+    observed: Observed[View] | None, health: Health, reason: str, now_s: float, stale_after_s: float
+) -> AgedHealth:
     """The health that was seen while it is fresh; UNKNOWN with the reason when it is old or was never seen."""
     if observed is None:
-        return Known(health=Health.UNKNOWN, reason=NOT_LOOKED_AT, age_s=None)
+        return AgedHealth(health=Health.UNKNOWN, reason=NOT_READ_YET, age_s=None)
     age_s = observed.age_s(now_s)
-    if observed.stale(now_s, stale_after_s):
-        return Known(health=Health.UNKNOWN, reason=f"last seen {age_s:.0f} s ago", age_s=age_s)
-    return Known(health=health, reason=reason, age_s=age_s)
+    if observed.is_stale(now_s, stale_after_s):
+        return AgedHealth(health=Health.UNKNOWN, reason=f"last seen {age_s:.0f} s ago", age_s=age_s)
+    return AgedHealth(health=health, reason=reason, age_s=age_s)
 
 
 def node_at(layout: Layout, address: str, role: str) -> NodeLine | None:
     """The one node of a role at an address; None where there is none, or it could be several."""
-    return Nodes(layout.role(role)).at(address)
+    return NodeIndex(layout.role(role)).find(address)

@@ -9,7 +9,7 @@ GB = 10**9
 
 
 class Need(Immutable, kw_only=True):
-    """What one node of one tier needs at least."""
+    """The minimum resources of one node."""
 
     cpus: int
     memory_bytes: int
@@ -19,7 +19,7 @@ class Need(Immutable, kw_only=True):
 
 
 class SizingRow(Immutable, kw_only=True):
-    """What is needed up to so many users."""
+    """The requirements up to a number of users."""
 
     users: int
     app: Need
@@ -34,20 +34,20 @@ class Sizing(Immutable, kw_only=True):
     rows: tuple[SizingRow, ...]
 
     def row(self, users: int) -> SizingRow | None:
-        """The row for so many users; None when the table ends before."""
+        """The first row that covers this number of users; None if there is none."""
         return next((row for row in self.rows if users <= row.users), None)
 
 
-LEAST_CACHE_BYTES = 256 * MIB
+MIN_CACHE_BYTES = 256 * MIB
 
 
-def cache_for(memory_bytes: int) -> int:
+def compute_default_cache(memory_bytes: int) -> int:
     """The WiredTiger cache that MongoDB chooses by default: half of the memory above 1 GiB, in whole MiB."""
-    return max(LEAST_CACHE_BYTES, (memory_bytes - GIB) // 2 // MIB * MIB)
+    return max(MIN_CACHE_BYTES, (memory_bytes - GIB) // 2 // MIB * MIB)
 
 
-def held(node: Node) -> Size:
-    """What a node may use: by its size where it has one, else what the host has."""
+def get_effective_size(node: Node) -> Size:
+    """The node's own limits, or else the resources of its host."""
     size = node.size or Size()
     return Size(
         cpus=node.cpus if size.cpus is None else size.cpus,
@@ -57,23 +57,22 @@ def held(node: Node) -> Size:
     )
 
 
-def lacks(node: Node, need: Need) -> list[str]:
-    """What a node has too little of; for unknown values see `unread`."""
-    has, found = held(node), []
-    if has.cpus is not None and has.cpus < need.cpus:
-        found.append(f"{has.cpus:g} of {need.cpus} CPUs")
-    if has.memory_bytes is not None and has.memory_bytes < need.memory_bytes:
-        found.append(f"{gb(has.memory_bytes)} of {gb(need.memory_bytes)} memory")
+def list_shortfalls(node: Node, need: Need) -> list[str]:
+    """The resources that are too small, as text; unknown ones are left out."""
+    size, shortfalls = get_effective_size(node), []
+    if size.cpus is not None and size.cpus < need.cpus:
+        shortfalls.append(f"{size.cpus:g} of {need.cpus} CPUs")
+    if size.memory_bytes is not None and size.memory_bytes < need.memory_bytes:
+        shortfalls.append(f"{format_gb(size.memory_bytes)} of {format_gb(need.memory_bytes)} memory")
     if node.disk_bytes is not None and node.disk_bytes < need.disk_bytes:
-        found.append(f"{gb(node.disk_bytes)} of {gb(need.disk_bytes)} disk")
-    return found
+        shortfalls.append(f"{format_gb(node.disk_bytes)} of {format_gb(need.disk_bytes)} disk")
+    return shortfalls
 
 
-def unread(node: Node) -> bool:
-    """Its size is unknown."""
-    return held(node).cpus is None or held(node).memory_bytes is None
+def is_size_unknown(node: Node) -> bool:
+    return get_effective_size(node).cpus is None or get_effective_size(node).memory_bytes is None
 
 
-def gb(count: float) -> str:
+def format_gb(size: float) -> str:
     """`12 GB`, `3.9 GB`."""
-    return f"{count / GB:.0f} GB" if count >= 10 * GB else f"{count / GB:.1f} GB".replace(".0 ", " ")
+    return f"{size / GB:.0f} GB" if size >= 10 * GB else f"{size / GB:.1f} GB".replace(".0 ", " ")

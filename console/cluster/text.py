@@ -12,62 +12,61 @@ from typing import Any, TypeVar, get_args, get_origin
 
 from msgspec.structs import replace
 
-from console.cluster.base.immutable import Immutable, types
+from console.cluster.base.immutable import Immutable, get_field_types
 from console.cluster.base.reason import Reason
 
-LIMIT = 200
-"""The most characters of one text that are kept."""
-DIGITS_LIMIT = 18
-"""The most digits of a number that is read; Python refuses to convert very long ones."""
+MAX_TEXT_LENGTH = 200
+MAX_DIGITS = 18
+"""Python refuses to convert very long numbers."""
 
 # Letters and marks by category, but invisible: str.isprintable accepts them.
-_INVISIBLE = re.compile(
+_INVISIBLE_CHARS = re.compile(
     "[\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u2800\u3164\ufe00-\ufe0f\uffa0\U000e0100-\U000e01ef]"
 )
-_BREAKS = str.maketrans(dict.fromkeys("\n\r\t\v\f\x85\u2028\u2029", " "))
+_BREAKS_TO_SPACES = str.maketrans(dict.fromkeys("\n\r\t\v\f\x85\u2028\u2029", " "))
 
 T = TypeVar("T")
 
 
-def clean(text: str, limit: int = LIMIT) -> str:
+def clean(text: str, limit: int = MAX_TEXT_LENGTH) -> str:
     """One line of at most `limit` characters in which control and invisible characters are escaped."""
     # Cut before and after, because escaping makes text longer.
-    line = text[: limit + 1].translate(_BREAKS)
-    if not line.isprintable() or _INVISIBLE.search(line):
-        line = "".join(map(_spelt, line))
+    line = text[: limit + 1].translate(_BREAKS_TO_SPACES)
+    if not line.isprintable() or _INVISIBLE_CHARS.search(line):
+        line = "".join(map(_escape, line))
     return line if len(line) <= limit else line[: limit - 1] + "…"
 
 
-def printable(text: str) -> str:
+def make_printable(text: str) -> str:
     """The text with its line breaks; control and invisible characters are escaped."""
-    plain = text.isprintable() and not _INVISIBLE.search(text)
-    return text if plain else "".join(c if c == "\n" else _spelt(c) for c in text)
+    plain = text.isprintable() and not _INVISIBLE_CHARS.search(text)
+    return text if plain else "".join(c if c == "\n" else _escape(c) for c in text)
 
 
 def parse_digits(text: str) -> int | None:
     """The number in a text of digits 0 to 9; None for any other text, and if it has more than 18 digits."""
-    return int(text) if len(text) <= DIGITS_LIMIT and text.isascii() and text.isdecimal() else None
+    return int(text) if len(text) <= MAX_DIGITS and text.isascii() and text.isdecimal() else None
 
 
-def meant(word: str, names: Iterable[str]) -> str:
+def suggest_name(typed: str, names: Iterable[str]) -> str:
     """`did you mean 'drain'? ` with the nearest name; empty if none is near."""
-    nearest = get_close_matches(word, list(names), n=1)
+    nearest = get_close_matches(typed, list(names), n=1)
     return f"did you mean '{nearest[0]}'? " if nearest else ""
 
 
-def count(number: int, one: str, many: str = "") -> str:
-    """`1 member`, `2 members`; `many` where an s is not enough."""
-    return f"{number} {form(number, one, many or f'{one}s')}"
+def pluralize(number: int, singular: str, plural: str = "") -> str:
+    """`1 member`, `2 members`; give `plural` if it is irregular."""
+    return f"{number} {inflect(number, singular, plural or f'{singular}s')}"
 
 
-def are(number: int) -> str:
+def format_is_are(number: int) -> str:
     """`1 is`, `2 are`."""
-    return count(number, "is", "are")
+    return pluralize(number, "is", "are")
 
 
-def form(number: int, one: str, many: str) -> str:
-    """The word that agrees with a number: `one` for 1, else `many`."""
-    return one if number == 1 else many
+def inflect(number: int, singular: str, plural: str) -> str:
+    """The word that agrees with a number, without the number."""
+    return singular if number == 1 else plural
 
 
 def join_names(names: Iterable[str], conjunction: str = "and") -> str:
@@ -76,7 +75,7 @@ def join_names(names: Iterable[str], conjunction: str = "and") -> str:
     return f"{', '.join(first)} {conjunction} {last}" if first else last
 
 
-def grouped(values: Mapping[str, object]) -> str:
+def format_by_value(values: Mapping[str, object]) -> str:
     """Names by value: `db1 and db2 7, db3 8`."""
     groups: dict[str, list[str]] = {}
     for name, value in values.items():
@@ -84,72 +83,71 @@ def grouped(values: Mapping[str, object]) -> str:
     return ", ".join(f"{join_names(names)} {value}" for value, names in sorted(groups.items()))
 
 
-def cleaned(value: T) -> T:
-    """The same value with every text in it made safe, through immutable values and tuples; itself if all is safe."""
-    return _cleaned(value)  # type: ignore[no-any-return]
+def sanitize(value: T) -> T:
+    """Apply `clean` to every text in nested immutable values and tuples; returns the same object if all are safe."""
+    return _sanitize(value)  # type: ignore[no-any-return]
 
 
-def _cleaned(value: Any) -> Any:
+def _sanitize(value: Any) -> Any:
     kind: Any = type(value)
-    return _cleaner(kind)(value)
+    return _choose_sanitizer(kind)(value)
 
 
 @cache
-def _cleaner(kind: type) -> Callable[[Any], Any]:
-    """What makes a value of this type safe."""
+def _choose_sanitizer(kind: type) -> Callable[[Any], Any]:
     if issubclass(kind, Enum):
-        return _unchanged
+        return _keep
     if issubclass(kind, str):
-        return _cleaned_text
+        return _sanitize_text
     if issubclass(kind, tuple):
-        return _cleaned_tuple
+        return _sanitize_tuple
     if issubclass(kind, Immutable):
-        fields = types(kind)
-        texts = tuple(name for name, its in fields.items() if its is str)
-        others = tuple(name for name, its in fields.items() if its is not str and _may_contain_text(its))
-        return partial(_cleaned_fields, _values(texts), texts, others)
-    return _unchanged
+        fields = get_field_types(kind)
+        texts = tuple(name for name, hint in fields.items() if hint is str)
+        others = tuple(name for name, hint in fields.items() if hint is not str and _may_contain_text(hint))
+        return partial(_sanitize_fields, _make_getter(texts), texts, others)
+    return _keep
 
 
-def _unchanged(value: Any) -> Any:
+def _keep(value: Any) -> Any:
     return value
 
 
-def _cleaned_text(text: str) -> str:
+def _sanitize_text(text: str) -> str:
     if _is_safe(text):
         return text
     return Reason(clean(text), text.code) if isinstance(text, Reason) else clean(text)
 
 
-def _cleaned_tuple(values: tuple[Any, ...]) -> tuple[Any, ...]:
-    items = tuple(map(_cleaned, values))
+def _sanitize_tuple(values: tuple[Any, ...]) -> tuple[Any, ...]:
+    items = tuple(map(_sanitize, values))
     return values if all(map(is_, items, values)) else items
 
 
-def _cleaned_fields(
-    texts_of: Callable[[Any], Iterable[str]], texts: tuple[str, ...], others: tuple[str, ...], value: Any
+def _sanitize_fields(
+    get_texts: Callable[[Any], Iterable[str]], texts: tuple[str, ...], others: tuple[str, ...], value: Any
 ) -> Any:
     try:  # all texts together: there may be thousands of values, and nearly all texts are safe
-        safe = _is_safe("".join(texts_of(value)))
+        safe = _is_safe("".join(get_texts(value)))
     except TypeError:  # a plugin gave something else than a text
         safe = False
-    changed = {} if safe else {name: _cleaned(getattr(value, name)) for name in texts}
+    changed = {} if safe else {name: _sanitize(getattr(value, name)) for name in texts}
     for name in others:
         before = getattr(value, name)
-        after = _cleaned(before)
+        after = _sanitize(before)
         if after is not before:
             changed[name] = after
     return replace(value, **changed) if changed else value
 
 
-def _values(names: tuple[str, ...]) -> Callable[[Any], Iterable[str]]:
+def _make_getter(names: tuple[str, ...]) -> Callable[[Any], Iterable[str]]:
     """Reads several fields at once; `attrgetter` returns no tuple for fewer than two."""
     return attrgetter(*names) if len(names) > 1 else lambda value: [getattr(value, name) for name in names]
 
 
 def _is_safe(text: str) -> bool:
     """Whether `clean` would leave it as it is; False if that is not certain."""
-    return len(text) <= LIMIT and text.isascii() and text.isprintable()
+    return len(text) <= MAX_TEXT_LENGTH and text.isascii() and text.isprintable()
 
 
 def _may_contain_text(kind: Any) -> bool:
@@ -159,6 +157,6 @@ def _may_contain_text(kind: Any) -> bool:
     return not (isinstance(kind, type) and issubclass(kind, (int, float, NoneType, Enum, datetime)))
 
 
-def _spelt(character: str) -> str:
-    shown = character.isprintable() and not _INVISIBLE.match(character)
+def _escape(character: str) -> str:
+    shown = character.isprintable() and not _INVISIBLE_CHARS.match(character)
     return character if shown else character.encode("unicode_escape").decode()

@@ -70,7 +70,7 @@ class BalancerView(Immutable, kw_only=True):
 
 
 class MemberConfig(Immutable, kw_only=True):
-    """One member's line in the replica set's configuration."""
+    """One member's entry in the replica set's configuration."""
 
     address: str
     votes: int = 1
@@ -214,4 +214,3 @@ View = (
     | NamesView
     | Probe
 )
-"""Any view."""

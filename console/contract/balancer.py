@@ -3,286 +3,302 @@
 from collections.abc import Callable, Mapping
 
 from console.cluster.snapshot import Admin, Health, PoolMember
-from console.contract.balancer_subject import BalancerSubject, Place
-from console.contract.behaviour import Inconclusive, Suite, expect, expect_raw_output, refused, within
+from console.contract.balancer_subject import BalancerSubject, EntryKey
+from console.contract.behaviour import Inconclusive, Suite, expect, expect_raw_output, expect_refusal, poll_until
 from console.ports.protocols import AddsServers, EndsSessions, LineChange, Persists, SetsAdmin, SetsWeight, TellsRaw
 
-HOSTILE = ("{0}; disable frontend app", "{0}\nset server app/app1 state maint", "{0} {0}", "")
+INJECTION_NAMES = ("{0}; disable frontend app", "{0}\nset server app/app1 state maint", "{0} {0}", "")
 """Names that could be executed as a second command if they are not checked."""
-WEIGHT = 7
+TEST_WEIGHT = 7
 """The weight of an added server."""
-SESSIONS_END_S = 2.0
+SESSION_END_TIMEOUT_S = 2.0
 """Shorter than the usual timeouts, which end a session too."""
 
 
-BALANCER: Suite[BalancerSubject] = Suite("balancer")
+BALANCER_SUITE: Suite[BalancerSubject] = Suite("balancer")
 
 
-@BALANCER.behaviour()
+@BALANCER_SUITE.behaviour()
 async def every_server_of_every_backend_is_reported(subject: BalancerSubject) -> None:
-    view = await subject.look()
+    view = await subject.read_view()
     expect(view.writable is True, f"expected the load balancer to be writable, got {view.writable}: {view.reason}")
     expect(view.process_id, "expected a process ID, which shows restarts")
-    found = {(server.backend, server.server) for server in view.servers}
-    expect(found == set(subject.before), f"expected {sorted(subject.before)}, got {sorted(found)}")
+    keys = {(server.backend, server.server) for server in view.servers}
+    expect(keys == set(subject.initial_entries), f"expected {sorted(subject.initial_entries)}, got {sorted(keys)}")
     expect(
         {s.balancer for s in view.servers} == {subject.name},
         f"expected {subject.name} as the load balancer of every server",
     )
 
 
-@BALANCER.behaviour()
+@BALANCER_SUITE.behaviour()
 async def sessions_that_are_not_counted_are_unknown_and_not_0(subject: BalancerSubject) -> None:
-    for place, server in (await subject.places()).items():
+    for key, server in (await subject.read_entries()).items():
         known = server.sessions is not None
         expect(
-            known is subject.counts, f"{place}: expected a number of sessions: {subject.counts}, got {server.sessions}"
+            known is subject.counts_sessions,
+            f"{key}: expected a number of sessions: {subject.counts_sessions}, got {server.sessions}",
         )
 
 
-@BALANCER.behaviour()
+@BALANCER_SUITE.behaviour()
 async def stickiness_is_reported_for_every_backend(subject: BalancerSubject) -> None:
-    for place, server in (await subject.places()).items():
-        wanted = place[0] in subject.sticky
-        expect(server.sticky is wanted, f"{place}: expected sticky to be {wanted}, got {server.sticky}")
+    for key, server in (await subject.read_entries()).items():
+        expected = key[0] in subject.sticky_backends
+        expect(server.sticky is expected, f"{key}: expected sticky to be {expected}, got {server.sticky}")
 
 
-@BALANCER.behaviour(needs=(TellsRaw,))
+@BALANCER_SUITE.behaviour(needs=(TellsRaw,))
 async def reading_raw_output_changes_nothing(subject: BalancerSubject) -> None:
-    before = await subject.places()
+    before = await subject.read_entries()
     await expect_raw_output(subject.port, subject.name)
-    await _unchanged(subject, before)
+    await _expect_unchanged(subject, before)
 
 
-@BALANCER.behaviour(needs=(SetsAdmin,), changes=True)
+@BALANCER_SUITE.behaviour(needs=(SetsAdmin,), changes=True)
 async def an_administrative_state_can_be_set_repeatedly_and_is_reported(subject: BalancerSubject) -> None:
-    drains = not (await subject.pool()).refuses_drain
-    for admin in (*([Admin.DRAIN] if drains else []), Admin.MAINT, Admin.READY):
-        await subject.able.set_admin(subject.backend, subject.server, admin)
-        await subject.able.set_admin(subject.backend, subject.server, admin)
-        found = await subject.at()
-        expect(found.admin is admin, f"expected {admin}, got {found.admin}")
-        if subject.elsewhere:
-            other = await subject.at(subject.elsewhere)
-            expect(other.admin is Admin.READY, f"expected ready in {subject.elsewhere}, got {other.admin}")
+    can_drain = not (await subject.read_backend()).refuses_drain
+    for admin in (*([Admin.DRAIN] if can_drain else []), Admin.MAINT, Admin.READY):
+        await subject.plugin.set_admin(subject.backend, subject.server, admin)
+        await subject.plugin.set_admin(subject.backend, subject.server, admin)
+        entry = await subject.read_entry()
+        expect(entry.admin is admin, f"expected {admin}, got {entry.admin}")
+        if subject.other_backend:
+            other = await subject.read_entry(subject.other_backend)
+            expect(other.admin is Admin.READY, f"expected ready in {subject.other_backend}, got {other.admin}")
 
 
-@BALANCER.behaviour(needs=(SetsAdmin,), changes=True)
+@BALANCER_SUITE.behaviour(needs=(SetsAdmin,), changes=True)
 async def a_drained_server_gets_no_new_traffic_and_is_health_checked(subject: BalancerSubject) -> None:
-    pool, before = await subject.pool(), await subject.places()
-    drained = subject.able.set_admin(subject.backend, subject.server, Admin.DRAIN)
+    pool, before = await subject.read_backend(), await subject.read_entries()
+    request = subject.plugin.set_admin(subject.backend, subject.server, Admin.DRAIN)
     if pool.refuses_drain:
-        await refused(drained, f"drain, reported as unavailable: {pool.refuses_drain}")
-        await _unchanged(subject, before)
+        await expect_refusal(request, f"drain, reported as unavailable: {pool.refuses_drain}")
+        await _expect_unchanged(subject, before)
         return
-    await drained
-    found = await subject.at()
-    expect(not found.serving, "expected no new traffic for a drained server")
+    await request
+    entry = await subject.read_entry()
+    expect(not entry.serving, "expected no new traffic for a drained server")
     expect(
-        not pool.checks or found.check is Health.UP,
-        f"expected a passing health check, got {found.check_says}",
+        not pool.checks or entry.check is Health.UP,
+        f"expected a passing health check, got {entry.check_says}",
     )
 
 
-@BALANCER.behaviour(needs=(SetsAdmin,), changes=True)
+@BALANCER_SUITE.behaviour(needs=(SetsAdmin,), changes=True)
 async def an_unknown_server_or_backend_is_refused_and_nothing_changes(subject: BalancerSubject) -> None:
-    before = await subject.places()
+    before = await subject.read_entries()
     for backend, server in ((subject.backend, "none"), ("nothing", subject.server)):
-        await refused(subject.able.set_admin(backend, server, Admin.MAINT), f"maintenance of {backend}/{server}")
-    await _unchanged(subject, before)
+        await expect_refusal(
+            subject.plugin.set_admin(backend, server, Admin.MAINT), f"maintenance of {backend}/{server}"
+        )
+    await _expect_unchanged(subject, before)
 
 
-@BALANCER.behaviour(needs=(SetsAdmin,), changes=True)
+@BALANCER_SUITE.behaviour(needs=(SetsAdmin,), changes=True)
 async def a_name_that_contains_another_command_is_refused(subject: BalancerSubject) -> None:
-    before = await subject.places()
-    for name in (hostile.format(subject.server) for hostile in HOSTILE):
-        await refused(subject.able.set_admin(subject.backend, name, Admin.MAINT), f"maintenance of {name!r}")
-    await _unchanged(subject, before)
+    before = await subject.read_entries()
+    for name in (template.format(subject.server) for template in INJECTION_NAMES):
+        await expect_refusal(subject.plugin.set_admin(subject.backend, name, Admin.MAINT), f"maintenance of {name!r}")
+    await _expect_unchanged(subject, before)
 
 
-@BALANCER.behaviour(needs=(EndsSessions,), changes=True)
+@BALANCER_SUITE.behaviour(needs=(EndsSessions,), changes=True)
 async def sessions_can_be_ended(subject: BalancerSubject) -> None:
     async with subject.open_session(subject):
-        before = await subject.at()
-        await subject.able.end_sessions(subject.backend, subject.server)
+        before = await subject.read_entry()
+        await subject.plugin.end_sessions(subject.backend, subject.server)
         if not before.sessions:
             raise Inconclusive(f"{subject.backend}/{subject.server} has no session; keep one open during the test")
-        await within(subject.at, lambda server: server.sessions == 0, "0 sessions", SESSIONS_END_S)
+        await poll_until(subject.read_entry, lambda server: server.sessions == 0, "0 sessions", SESSION_END_TIMEOUT_S)
 
 
-@BALANCER.behaviour(needs=(AddsServers, SetsWeight), when=BalancerSubject.takes_servers)
+@BALANCER_SUITE.behaviour(needs=(AddsServers, SetsWeight), when=BalancerSubject.can_add_servers)
 async def every_backend_reports_how_to_add_servers(subject: BalancerSubject) -> None:
-    view = await subject.look()
+    view = await subject.read_view()
     expect({pool.name for pool in view.pools} == set(view.backends), f"expected details of each of {view.backends}")
     for pool in view.pools:
         expect(not pool.refuses_servers, f"expected {pool.name} to accept servers, got {pool.refuses_servers}")
         expect(not pool.refuses_weights, f"expected {pool.name} to accept weights, got {pool.refuses_weights}")
-        line = pool.line_of("x", "10.0.0.1:80", WEIGHT)
+        line = pool.line_of("x", "10.0.0.1:80", TEST_WEIGHT)
         expect(
             pool.lasts or "10.0.0.1:80" in line, f"expected the line that keeps the server after a reload, got {line!r}"
         )
 
 
-@BALANCER.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.takes_servers)
+@BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.can_add_servers)
 async def an_added_server_is_in_maintenance(subject: BalancerSubject) -> None:
-    pool, added = await subject.pool(), await _added(subject)
+    pool, added = await subject.read_backend(), await _add_and_read(subject)
     expect(added.admin is Admin.MAINT, f"expected maintenance, got {added.admin}")
-    expect(added.weight == WEIGHT, f"expected weight {WEIGHT}, got {added.weight}")
-    none = 0 if subject.counts else None
-    expect(added.sessions == none, f"expected {none} sessions, got {added.sessions}")
+    expect(added.weight == TEST_WEIGHT, f"expected weight {TEST_WEIGHT}, got {added.weight}")
+    expected = 0 if subject.counts_sessions else None
+    expect(added.sessions == expected, f"expected {expected} sessions, got {added.sessions}")
     expect(added.address == subject.new_address, f"expected {subject.new_address}, got {added.address}")
     expect(added.dynamic is not pool.lasts, f"expected dynamic to be {not pool.lasts}, got {added.dynamic}")
-    expect((await subject.at()).dynamic is False, "expected a configured server not to be reported as temporary")
+    expect(
+        (await subject.read_entry()).dynamic is False, "expected a configured server not to be reported as temporary"
+    )
 
 
-@BALANCER.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.takes_servers)
+@BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.can_add_servers)
 async def an_added_server_gets_traffic_when_it_is_ready_and_healthy(subject: BalancerSubject) -> None:
-    pool, _ = await subject.pool(), await _added(subject)
+    pool, _ = await subject.read_backend(), await _add_and_read(subject)
     if pool.checks:
-        await subject.able.enable_check(subject.backend, subject.new)
-        await subject.able.enable_check(subject.backend, subject.new)
+        await subject.plugin.enable_check(subject.backend, subject.new_server)
+        await subject.plugin.enable_check(subject.backend, subject.new_server)
     if pool.checks and not pool.refuses_drain:
-        await subject.able.set_admin(subject.backend, subject.new, Admin.DRAIN)
-        tried = await _seen(subject, lambda server: server.check is Health.UP, "a passing health check")
-        expect(tried.checked, "expected the server to be reported as checked")
-        expect(not tried.serving, "expected no traffic for a drained server")
-    await subject.able.set_admin(subject.backend, subject.new, Admin.READY)
-    serving = await _seen(subject, lambda server: server.serving, "traffic for the server")
+        await subject.plugin.set_admin(subject.backend, subject.new_server, Admin.DRAIN)
+        drained = await _wait_for(subject, lambda server: server.check is Health.UP, "a passing health check")
+        expect(drained.checked, "expected the server to be reported as checked")
+        expect(not drained.serving, "expected no traffic for a drained server")
+    await subject.plugin.set_admin(subject.backend, subject.new_server, Admin.READY)
+    serving = await _wait_for(subject, lambda server: server.serving, "traffic for the server")
     expect(serving.checked is pool.checks, f"expected checked to be {pool.checks}, got {serving.checked}")
     expect(not pool.checks or serving.check is Health.UP, f"expected a passing health check, got {serving.check_says}")
 
 
-@BALANCER.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.takes_servers)
+@BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.can_add_servers)
 async def an_existing_server_is_not_added_again(subject: BalancerSubject) -> None:
-    await _added(subject)
-    before = await subject.places()
-    await refused(_add(subject), f"adding {subject.new} again")
-    await _unchanged(subject, before)
+    await _add_and_read(subject)
+    before = await subject.read_entries()
+    await expect_refusal(_add(subject), f"adding {subject.new_server} again")
+    await _expect_unchanged(subject, before)
 
 
-@BALANCER.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.takes_servers)
+@BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.can_add_servers)
 async def only_a_server_in_maintenance_can_be_deleted(subject: BalancerSubject) -> None:
-    pool, _ = await subject.pool(), await _added(subject)
-    await subject.able.set_admin(subject.backend, subject.new, Admin.READY if pool.refuses_drain else Admin.DRAIN)
-    await refused(
-        subject.able.delete_server(subject.backend, subject.new), "deleting a server that is not in maintenance"
+    pool, _ = await subject.read_backend(), await _add_and_read(subject)
+    await subject.plugin.set_admin(
+        subject.backend, subject.new_server, Admin.READY if pool.refuses_drain else Admin.DRAIN
     )
-    await subject.able.set_admin(subject.backend, subject.new, Admin.MAINT)
-    await subject.able.delete_server(subject.backend, subject.new)
-    await subject.able.delete_server(subject.backend, subject.new)
-    expect((subject.backend, subject.new) not in await subject.places(), "expected the server to be deleted")
+    await expect_refusal(
+        subject.plugin.delete_server(subject.backend, subject.new_server),
+        "deleting a server that is not in maintenance",
+    )
+    await subject.plugin.set_admin(subject.backend, subject.new_server, Admin.MAINT)
+    await subject.plugin.delete_server(subject.backend, subject.new_server)
+    await subject.plugin.delete_server(subject.backend, subject.new_server)
+    expect(
+        (subject.backend, subject.new_server) not in await subject.read_entries(), "expected the server to be deleted"
+    )
 
 
-@BALANCER.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.takes_servers)
+@BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.can_add_servers)
 async def a_deleted_server_can_be_added_again_unchanged(subject: BalancerSubject) -> None:
-    backend = subject.elsewhere or subject.backend
-    before = await subject.at(backend)
-    await subject.able.set_admin(backend, subject.server, Admin.MAINT)
-    await subject.able.delete_server(backend, subject.server)
-    for pool in (await subject.look()).pools:
-        missed = (subject.server,) if pool.name == backend and not pool.lasts else ()
-        expect(pool.missing == missed, f"expected {pool.name} to report {missed} as missing, got {pool.missing}")
-    await subject.able.add_server(
+    backend = subject.other_backend or subject.backend
+    before = await subject.read_entry(backend)
+    await subject.plugin.set_admin(backend, subject.server, Admin.MAINT)
+    await subject.plugin.delete_server(backend, subject.server)
+    for pool in (await subject.read_view()).pools:
+        missing = (subject.server,) if pool.name == backend and not pool.lasts else ()
+        expect(pool.missing == missing, f"expected {pool.name} to report {missing} as missing, got {pool.missing}")
+    await subject.plugin.add_server(
         backend, subject.server, address=before.address, weight=before.weight, options=before.options
     )
     if before.checked:
-        await subject.able.enable_check(backend, subject.server)
-    await subject.able.set_admin(backend, subject.server, Admin.READY)
-    after = await within(
-        lambda: subject.at(backend), lambda server: server.check is before.check, "the same health check as before"
+        await subject.plugin.enable_check(backend, subject.server)
+    await subject.plugin.set_admin(backend, subject.server, Admin.READY)
+    after = await poll_until(
+        lambda: subject.read_entry(backend),
+        lambda server: server.check is before.check,
+        "the same health check as before",
     )
     for name in ("admin", "address", "weight", "options", "checked", "dynamic"):
-        was, now = getattr(before, name), getattr(after, name)
-        expect(now == was, f"expected {name} to be {was!r} again, got {now!r}")
-    pinned = before.sticky and subject.pins_added
-    expect(after.sticky is pinned, f"expected sticky to be {pinned}, got {after.sticky}")
+        old, new = getattr(before, name), getattr(after, name)
+        expect(new == old, f"expected {name} to be {old!r} again, got {new!r}")
+    sticky = before.sticky and subject.sticky_when_added
+    expect(after.sticky is sticky, f"expected sticky to be {sticky}, got {after.sticky}")
 
 
-@BALANCER.behaviour(needs=(SetsWeight,), changes=True)
+@BALANCER_SUITE.behaviour(needs=(SetsWeight,), changes=True)
 async def a_weight_can_be_set_repeatedly_and_is_reported(subject: BalancerSubject) -> None:
-    for weight in (WEIGHT, WEIGHT, 256, subject.least_weight):
-        await subject.able.set_weight(subject.backend, subject.server, weight)
-        found = await subject.at()
-        expect(found.weight == weight, f"expected weight {weight}, got {found.weight}")
-    takes = subject.least_weight > 0
-    expect(found.serving is takes, f"expected traffic at weight {subject.least_weight}: {takes}, got {found.serving}")
-    if subject.elsewhere:
-        expect((await subject.at(subject.elsewhere)).serving, f"expected no change in {subject.elsewhere}")
+    for weight in (TEST_WEIGHT, TEST_WEIGHT, 256, subject.min_weight):
+        await subject.plugin.set_weight(subject.backend, subject.server, weight)
+        entry = await subject.read_entry()
+        expect(entry.weight == weight, f"expected weight {weight}, got {entry.weight}")
+    serves = subject.min_weight > 0
+    expect(entry.serving is serves, f"expected traffic at weight {subject.min_weight}: {serves}, got {entry.serving}")
+    if subject.other_backend:
+        expect(
+            (await subject.read_entry(subject.other_backend)).serving, f"expected no change in {subject.other_backend}"
+        )
 
 
-@BALANCER.behaviour(needs=(SetsWeight,), changes=True)
+@BALANCER_SUITE.behaviour(needs=(SetsWeight,), changes=True)
 async def a_weight_out_of_range_is_refused(subject: BalancerSubject) -> None:
-    before = await subject.places()
-    for weight in (subject.least_weight - 1, 257):
-        await refused(subject.able.set_weight(subject.backend, subject.server, weight), f"weight {weight}")
-    await _unchanged(subject, before)
+    before = await subject.read_entries()
+    for weight in (subject.min_weight - 1, 257):
+        await expect_refusal(subject.plugin.set_weight(subject.backend, subject.server, weight), f"weight {weight}")
+    await _expect_unchanged(subject, before)
 
 
-@BALANCER.behaviour(needs=(SetsWeight,), changes=True)
+@BALANCER_SUITE.behaviour(needs=(SetsWeight,), changes=True)
 async def a_weight_for_an_unknown_server_or_backend_is_refused(subject: BalancerSubject) -> None:
     for backend, server in ((subject.backend, "none"), ("nothing", subject.server)):
-        await refused(subject.able.set_weight(backend, server, 5), f"a weight for {backend}/{server}")
+        await expect_refusal(subject.plugin.set_weight(backend, server, 5), f"a weight for {backend}/{server}")
 
 
-@BALANCER.behaviour(needs=(AddsServers,), changes=True, when=BalancerSubject.takes_servers)
+@BALANCER_SUITE.behaviour(needs=(AddsServers,), changes=True, when=BalancerSubject.can_add_servers)
 async def a_server_with_a_name_that_contains_another_command_is_not_added(subject: BalancerSubject) -> None:
-    before = await subject.places()
-    for name in (hostile.format(subject.new) for hostile in HOSTILE):
-        await refused(_add(subject, name), f"adding {name!r}")
-    await _unchanged(subject, before)
+    before = await subject.read_entries()
+    for name in (template.format(subject.new_server) for template in INJECTION_NAMES):
+        await expect_refusal(_add(subject, name), f"adding {name!r}")
+    await _expect_unchanged(subject, before)
 
 
-@BALANCER.behaviour(needs=(Persists,), changes=True)
+@BALANCER_SUITE.behaviour(needs=(Persists,), changes=True)
 async def a_configuration_line_can_be_added_and_deleted(subject: BalancerSubject) -> None:
-    before = await subject.pool()
+    before = await subject.read_backend()
     expect(not before.refuses_lines, f"expected the configuration to be writable, got {before.refuses_lines}")
-    line = before.line_of(subject.new, subject.new_address, WEIGHT)
-    await _write(subject, None, line)
-    await _write(subject, None, line)
-    found = (await subject.pool()).line_written(subject.new)
-    expect(found and found.line == line, f"expected {line!r} to be written, got {found}")
+    line = before.line_of(subject.new_server, subject.new_address, TEST_WEIGHT)
+    await _write_line(subject, None, line)
+    await _write_line(subject, None, line)
+    saved = (await subject.read_backend()).line_written(subject.new_server)
+    expect(saved and saved.line == line, f"expected {line!r} to be written, got {saved}")
     expect(
-        found and found.weighed.replace("{weight}", str(WEIGHT)) == line,
-        f"expected the line with a placeholder for its weight, got {found}",
+        saved and saved.weighed.replace("{weight}", str(TEST_WEIGHT)) == line,
+        f"expected the line with a placeholder for its weight, got {saved}",
     )
     for other in before.written:
-        now = (await subject.pool()).line_written(other.server)
-        expect(now == other, f"expected {other.line!r} to be unchanged, got {now}")
-    await _write(subject, line, None)
-    expect((await subject.pool()).written == before.written, "expected the original lines")
+        new = (await subject.read_backend()).line_written(other.server)
+        expect(new == other, f"expected {other.line!r} to be unchanged, got {new}")
+    await _write_line(subject, line, None)
+    expect((await subject.read_backend()).written == before.written, "expected the original lines")
 
 
-@BALANCER.behaviour(needs=(Persists,), changes=True)
+@BALANCER_SUITE.behaviour(needs=(Persists,), changes=True)
 async def a_configuration_line_changed_by_others_is_not_overwritten(subject: BalancerSubject) -> None:
-    before = (await subject.pool()).written
+    before = (await subject.read_backend()).written
     change = LineChange(subject.backend, subject.server, "a different line", None)
-    await refused(subject.able.write_lines([change]), "overwriting a line that was changed in the meantime")
-    expect((await subject.pool()).written == before, "expected no changed line")
+    await expect_refusal(subject.plugin.write_lines([change]), "overwriting a line that was changed in the meantime")
+    expect((await subject.read_backend()).written == before, "expected no changed line")
 
 
-async def _write(subject: BalancerSubject, before: str | None, after: str | None) -> None:
-    await subject.able.write_lines([LineChange(subject.backend, subject.new, before, after)])
+async def _write_line(subject: BalancerSubject, before: str | None, after: str | None) -> None:
+    await subject.plugin.write_lines([LineChange(subject.backend, subject.new_server, before, after)])
 
 
-async def _unchanged(subject: BalancerSubject, before: Mapping[Place, PoolMember]) -> None:
-    def states(places: Mapping[Place, PoolMember]) -> dict[Place, tuple[Admin, int]]:
-        return {place: (server.admin, server.weight) for place, server in places.items()}
+async def _expect_unchanged(subject: BalancerSubject, before: Mapping[EntryKey, PoolMember]) -> None:
+    def get_states(entries: Mapping[EntryKey, PoolMember]) -> dict[EntryKey, tuple[Admin, int]]:
+        return {key: (server.admin, server.weight) for key, server in entries.items()}
 
-    was, now = states(before), states(await subject.places())
-    expect(now == was, f"expected nothing to change, got {now} after {was}")
+    old, new = get_states(before), get_states(await subject.read_entries())
+    expect(new == old, f"expected nothing to change, got {new} after {old}")
 
 
 async def _add(subject: BalancerSubject, name: str | None = None) -> None:
-    new = subject.new if name is None else name
-    options = (await subject.pool()).options_of(new)
-    await subject.able.add_server(subject.backend, new, address=subject.new_address, weight=WEIGHT, options=options)
+    new = subject.new_server if name is None else name
+    options = (await subject.read_backend()).options_of(new)
+    await subject.plugin.add_server(
+        subject.backend, new, address=subject.new_address, weight=TEST_WEIGHT, options=options
+    )
 
 
-async def _added(subject: BalancerSubject) -> PoolMember:
+async def _add_and_read(subject: BalancerSubject) -> PoolMember:
     await _add(subject)
-    return await subject.at(server=subject.new)
+    return await subject.read_entry(server=subject.new_server)
 
 
-async def _seen(subject: BalancerSubject, wanted: Callable[[PoolMember], bool], says: str) -> PoolMember:
+async def _wait_for(subject: BalancerSubject, condition: Callable[[PoolMember], bool], message: str) -> PoolMember:
     """Wait until the new server is as expected."""
-    return await within(lambda: subject.at(server=subject.new), wanted, says)
+    return await poll_until(lambda: subject.read_entry(server=subject.new_server), condition, message)

@@ -9,21 +9,21 @@ from typing import Any, Generic, Protocol, TypeVar
 from msgspec import field
 
 from console.cluster.base.immutable import Immutable
-from console.ports.interface import WrongResult
+from console.ports.interface import ResultTypeError
 from console.ports.protocols import Refused, TellsRaw
 from console.ports.secrets import describe_error
 
-LOOK_EVERY_S = 0.05
-PATIENCE_S = 20.0
+POLL_INTERVAL_S = 0.05
+DEFAULT_TIMEOUT_S = 20.0
 """Seconds for slow operations, such as a reload or a health check."""
 
-Subject = TypeVar("Subject", bound="Restores")
+Subject = TypeVar("Subject", bound="Restorable")
 Value = TypeVar("Value")
-RAW_LIMIT = 16 * 1024 * 1024
+MAX_RAW_LENGTH = 16 * 1024 * 1024
 """The maximum length of one document in characters."""
 
 
-class Broken(Exception):
+class ContractViolation(Exception):
     """The plugin does not have the behaviour; the message has the expected and the actual result."""
 
 
@@ -31,7 +31,7 @@ class Inconclusive(Exception):
     """The test cannot show whether the plugin has the behaviour; the message says what it needs."""
 
 
-class Restores(Protocol):
+class Restorable(Protocol):
     """A plugin under test, and what the test may change."""
 
     @property
@@ -45,31 +45,30 @@ class Restores(Protocol):
 class BehaviourResult(StrEnum):
     """The result of testing a behaviour."""
 
-    HOLDS = "holds"
-    BROKEN = "broken"
-    NOT_OFFERED = "not offered"
-    NOT_TRIED = "not tried"
+    PASSED = "holds"
+    FAILED = "broken"
+    UNSUPPORTED = "not offered"
+    SKIPPED = "not tried"
 
 
 class Behaviour(Immutable, Generic[Subject]):
     """A sentence that describes the behaviour, and its test."""
 
-    says: str
+    name: str
     check: Callable[[Subject], Awaitable[None]]
-    needs: tuple[type, ...] = ()
+    capabilities: tuple[type, ...] = ()
     """Required capabilities of the port; if one is missing, the result is `not offered`."""
-    changes: bool = False
-    """The test makes changes."""
-    when: Callable[[Subject], Awaitable[bool]] | None = None
+    makes_changes: bool = False
+    precondition: Callable[[Subject], Awaitable[bool]] | None = None
     """Whether the subject reports that it supports this; if not, the result is `not offered`."""
 
 
 class Outcome(Immutable):
     """The result for one behaviour."""
 
-    says: str
-    verdict: BehaviourResult
-    why: str = ""
+    name: str
+    result: BehaviourResult
+    reason: str = ""
 
 
 class Suite(Immutable, Generic[Subject]):
@@ -88,85 +87,89 @@ class Suite(Immutable, Generic[Subject]):
         """Register the decorated test as a behaviour; its name, with spaces, is the sentence."""
 
         def add(check: Callable[[Subject], Awaitable[None]]) -> Callable[[Subject], Awaitable[None]]:
-            says = check.__name__.replace("_", " ").strip()
-            self.behaviours.append(Behaviour(says, check, needs, changes, when))
+            name = check.__name__.replace("_", " ").strip()
+            self.behaviours.append(Behaviour(name, check, needs, changes, when))
             return check
 
         return add
 
 
-async def run(behaviour: Behaviour[Subject], subject: Subject, *, change: bool) -> Outcome:
+async def run_behaviour(behaviour: Behaviour[Subject], subject: Subject, *, may_change: bool) -> Outcome:
     """Test one behaviour, then restore what it changed; raises nothing except when cancelled."""
-    if not all(isinstance(subject.port, capability) for capability in behaviour.needs):
-        return Outcome(behaviour.says, BehaviourResult.NOT_OFFERED)
-    if behaviour.changes and not change:
-        return Outcome(behaviour.says, BehaviourResult.NOT_TRIED, "the test makes changes")
-    outcome = await _tried(behaviour, subject)
-    if behaviour.changes:
+    if not all(isinstance(subject.port, capability) for capability in behaviour.capabilities):
+        return Outcome(behaviour.name, BehaviourResult.UNSUPPORTED)
+    if behaviour.makes_changes and not may_change:
+        return Outcome(behaviour.name, BehaviourResult.SKIPPED, "the test makes changes")
+    outcome = await _run_check(behaviour, subject)
+    if behaviour.makes_changes:
         try:
             await subject.restore()
         except Exception as error:  # noqa: BLE001 - a plugin may raise anything
-            return Outcome(behaviour.says, BehaviourResult.BROKEN, f"could not be restored: {_said(error)}")
+            return Outcome(behaviour.name, BehaviourResult.FAILED, f"could not be restored: {_describe_failure(error)}")
     return outcome
 
 
-async def _tried(behaviour: Behaviour[Subject], subject: Subject) -> Outcome:
+async def _run_check(behaviour: Behaviour[Subject], subject: Subject) -> Outcome:
     try:
-        if behaviour.when and not await behaviour.when(subject):
-            return Outcome(behaviour.says, BehaviourResult.NOT_OFFERED)
+        if behaviour.precondition and not await behaviour.precondition(subject):
+            return Outcome(behaviour.name, BehaviourResult.UNSUPPORTED)
         await behaviour.check(subject)
     except Inconclusive as reason:
-        return Outcome(behaviour.says, BehaviourResult.NOT_TRIED, str(reason))
+        return Outcome(behaviour.name, BehaviourResult.SKIPPED, str(reason))
     except Exception as error:  # noqa: BLE001 - as above
-        return Outcome(behaviour.says, BehaviourResult.BROKEN, _said(error))
-    return Outcome(behaviour.says, BehaviourResult.HOLDS)
+        return Outcome(behaviour.name, BehaviourResult.FAILED, _describe_failure(error))
+    return Outcome(behaviour.name, BehaviourResult.PASSED)
 
 
-def _said(error: Exception) -> str:
-    return str(error) if isinstance(error, Broken | WrongResult) else describe_error(error)
+def _describe_failure(error: Exception) -> str:
+    return str(error) if isinstance(error, ContractViolation | ResultTypeError) else describe_error(error)
 
 
-def expect(holds: object, says: str) -> None:
-    """Raises Broken with this message if the condition is false."""
-    if not holds:
-        raise Broken(says)
+def expect(condition: object, message: str) -> None:
+    """Raises ContractViolation with this message if the condition is false."""
+    if not condition:
+        raise ContractViolation(message)
 
 
-async def refused(asked: Awaitable[object], says: str) -> str:
-    """The message of the expected refusal. Raises Broken if the request succeeds."""
+async def expect_refusal(request: Awaitable[object], message: str) -> str:
+    """The message of the expected refusal. Raises ContractViolation if the request succeeds."""
     try:
-        await asked
+        await request
     except Refused as refusal:
-        expect(str(refusal).strip(), f"{says}: refused without a reason")
+        expect(str(refusal).strip(), f"{message}: refused without a reason")
         return str(refusal)
-    raise Broken(f"{says}: expected a refusal, but it succeeded")
+    raise ContractViolation(f"{message}: expected a refusal, but it succeeded")
 
 
-async def within(
-    look: Callable[[], Awaitable[Value]], wanted: Callable[[Value], object], says: str, patience_s: float = PATIENCE_S
+async def poll_until(
+    read: Callable[[], Awaitable[Value]],
+    condition: Callable[[Value], object],
+    message: str,
+    timeout_s: float = DEFAULT_TIMEOUT_S,
 ) -> Value:
-    """Read until the result is as expected, and return it. Raises Broken with the last result."""
-    until_s = time.monotonic() + patience_s
+    """Read until the result is as expected, and return it. Raises ContractViolation with the last result."""
+    deadline_s = time.monotonic() + timeout_s
     while True:
-        seen = await look()
-        if wanted(seen):
-            return seen
-        expect(time.monotonic() < until_s, f"{says}: not within {patience_s:g} s; last result: {seen}")
-        await asyncio.sleep(LOOK_EVERY_S)
+        value = await read()
+        if condition(value):
+            return value
+        expect(time.monotonic() < deadline_s, f"{message}: not within {timeout_s:g} s; last result: {value}")
+        await asyncio.sleep(POLL_INTERVAL_S)
 
 
-async def outcomes(suite: Suite[Subject], subject: Subject, *, change: bool) -> AsyncIterator[Outcome]:
-    """Test all behaviours in order."""
+async def run_suite(suite: Suite[Subject], subject: Subject, *, may_change: bool) -> AsyncIterator[Outcome]:
     for behaviour in suite.behaviours:
-        yield await run(behaviour, subject, change=change)
+        yield await run_behaviour(behaviour, subject, may_change=may_change)
 
 
 async def expect_raw_output(port: object, node: str) -> None:
-    """Raises Broken without any output, and if a document has no title, or neither text nor a reason for that."""
+    """Expect some output, and in each document a title and either text or the reason why it is missing."""
     assert isinstance(port, TellsRaw)
     documents = await port.raw(node)
-    for one in documents:
-        expect(one.title.strip(), "expected a title")
-        expect(one.text or one.problem, f"{one.title}: expected output, or the reason why it is missing")
-        expect(len(one.text) <= RAW_LIMIT, f"{one.title}: expected a truncated text, got {len(one.text)} characters")
-    expect(any(one.text for one in documents), f"expected output, got {[one.problem for one in documents]}")
+    for doc in documents:
+        expect(doc.title.strip(), "expected a title")
+        expect(doc.text or doc.problem, f"{doc.title}: expected output, or the reason why it is missing")
+        expect(
+            len(doc.text) <= MAX_RAW_LENGTH, f"{doc.title}: expected a truncated text, got {len(doc.text)} characters"
+        )
+    expect(any(doc.text for doc in documents), f"expected output, got {[doc.problem for doc in documents]}")

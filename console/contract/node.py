@@ -3,7 +3,7 @@
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import ServiceState, Size
 from console.cluster.views import ServiceView, SizeView
-from console.contract.behaviour import Suite, expect, within
+from console.contract.behaviour import Suite, expect, poll_until
 from console.ports.protocols import ServicePort, SizePort, Verb
 
 
@@ -17,15 +17,14 @@ class ServiceSubject(Immutable, kw_only=True):
         """Start the service again."""
         await self.port.turn("start")
 
-    async def seen(self, state: ServiceState) -> ServiceView:
-        """Wait for this state."""
-        return await within(self.port.look, lambda view: view.state is state, f"expected {state}")
+    async def wait_for_state(self, state: ServiceState) -> ServiceView:
+        return await poll_until(self.port.look, lambda view: view.state is state, f"expected {state}")
 
 
-SERVICE: Suite[ServiceSubject] = Suite("service")
+SERVICE_SUITE: Suite[ServiceSubject] = Suite("service")
 
 
-@SERVICE.behaviour()
+@SERVICE_SUITE.behaviour()
 async def a_running_service_is_reported_as_running(subject: ServiceSubject) -> None:
     view = await subject.port.look()
     expect(view.node == subject.node, f"expected the name {subject.node!r}, got {view.node!r}")
@@ -33,28 +32,28 @@ async def a_running_service_is_reported_as_running(subject: ServiceSubject) -> N
     expect(not view.forbidden, f"expected the right to start and stop it: {view.forbidden}")
 
 
-@SERVICE.behaviour()
+@SERVICE_SUITE.behaviour()
 async def the_commands_are_shown_before_they_are_run(subject: ServiceSubject) -> None:
     verbs: tuple[Verb, ...] = ("start", "stop")
     for verb in verbs:
         expect(subject.port.command(verb).strip(), f"expected the command of {verb}")
 
 
-@SERVICE.behaviour(changes=True)
+@SERVICE_SUITE.behaviour(changes=True)
 async def a_stopped_service_is_reported_as_stopped_and_can_be_started_again(subject: ServiceSubject) -> None:
     await subject.port.turn("stop")
-    await subject.seen(ServiceState.STOPPED)
+    await subject.wait_for_state(ServiceState.STOPPED)
     await subject.port.turn("start")
-    await subject.seen(ServiceState.RUNNING)
+    await subject.wait_for_state(ServiceState.RUNNING)
 
 
-@SERVICE.behaviour(changes=True)
+@SERVICE_SUITE.behaviour(changes=True)
 async def stopping_or_starting_a_service_twice_succeeds(subject: ServiceSubject) -> None:
-    turns: tuple[tuple[Verb, ServiceState], ...] = (("stop", ServiceState.STOPPED), ("start", ServiceState.RUNNING))
-    for verb, state in turns:
+    steps: tuple[tuple[Verb, ServiceState], ...] = (("stop", ServiceState.STOPPED), ("start", ServiceState.RUNNING))
+    for verb, state in steps:
         await subject.port.turn(verb)
         await subject.port.turn(verb)
-        await subject.seen(state)
+        await subject.wait_for_state(state)
 
 
 class SizeSubject(Immutable, kw_only=True):
@@ -62,17 +61,16 @@ class SizeSubject(Immutable, kw_only=True):
 
     port: SizePort
     node: str
-    before: Size
-    """The original size."""
-    other: Size
+    initial_size: Size
+    test_size: Size
     """Another size, with only the fields that can be changed."""
     service: ServicePort | None = None
 
     async def restore(self) -> None:
         """Restore all changed fields."""
-        await self.become(self.before.only(self.other))
+        await self.resize(self.initial_size.only(self.test_size))
 
-    async def become(self, size: Size) -> None:
+    async def resize(self, size: Size) -> None:
         """Resize the node; if `live` is false, between a stop and a start."""
         live = (await self.port.look()).live
         if not live and self.service:
@@ -81,62 +79,61 @@ class SizeSubject(Immutable, kw_only=True):
         if not live and self.service:
             await self.service.turn("start")
 
-    async def seen(self, size: Size) -> SizeView:
-        """Wait for these values."""
+    async def wait_for_size(self, size: Size) -> SizeView:
 
-        def as_asked(view: SizeView) -> bool:
+        def has_size(view: SizeView) -> bool:
             return view.size is not None and view.size.only(size) == size
 
-        return await within(self.port.look, as_asked, f"expected {size}")
+        return await poll_until(self.port.look, has_size, f"expected {size}")
 
 
-SIZE: Suite[SizeSubject] = Suite("size")
+SIZE_SUITE: Suite[SizeSubject] = Suite("size")
 
 
-@SIZE.behaviour()
+@SIZE_SUITE.behaviour()
 async def the_size_and_the_usage_are_reported(subject: SizeSubject) -> None:
     view = await subject.port.look()
     expect(view.node == subject.node, f"expected the name {subject.node!r}, got {view.node!r}")
     expect(view.size is not None, f"expected a size: {view.reason}")
     expect(view.size != Size(), "expected at least one value")
     expect(not view.forbidden, f"expected the right to resize it: {view.forbidden}")
-    within_it = view.in_use_bytes is None or view.in_use_bytes >= 0
-    expect(within_it, f"expected the bytes in use, got {view.in_use_bytes}")
+    valid = view.in_use_bytes is None or view.in_use_bytes >= 0
+    expect(valid, f"expected the bytes in use, got {view.in_use_bytes}")
     expect(view.cpus_used is None or view.cpus_used >= 0, f"expected the CPUs in use, got {view.cpus_used}")
 
 
-@SIZE.behaviour()
+@SIZE_SUITE.behaviour()
 async def no_value_exceeds_its_maximum(subject: SizeSubject) -> None:
     view = await subject.port.look()
     for name in Size.__struct_fields__:
-        now, most = getattr(view.size, name), getattr(view.most, name)
-        expect(now is None or most is None or now <= most, f"expected {name} of at most {most}, got {now}")
+        value, limit = getattr(view.size, name), getattr(view.most, name)
+        expect(value is None or limit is None or value <= limit, f"expected {name} of at most {limit}, got {value}")
 
 
-@SIZE.behaviour()
+@SIZE_SUITE.behaviour()
 async def the_command_is_shown_before_it_is_run(subject: SizeSubject) -> None:
     await subject.port.look()
-    expect(subject.port.resize_command(subject.other).strip(), "expected the command")
+    expect(subject.port.resize_command(subject.test_size).strip(), "expected the command")
 
 
-@SIZE.behaviour(changes=True)
+@SIZE_SUITE.behaviour(changes=True)
 async def the_size_can_be_changed_and_changed_back(subject: SizeSubject) -> None:
-    await subject.become(subject.other)
-    await subject.seen(subject.other)
-    before = subject.before.only(subject.other)
-    await subject.become(before)
-    await subject.seen(before)
+    await subject.resize(subject.test_size)
+    await subject.wait_for_size(subject.test_size)
+    before = subject.initial_size.only(subject.test_size)
+    await subject.resize(before)
+    await subject.wait_for_size(before)
 
 
-@SIZE.behaviour(changes=True)
+@SIZE_SUITE.behaviour(changes=True)
 async def other_values_are_not_changed(subject: SizeSubject) -> None:
-    for name, value in subject.other.known.items():
-        await subject.become(Size(**{name: value}))
-        view = await subject.seen(Size(**{name: value}))
+    for name, value in subject.test_size.known.items():
+        await subject.resize(Size(**{name: value}))
+        view = await subject.wait_for_size(Size(**{name: value}))
         for other in Size.__struct_fields__:
             if other != name:
                 expect(
-                    getattr(view.size, other) == getattr(subject.before, other),
+                    getattr(view.size, other) == getattr(subject.initial_size, other),
                     f"a change of {name} also changed {other}",
                 )
         await subject.restore()

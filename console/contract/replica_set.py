@@ -10,13 +10,13 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import difference
 from console.cluster.snapshot import Health, MemberState
 from console.cluster.views import MemberConfig, MemberView
-from console.contract.behaviour import Suite, expect, expect_raw_output, refused, within
+from console.contract.behaviour import Suite, expect, expect_raw_output, expect_refusal, poll_until
 from console.ports.protocols import ExplainsLog, Freezes, Reconfigures, ReplicaSetPort, StepsDown, TellsRaw
 
-FOLLOWED_WITHIN_S = 10.0
+FOLLOW_TIMEOUT_S = 10.0
 
 
-class _Able(ReplicaSetPort, StepsDown, Reconfigures, Freezes, Protocol):
+class _FullReplicaSet(ReplicaSetPort, StepsDown, Reconfigures, Freezes, Protocol):
     """A replica set with every capability; a behaviour declares those that it uses."""
 
 
@@ -26,216 +26,222 @@ class ReplicaSetSubject(Immutable, kw_only=True):
     port: ReplicaSetPort
 
     @property
-    def able(self) -> _Able:
+    def plugin(self) -> _FullReplicaSet:
         """The plugin, typed with all capabilities."""
-        return cast(_Able, self.port)
+        return cast(_FullReplicaSet, self.port)
 
     async def restore(self) -> None:
         """Nothing to restore: each test restores its changes, except for the choice of the Primary."""
 
-    async def primary(self) -> MemberView:
-        """The member that accepts writes."""
-        leading = [view for view in await self.port.look() if view.itself.writable]
-        expect(len(leading) == 1, f"expected one Primary, got {[view.address for view in leading]}")
-        return leading[0]
+    async def find_primary(self) -> MemberView:
+        primaries = [view for view in await self.port.look() if view.itself.writable]
+        expect(len(primaries) == 1, f"expected one Primary, got {[view.address for view in primaries]}")
+        return primaries[0]
 
-    async def secondary(self) -> MemberView:
-        """Any secondary."""
+    async def find_secondary(self) -> MemberView:
         views = await self.port.look()
-        found = next((view for view in views if view.itself.state is MemberState.SECONDARY), None)
-        expect(found, f"expected a secondary, got {[view.itself.state for view in views]}")
-        return cast(MemberView, found)
+        secondary = next((view for view in views if view.itself.state is MemberState.SECONDARY), None)
+        expect(secondary, f"expected a secondary, got {[view.itself.state for view in views]}")
+        return cast(MemberView, secondary)
 
-    async def configuration(self) -> tuple[MemberConfig, ...]:
+    async def read_config(self) -> tuple[MemberConfig, ...]:
         """The configuration on the Primary."""
-        return (await self.primary()).config
+        return (await self.find_primary()).config
 
-    async def with_priority(self, priority: float) -> tuple[MemberConfig, ...]:
+    async def make_config_with_priority(self, priority: float) -> tuple[MemberConfig, ...]:
         """The configuration with this priority for one secondary."""
-        chosen = (await self.secondary()).address
-        lines = await self.configuration()
-        return tuple(replace(line, priority=priority) if line.address == chosen else line for line in lines)
+        address = (await self.find_secondary()).address
+        members = await self.read_config()
+        return tuple(replace(m, priority=priority) if m.address == address else m for m in members)
 
     async def expect_unchanged(self, before: Sequence[MemberConfig]) -> None:
-        """Raises Broken with the difference if the configuration has changed."""
-        changed = difference(before, await self.configuration())
+        changed = difference(before, await self.read_config())
         expect(not changed, f"expected an unchanged configuration: {changed}")
 
 
-REPLICA_SET: Suite[ReplicaSetSubject] = Suite("replica_set")
+REPLICA_SET_SUITE: Suite[ReplicaSetSubject] = Suite("replica_set")
 
 
-@REPLICA_SET.behaviour()
+@REPLICA_SET_SUITE.behaviour()
 async def every_member_reports_its_own_state_and_all_agree(subject: ReplicaSetSubject) -> None:
     views = await subject.port.look()
-    leading = await subject.primary()
+    primary = await subject.find_primary()
     for view in views:
-        itself = view.itself
-        expect(itself.health is Health.UP, f"expected {view.address} to be up, got {itself.health}: {itself.reason}")
+        member = view.itself
+        expect(member.health is Health.UP, f"expected {view.address} to be up, got {member.health}: {member.reason}")
         expect(len(view.peers) == len(views), f"expected {view.address} to see {len(views)}, got {len(view.peers)}")
-        expect(itself.lag_s is not None, f"expected the lag of {view.address}")
-        believes = itself.believes_primary
-        expect(believes == leading.address, f"expected {view.address} to follow {leading.address}, got {believes}")
+        expect(member.lag_s is not None, f"expected the lag of {view.address}")
+        follows = member.believes_primary
+        expect(follows == primary.address, f"expected {view.address} to follow {primary.address}, got {follows}")
     expect(len({view.set_name for view in views}) == 1, "expected the same replica set name everywhere")
     expect(len({view.config for view in views}) == 1, "expected the same configuration everywhere")
-    expect(leading.itself.term is not None, "expected the Primary's term")
+    expect(primary.itself.term is not None, "expected the Primary's term")
 
 
-@REPLICA_SET.behaviour()
+@REPLICA_SET_SUITE.behaviour()
 async def following_the_replica_set_returns_every_member_immediately(subject: ReplicaSetSubject) -> None:
-    wanted, heard = {view.address for view in await subject.port.look()}, set()
+    expected, seen = {view.address for view in await subject.port.look()}, set()
     try:
-        async with asyncio.timeout(FOLLOWED_WITHIN_S):
+        async with asyncio.timeout(FOLLOW_TIMEOUT_S):
             async for view in subject.port.follow():
-                heard.add(view.address)
-                if heard >= wanted:
+                seen.add(view.address)
+                if seen >= expected:
                     return
     except TimeoutError:
-        expect(False, f"expected {sorted(wanted)} within {FOLLOWED_WITHIN_S:g} s, got {sorted(heard)}")
+        expect(False, f"expected {sorted(expected)} within {FOLLOW_TIMEOUT_S:g} s, got {sorted(seen)}")
 
 
-@REPLICA_SET.behaviour(needs=(StepsDown,))
+@REPLICA_SET_SUITE.behaviour(needs=(StepsDown,))
 async def the_step_down_command_is_shown_with_its_times_and_without_force(subject: ReplicaSetSubject) -> None:
-    words = subject.able.step_down_command("db1:27017", period_s=61, catch_up_s=9, follow=[("db3:27017", "db2:27017")])
-    for wanted in ("61", "9", "db3:27017", "db2:27017"):
-        expect(wanted in words, f"expected {wanted} in {words!r}")
-    expect("force" not in words, f"expected no `force` in {words!r}")
+    command = subject.plugin.step_down_command(
+        "db1:27017", period_s=61, catch_up_s=9, follow=[("db3:27017", "db2:27017")]
+    )
+    for expected in ("61", "9", "db3:27017", "db2:27017"):
+        expect(expected in command, f"expected {expected} in {command!r}")
+    expect("force" not in command, f"expected no `force` in {command!r}")
 
 
-@REPLICA_SET.behaviour(needs=(StepsDown,), changes=True)
+@REPLICA_SET_SUITE.behaviour(needs=(StepsDown,), changes=True)
 async def a_step_down_in_another_term_is_refused_and_changes_nothing(subject: ReplicaSetSubject) -> None:
-    before = await subject.primary()
+    before = await subject.find_primary()
     term = (before.itself.term or 0) + 1
-    asked = subject.able.step_down(before.address, period_s=60, catch_up_s=10, term=term)
-    await refused(asked, "a step-down in another term")
-    after = await subject.primary()
+    request = subject.plugin.step_down(before.address, period_s=60, catch_up_s=10, term=term)
+    await expect_refusal(request, "a step-down in another term")
+    after = await subject.find_primary()
     same = (after.address, after.itself.term) == (before.address, before.itself.term)
     expect(same, f"expected {before.address} to remain Primary, got {after.address} in term {after.itself.term}")
 
 
-@REPLICA_SET.behaviour(needs=(StepsDown,), changes=True)
+@REPLICA_SET_SUITE.behaviour(needs=(StepsDown,), changes=True)
 async def a_secondary_cannot_be_stepped_down(subject: ReplicaSetSubject) -> None:
-    leading, chosen = await subject.primary(), (await subject.secondary()).address
-    asked = subject.able.step_down(chosen, period_s=60, catch_up_s=10, term=leading.itself.term or 0)
-    await refused(asked, "stepping down a secondary")
+    primary, address = await subject.find_primary(), (await subject.find_secondary()).address
+    request = subject.plugin.step_down(address, period_s=60, catch_up_s=10, term=primary.itself.term or 0)
+    await expect_refusal(request, "stepping down a secondary")
 
 
-@REPLICA_SET.behaviour(needs=(StepsDown,), changes=True)
+@REPLICA_SET_SUITE.behaviour(needs=(StepsDown,), changes=True)
 async def a_step_down_elects_the_first_secondary_as_new_sync_source(subject: ReplicaSetSubject) -> None:
-    before = await subject.primary()
-    heir, *others = [line.address for line in before.config if line.address != before.address]
-    follow = [(heir, before.address), *((other, heir) for other in others)]
+    before = await subject.find_primary()
+    successor, *others = [member.address for member in before.config if member.address != before.address]
+    follow = [(successor, before.address), *((other, successor) for other in others)]
     term = before.itself.term or 0
-    await subject.able.step_down(before.address, period_s=30, catch_up_s=10, term=term, follow=follow)
+    await subject.plugin.step_down(before.address, period_s=30, catch_up_s=10, term=term, follow=follow)
 
-    def handed_over(views: tuple[MemberView, ...]) -> bool:
+    def is_handed_over(views: tuple[MemberView, ...]) -> bool:
         by_address = {view.address: view.itself for view in views}
-        leading = [address for address, itself in by_address.items() if itself.writable]
-        return leading == [heir] and all(by_address[other].sync_source == heir for other in others)
+        primaries = [address for address, member in by_address.items() if member.writable]
+        return primaries == [successor] and all(by_address[other].sync_source == successor for other in others)
 
-    views = await within(
-        subject.port.look, handed_over, f"expected {heir} as Primary and as the sync source of the others"
+    views = await poll_until(
+        subject.port.look, is_handed_over, f"expected {successor} as Primary and as the sync source of the others"
     )
-    new = next(view.itself.term for view in views if view.address == heir)
-    expect((new or 0) > term, f"expected a term above {term}, got {new}")
+    new_term = next(view.itself.term for view in views if view.address == successor)
+    expect((new_term or 0) > term, f"expected a term above {term}, got {new_term}")
 
 
-@REPLICA_SET.behaviour(needs=(Reconfigures,), changes=True)
+@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
 async def a_reconfiguration_reaches_every_member_and_can_be_reversed(subject: ReplicaSetSubject) -> None:
-    before, after = await subject.configuration(), await subject.with_priority(0.5)
-    await subject.able.reconfigure(before, after)
-    heard = "expected every member to hold the new configuration"
-    await within(subject.port.look, lambda views: not any(difference(after, view.config) for view in views), heard)
-    await subject.able.reconfigure(after, before)
-    await subject.expect_unchanged(before)
-
-
-@REPLICA_SET.behaviour(needs=(Reconfigures,), changes=True)
-async def a_reconfiguration_from_an_unexpected_state_is_refused(subject: ReplicaSetSubject) -> None:
-    leading = await subject.primary()
-    expected = await subject.with_priority(3.0)
-    asked = subject.able.reconfigure(expected, await subject.with_priority(4.0))
-    said = await refused(asked, "a reconfiguration from an unexpected configuration")
-    expect(difference(expected, leading.config) in said, f"expected the difference in {said!r}")
-    version = (await subject.primary()).config_version
-    expect(version == leading.config_version, f"expected version {leading.config_version}, got {version}")
-    await subject.expect_unchanged(leading.config)
-
-
-@REPLICA_SET.behaviour(needs=(Reconfigures,), changes=True)
-async def a_reconfiguration_without_a_difference_is_not_sent(subject: ReplicaSetSubject) -> None:
-    leading = await subject.primary()
-    await subject.able.reconfigure(await subject.with_priority(7.0), leading.config)
-    version = (await subject.primary()).config_version
-    expect(version == leading.config_version, f"expected version {leading.config_version}, got {version}")
-
-
-@REPLICA_SET.behaviour(needs=(Reconfigures,), changes=True)
-async def a_rollback_keeps_changes_by_others(subject: ReplicaSetSubject) -> None:
-    before = await subject.configuration()
-    await subject.able.reconfigure(await subject.with_priority(3.0), before, thorough=True)
-    await subject.expect_unchanged(before)
-
-
-@REPLICA_SET.behaviour(needs=(Reconfigures,), changes=True)
-async def a_reconfiguration_in_another_term_is_refused(subject: ReplicaSetSubject) -> None:
-    term = (await subject.primary()).itself.term or 0
-    before, after = await subject.configuration(), await subject.with_priority(2.0)
-    said = await refused(subject.able.reconfigure(before, after, term=term + 1), "a reconfiguration in another term")
-    expect(str(term) in said and str(term + 1) in said, f"expected both terms in {said!r}")
-    await subject.expect_unchanged(before)
-
-
-@REPLICA_SET.behaviour(needs=(Reconfigures,), changes=True)
-async def the_primary_cannot_be_removed_or_made_unelectable(subject: ReplicaSetSubject) -> None:
-    leading, before = (await subject.primary()).address, await subject.configuration()
-    without = [line for line in before if line.address != leading]
-    await refused(subject.able.reconfigure(before, without), "removing the Primary")
-    never = [replace(line, priority=0.0) if line.address == leading else line for line in before]
-    await refused(subject.able.reconfigure(before, never), "priority 0 for the Primary")
-    await subject.expect_unchanged(before)
-
-
-@REPLICA_SET.behaviour(needs=(Reconfigures,), changes=True)
-async def a_forced_reconfiguration_is_refused_while_there_is_a_primary(subject: ReplicaSetSubject) -> None:
-    before, chosen = await subject.configuration(), (await subject.secondary()).address
-    said = await refused(
-        subject.able.force_reconfigure(chosen, before, before[:2]), "a forced reconfiguration while there is a Primary"
+    before, after = await subject.read_config(), await subject.make_config_with_priority(0.5)
+    await subject.plugin.reconfigure(before, after)
+    message = "expected every member to hold the new configuration"
+    await poll_until(
+        subject.port.look, lambda views: not any(difference(after, view.config) for view in views), message
     )
-    expect("Primary" in said, f"expected the reason in {said!r}")
+    await subject.plugin.reconfigure(after, before)
     await subject.expect_unchanged(before)
 
 
-@REPLICA_SET.behaviour(needs=(Reconfigures,))
+@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+async def a_reconfiguration_from_an_unexpected_state_is_refused(subject: ReplicaSetSubject) -> None:
+    primary = await subject.find_primary()
+    expected = await subject.make_config_with_priority(3.0)
+    request = subject.plugin.reconfigure(expected, await subject.make_config_with_priority(4.0))
+    error = await expect_refusal(request, "a reconfiguration from an unexpected configuration")
+    expect(difference(expected, primary.config) in error, f"expected the difference in {error!r}")
+    version = (await subject.find_primary()).config_version
+    expect(version == primary.config_version, f"expected version {primary.config_version}, got {version}")
+    await subject.expect_unchanged(primary.config)
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+async def a_reconfiguration_without_a_difference_is_not_sent(subject: ReplicaSetSubject) -> None:
+    primary = await subject.find_primary()
+    await subject.plugin.reconfigure(await subject.make_config_with_priority(7.0), primary.config)
+    version = (await subject.find_primary()).config_version
+    expect(version == primary.config_version, f"expected version {primary.config_version}, got {version}")
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+async def a_rollback_keeps_changes_by_others(subject: ReplicaSetSubject) -> None:
+    before = await subject.read_config()
+    await subject.plugin.reconfigure(await subject.make_config_with_priority(3.0), before, thorough=True)
+    await subject.expect_unchanged(before)
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+async def a_reconfiguration_in_another_term_is_refused(subject: ReplicaSetSubject) -> None:
+    term = (await subject.find_primary()).itself.term or 0
+    before, after = await subject.read_config(), await subject.make_config_with_priority(2.0)
+    error = await expect_refusal(
+        subject.plugin.reconfigure(before, after, term=term + 1), "a reconfiguration in another term"
+    )
+    expect(str(term) in error and str(term + 1) in error, f"expected both terms in {error!r}")
+    await subject.expect_unchanged(before)
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+async def the_primary_cannot_be_removed_or_made_unelectable(subject: ReplicaSetSubject) -> None:
+    primary, before = (await subject.find_primary()).address, await subject.read_config()
+    others = [member for member in before if member.address != primary]
+    await expect_refusal(subject.plugin.reconfigure(before, others), "removing the Primary")
+    unelectable = [replace(member, priority=0.0) if member.address == primary else member for member in before]
+    await expect_refusal(subject.plugin.reconfigure(before, unelectable), "priority 0 for the Primary")
+    await subject.expect_unchanged(before)
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
+async def a_forced_reconfiguration_is_refused_while_there_is_a_primary(subject: ReplicaSetSubject) -> None:
+    before, address = await subject.read_config(), (await subject.find_secondary()).address
+    error = await expect_refusal(
+        subject.plugin.force_reconfigure(address, before, before[:2]),
+        "a forced reconfiguration while there is a Primary",
+    )
+    expect("Primary" in error, f"expected the reason in {error!r}")
+    await subject.expect_unchanged(before)
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,))
 async def only_the_forced_command_contains_force(subject: ReplicaSetSubject) -> None:
     before = (MemberConfig(address="a:1"), MemberConfig(address="b:1"))
-    plain = subject.able.reconfigure_command(before, before[:1])
-    forced = subject.able.force_reconfigure_command("a:1", before, before[:1])
+    plain = subject.plugin.reconfigure_command(before, before[:1])
+    forced = subject.plugin.force_reconfigure_command("a:1", before, before[:1])
     expect("force" not in plain, f"expected no `force` in {plain!r}")
     expect("force" in forced, f"expected `force` in {forced!r}")
     expect("b:1" in plain, f"expected the change in {plain!r}")
 
 
-@REPLICA_SET.behaviour(needs=(Freezes,), changes=True)
+@REPLICA_SET_SUITE.behaviour(needs=(Freezes,), changes=True)
 async def a_secondary_can_be_frozen_and_unfrozen_and_the_primary_cannot(subject: ReplicaSetSubject) -> None:
-    chosen = (await subject.secondary()).address
-    await subject.able.freeze(chosen, 60)
-    await subject.able.freeze(chosen, 0)
-    said = await refused(subject.able.freeze((await subject.primary()).address, 60), "freezing the Primary")
-    expect("Primary" in said, f"expected the reason in {said!r}")
-    expect("60" in subject.able.freeze_command("a:1", 60), "expected the seconds in the command")
+    address = (await subject.find_secondary()).address
+    await subject.plugin.freeze(address, 60)
+    await subject.plugin.freeze(address, 0)
+    error = await expect_refusal(
+        subject.plugin.freeze((await subject.find_primary()).address, 60), "freezing the Primary"
+    )
+    expect("Primary" in error, f"expected the reason in {error!r}")
+    expect("60" in subject.plugin.freeze_command("a:1", 60), "expected the seconds in the command")
 
 
-@REPLICA_SET.behaviour(needs=(ExplainsLog,))
+@REPLICA_SET_SUITE.behaviour(needs=(ExplainsLog,))
 async def only_lines_of_its_own_log_are_explained(subject: ReplicaSetSubject) -> None:
     assert isinstance(subject.port, ExplainsLog)
-    for line in ("", "a plain line", "{", '{"level":"error","msg":"of another program"}', "[" * 10_000):
-        record = subject.port.explained(line)
-        expect(record is None, f"expected no record for {line[:60]!r}, got {record}")
+    for member in ("", "a plain line", "{", '{"level":"error","msg":"of another program"}', "[" * 10_000):
+        record = subject.port.explained(member)
+        expect(record is None, f"expected no record for {member[:60]!r}, got {record}")
 
 
-@REPLICA_SET.behaviour(needs=(TellsRaw,))
+@REPLICA_SET_SUITE.behaviour(needs=(TellsRaw,))
 async def reading_raw_output_changes_nothing(subject: ReplicaSetSubject) -> None:
-    before = await subject.configuration()
-    await expect_raw_output(subject.port, (await subject.primary()).address)
+    before = await subject.read_config()
+    await expect_raw_output(subject.port, (await subject.find_primary()).address)
     await subject.expect_unchanged(before)

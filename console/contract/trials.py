@@ -1,100 +1,99 @@
-"""Finds what can be tested in a cluster file: one trial for each use of a plugin."""
+"""Finds what can be tested in a cluster file: one run for each use of a plugin."""
 
 from collections.abc import Iterator
 from typing import Any
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import PoolMember, Size
-from console.contract.balancer import BALANCER
+from console.contract.balancer import BALANCER_SUITE
 from console.contract.balancer_subject import BalancerSubject
 from console.contract.behaviour import Suite
-from console.contract.health import HEALTH, HealthSubject
-from console.contract.host import FACTS, SHELL, FactsSubject, ShellSubject
-from console.contract.journal import JOURNAL, JournalSubject
-from console.contract.lease import LEASE, LeaseSubject
-from console.contract.node import SERVICE, SIZE, ServiceSubject, SizeSubject
-from console.contract.replica_set import REPLICA_SET, ReplicaSetSubject
+from console.contract.health import HEALTH_SUITE, HealthSubject
+from console.contract.host import FACTS_SUITE, SHELL_SUITE, FactsSubject, ShellSubject
+from console.contract.journal import JOURNAL_SUITE, JournalSubject
+from console.contract.lease import LEASE_SUITE, LeaseSubject
+from console.contract.node import SERVICE_SUITE, SIZE_SUITE, ServiceSubject, SizeSubject
+from console.contract.replica_set import REPLICA_SET_SUITE, ReplicaSetSubject
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.protocols import BalancerPort, KeepsLease, Refused, SetsWeight
 
-NOBODY = ("127.0.0.1", 1)
+CLOSED_ENDPOINT = ("127.0.0.1", 1)
 """An address without a service: the port of tcpmux."""
-NEW = "watchkeeper-trial"
+NEW_SERVER_NAME = "watchkeeper-trial"
 """A server that is in no backend."""
-LESS = 7 / 8
+MEMORY_SHRINK_FACTOR = 7 / 8
 MIB = 2**20
 
 
-class Trial(Immutable):
+class SuiteRun(Immutable):
     """One suite, and what it tests."""
 
     suite: Suite[Any]
     name: str
     """What the plugin is used for: `db1`, `lb1`, `health`."""
     subject: Any
-    change: bool
-    """The tests may change it."""
+    may_change: bool
 
 
-async def trials(
-    file: ClusterFile, reach: PluginInstances, other: PluginInstances, plugin: str, change: str
-) -> list[Trial]:
-    """All trials of a plugin; the tests may only change the one named `change`. `other` acts as a second console."""
-    found = [
-        *_of_set(file, reach, other, plugin, change),
-        *await _of_balancers(file, reach, plugin, change),
-        *_of_hosts(file, reach, plugin),
-        *_of_nodes(file, reach, plugin, change),
+async def list_suite_runs(
+    file: ClusterFile, plugins: PluginInstances, other: PluginInstances, plugin: str, target: str
+) -> list[SuiteRun]:
+    """All runs for a plugin; the tests may only change the one named `target`. `other` acts as a second console."""
+    runs = [
+        *_list_set_runs(file, plugins, other, plugin, target),
+        *await _list_balancer_runs(file, plugins, plugin, target),
+        *_list_host_runs(file, plugins, plugin),
+        *_list_node_runs(file, plugins, plugin, target),
     ]
-    for index, name in enumerate(reach.copies):
+    for index, name in enumerate(plugins.journal_copies):
         if file.table.journal[index].get("plugin") == plugin:
-            subject = JournalSubject(port=reach.copies[name], compares=False)
-            found.append(Trial(JOURNAL, name, subject, name == change))
-    return [await _sized(trial) for trial in found]
+            subject = JournalSubject(port=plugins.journal_copies[name], detects_forks=False)
+            runs.append(SuiteRun(JOURNAL_SUITE, name, subject, name == target))
+    return [await _with_sizes(run) for run in runs]
 
 
-def _of_set(
-    file: ClusterFile, reach: PluginInstances, other: PluginInstances, plugin: str, change: str
-) -> Iterator[Trial]:
-    replica_set, table = reach.replica_set, file.table.replica_set or {}
+def _list_set_runs(
+    file: ClusterFile, plugins: PluginInstances, other: PluginInstances, plugin: str, target: str
+) -> Iterator[SuiteRun]:
+    replica_set, table = plugins.replica_set, file.table.replica_set or {}
     if replica_set is None or table.get("plugin") != plugin:
         return
-    yield Trial(REPLICA_SET, "replica_set", ReplicaSetSubject(port=replica_set), change == "replica_set")
+    yield SuiteRun(REPLICA_SET_SUITE, "replica_set", ReplicaSetSubject(port=replica_set), target == "replica_set")
     if isinstance(replica_set, KeepsLease) and isinstance(other.replica_set, KeepsLease):
-        subject = LeaseSubject(port=replica_set.lease, other=other.replica_set.lease)
-        yield Trial(LEASE, "lease", subject, change == "lease")
+        subject = LeaseSubject(port=replica_set.lease, other_store=other.replica_set.lease)
+        yield SuiteRun(LEASE_SUITE, "lease", subject, target == "lease")
 
 
-async def _of_balancers(file: ClusterFile, reach: PluginInstances, plugin: str, change: str) -> list[Trial]:
-    """One trial per load balancer, with the server that is in most of its backends."""
-    found = []
-    for table, (name, port) in zip(file.table.balancers, reach.balancers.items(), strict=True):
+async def _list_balancer_runs(file: ClusterFile, plugins: PluginInstances, plugin: str, target: str) -> list[SuiteRun]:
+    """One run per load balancer, with the server that is in most of its backends."""
+    runs = []
+    for table, (name, port) in zip(file.table.balancers, plugins.balancers.items(), strict=True):
         if table.get("plugin") != plugin:
             continue
         view = await port.look()
-        places: dict[str, list[PoolMember]] = {}
+        by_server: dict[str, list[PoolMember]] = {}
         for entry in view.servers:
-            places.setdefault(entry.server, []).append(entry)
-        entries = max(places.values(), key=len, default=[])
+            by_server.setdefault(entry.server, []).append(entry)
+        entries = max(by_server.values(), key=len, default=[])
         subject = BalancerSubject(
             port=port,
             name=name,
             backend=entries[0].backend if entries else "",
-            elsewhere=entries[1].backend if len(entries) > 1 else "",
+            other_backend=entries[1].backend if len(entries) > 1 else "",
             server=entries[0].server if entries else "",
-            new=NEW,
+            new_server=NEW_SERVER_NAME,
             new_address=entries[0].address if entries else "",
-            sticky=frozenset(entry.backend for entry in view.servers if entry.sticky),
-            counts=any(entry.sessions is not None for entry in view.servers),
-            least_weight=_least_weight(port, entries[0]) if entries else 0,
-            before={(entry.backend, entry.server): entry for entry in view.servers},
+            sticky_backends=frozenset(entry.backend for entry in view.servers if entry.sticky),
+            counts_sessions=any(entry.sessions is not None for entry in view.servers),
+            min_weight=_find_min_weight(port, entries[0]) if entries else 0,
+            initial_entries={(entry.backend, entry.server): entry for entry in view.servers},
         )
-        found.append(Trial(BALANCER, name, subject, name == change))
-    return found
+        runs.append(SuiteRun(BALANCER_SUITE, name, subject, name == target))
+    return runs
 
 
-def _least_weight(port: BalancerPort, entry: PoolMember) -> int:
+def _find_min_weight(port: BalancerPort, entry: PoolMember) -> int:
     """The lowest weight, because some load balancers do not support 0."""
     try:
         if isinstance(port, SetsWeight):
@@ -104,50 +103,56 @@ def _least_weight(port: BalancerPort, entry: PoolMember) -> int:
     return 0
 
 
-def _of_hosts(file: ClusterFile, reach: PluginInstances, plugin: str) -> Iterator[Trial]:
+def _list_host_runs(file: ClusterFile, plugins: PluginInstances, plugin: str) -> Iterator[SuiteRun]:
     table = file.table
     apps = [node for node in table.nodes if "app" in node.roles and not node.spare]
-    if reach.health and table.health and table.health.get("plugin") == plugin and apps:
+    if plugins.health and table.health and table.health.get("plugin") == plugin and apps:
         server = apps[0]
-        yield Trial(
-            HEALTH,
+        yield SuiteRun(
+            HEALTH_SUITE,
             "health",
             HealthSubject(
-                port=reach.health, server=server.name, address=server.address, server_port=server.port, nobody=NOBODY
+                port=plugins.health,
+                server=server.name,
+                address=server.address,
+                server_port=server.port,
+                closed_endpoint=CLOSED_ENDPOINT,
             ),
             False,
         )
-    if reach.shells is None or not reach.hosts:
+    if plugins.shells is None or not plugins.hosts:
         return
-    node, host = next(iter(reach.hosts.items()))
+    node, host = next(iter(plugins.hosts.items()))
     if table.shell and table.shell.get("plugin") == plugin:
-        yield Trial(SHELL, "shell", ShellSubject(port=reach.shells, host=host), False)
-    if reach.facts and (table.facts or {"plugin": "linux"}).get("plugin") == plugin:
-        subject = FactsSubject(port=reach.facts, node=node, shell=reach.shells.on(host))
-        yield Trial(FACTS, "facts", subject, False)
+        yield SuiteRun(SHELL_SUITE, "shell", ShellSubject(port=plugins.shells, host=host), False)
+    if plugins.host_facts and (table.facts or {"plugin": "linux"}).get("plugin") == plugin:
+        subject = FactsSubject(port=plugins.host_facts, node=node, shell=plugins.shells.on(host))
+        yield SuiteRun(FACTS_SUITE, "facts", subject, False)
 
 
-def _of_nodes(file: ClusterFile, reach: PluginInstances, plugin: str, change: str) -> Iterator[Trial]:
+def _list_node_runs(file: ClusterFile, plugins: PluginInstances, plugin: str, target: str) -> Iterator[SuiteRun]:
     for node in file.table.nodes:
-        service = reach.services.get(node.name)
+        service = plugins.services.get(node.name)
         if service and (node.service or {}).get("plugin") == plugin:
             subject = ServiceSubject(port=service, node=node.name)
-            yield Trial(SERVICE, node.name, subject, node.name == change)
-        size = reach.sizes.get(node.name)
+            yield SuiteRun(SERVICE_SUITE, node.name, subject, node.name == target)
+        size = plugins.sizes.get(node.name)
         if size and (node.size or {}).get("plugin") == plugin:
-            sized = SizeSubject(port=size, node=node.name, before=Size(), other=Size(), service=service)
-            yield Trial(SIZE, node.name, sized, node.name == change)
+            sized = SizeSubject(port=size, node=node.name, initial_size=Size(), test_size=Size(), service=service)
+            yield SuiteRun(SIZE_SUITE, node.name, sized, node.name == target)
 
 
-async def _sized(trial: Trial) -> Trial:
+async def _with_sizes(run: SuiteRun) -> SuiteRun:
     """Test a size with slightly lower values than now."""
-    if not isinstance(trial.subject, SizeSubject):
-        return trial
-    subject = trial.subject
+    if not isinstance(run.subject, SizeSubject):
+        return run
+    subject = run.subject
     before = (await subject.port.look()).size or Size()
-    other = Size(
+    smaller = Size(
         cpus=before.cpus - 1 if before.cpus and before.cpus >= 2 else None,
-        memory_bytes=int(before.memory_bytes * LESS) // MIB * MIB if before.memory_bytes else None,
+        memory_bytes=int(before.memory_bytes * MEMORY_SHRINK_FACTOR) // MIB * MIB if before.memory_bytes else None,
     )
-    tried = SizeSubject(port=subject.port, node=subject.node, before=before, other=other, service=subject.service)
-    return Trial(trial.suite, trial.name, tried, trial.change)
+    sized = SizeSubject(
+        port=subject.port, node=subject.node, initial_size=before, test_size=smaller, service=subject.service
+    )
+    return SuiteRun(run.suite, run.name, sized, run.may_change)

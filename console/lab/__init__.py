@@ -2,16 +2,15 @@
 
 from console.lab.error import LabError
 from console.lab.faults import close, fail, heal, kill, lock, partition, pause, resume
-from console.lab.health import await_green
+from console.lab.health import wait_until_healthy
 from console.lab.lifecycle import down, up
-from console.lab.report import reset_gap, traffic_report
+from console.lab.report import read_traffic_report, reset_write_gaps
 from console.lab.status import LabStatus, NodeStatus, status
 
 __all__ = [
     "LabError",
     "LabStatus",
     "NodeStatus",
-    "await_green",
     "close",
     "down",
     "fail",
@@ -20,9 +19,10 @@ __all__ = [
     "lock",
     "partition",
     "pause",
-    "reset_gap",
+    "read_traffic_report",
+    "reset_write_gaps",
     "resume",
     "status",
-    "traffic_report",
     "up",
+    "wait_until_healthy",
 ]

@@ -19,11 +19,11 @@ from console.lab.record import load_layout
 
 BASE64_NODE = "app3"  # answers in the base64 form, as some installations do
 PING_TIMEOUT_S = 0.8  # below the load balancers' check timeout, so that they receive the reason
-STOP_PATIENCE_S = 8.0  # above the database client's timeout, so that every request gets its answer
-DENIED = {"states": {}, "errors": ["access denied: the token is not HEALTH_CHECK_TOKEN"]}
+STOP_TIMEOUT_S = 8.0  # above the database client's timeout, so that every request gets its answer
+DENIED_BODY = {"states": {}, "errors": ["access denied: the token is not HEALTH_CHECK_TOKEN"]}
 
 Document = dict[str, object]
-Answer = tuple[int, object]
+JsonResponse = tuple[int, object]
 
 
 class Application:
@@ -36,59 +36,59 @@ class Application:
         self._base64 = name == BASE64_NODE
         self._token = token
         self._workers = workers
-        self._free = asyncio.Semaphore(workers)
-        self._in_work = 0
+        self._free_workers = asyncio.Semaphore(workers)
+        self._active = 0
         self._admin = client.get_database("admin")
         self._entries = client.get_database("app", write_concern=WriteConcern("majority"))["entries"]
 
-    async def answer(self, request: Request) -> Answer:
+    async def handle_request(self, request: Request) -> JsonResponse:
         """Answer one request with a status and a JSON value."""
         method, target = request.method, urlsplit(request.target)
         match method, target.path:
             case (("POST" | "GET"), path) if path == HEALTH_PATH:
-                return await self._health(method, target.query, request.body)
+                return await self._check_health(method, target.query, request.body)
             case "GET", "/status":
-                return self._status(target.query)
+                return self._get_status(target.query)
             case _ if self._fault_file and self._fault_file.exists():
                 return 500, {"error": "caused by `watchkeeper lab fail`"}
             case (("GET" | "HEAD"), "/"):
                 return 200, {"application": "lab"}
             case "POST", "/write":
-                return await self._worked(self._write(request.body))
+                return await self._run_on_worker(self._write(request.body))
             case "GET", "/read":
-                return await self._worked(self._read())
+                return await self._run_on_worker(self._read())
         return 404, {"error": f"{method} {target.path}: expected {HEALTH_PATH}, /status, POST /write or GET /read"}
 
-    def _status(self, query: str) -> Answer:
-        if _token("GET", query, b"") != self._token:
-            return 403, DENIED
-        return 200, {"workers": self._workers, "in_work": self._in_work}
+    def _get_status(self, query: str) -> JsonResponse:
+        if _parse_token("GET", query, b"") != self._token:
+            return 403, DENIED_BODY
+        return 200, {"workers": self._workers, "in_work": self._active}
 
-    async def _worked(self, request: Awaitable[Answer]) -> Answer:
+    async def _run_on_worker(self, request: Awaitable[JsonResponse]) -> JsonResponse:
         """Answer a request as soon as a worker is free."""
-        async with self._free:
-            self._in_work += 1
+        async with self._free_workers:
+            self._active += 1
             try:
                 return await request
             finally:
-                self._in_work -= 1
+                self._active -= 1
 
-    async def _health(self, method: str, query: str, body: bytes) -> Answer:
-        if _token(method, query, body) != self._token:
-            return 403, DENIED
+    async def _check_health(self, method: str, query: str, body: bytes) -> JsonResponse:
+        if _parse_token(method, query, body) != self._token:
+            return 403, DENIED_BODY
         health: Document = {"states": {"mongodb": "ok"}, "errors": []}
         try:
             async with asyncio.timeout(PING_TIMEOUT_S):
                 # Any member: an election must not take every server out of the pools.
                 await self._admin.command("ping", read_preference=ReadPreference.PRIMARY_PREFERRED)
         except (PyMongoError, TimeoutError) as error:
-            health = {"states": {"mongodb": "fail"}, "errors": [f"mongodb: {_first_line(error)}"]}
+            health = {"states": {"mongodb": "fail"}, "errors": [f"mongodb: {_summarize_error(error)}"]}
         if self._base64:
             content = base64.b64encode(json.dumps(health, separators=(",", ":")).encode()).decode()
             health = {"format": "base64", "content": content}
         return 200, health
 
-    async def _write(self, body: bytes) -> Answer:
+    async def _write(self, body: bytes) -> JsonResponse:
         try:
             entry = str(json.loads(body)["id"])
         except (ValueError, KeyError, TypeError):
@@ -97,18 +97,18 @@ class Application:
             # An upsert, because a load balancer can send a request twice.
             await self._entries.update_one({"_id": entry}, {"$setOnInsert": {"id": entry}}, upsert=True)
         except PyMongoError as error:
-            return 503, {"error": _first_line(error)}
+            return 503, {"error": _summarize_error(error)}
         return 200, {"acknowledged": entry}
 
-    async def _read(self) -> Answer:
+    async def _read(self) -> JsonResponse:
         try:
             entry = await self._entries.find_one({}, sort=[("$natural", -1)])
         except PyMongoError as error:
-            return 503, {"error": _first_line(error)}
+            return 503, {"error": _summarize_error(error)}
         return 200, {"last": entry and entry["_id"]}
 
 
-def _token(method: str, query: str, body: bytes) -> str | None:
+def _parse_token(method: str, query: str, body: bytes) -> str | None:
     if method == "GET":
         return next(iter(parse_qs(query).get("token", [])), None)
     try:
@@ -117,16 +117,16 @@ def _token(method: str, query: str, body: bytes) -> str | None:
         return None
 
 
-def _first_line(error: Exception) -> str:
+def _summarize_error(error: Exception) -> str:
     return (str(error).splitlines() or [type(error).__name__])[0][:200] or type(error).__name__
 
 
 async def _serve(layout: Layout, name: str, workers: int) -> None:
     node = next(node for node in NODES if node.name == name)
     client: AsyncMongoClient[Document] = AsyncMongoClient(
-        layout.uri(),
+        layout.get_uri(),
         username="app",
-        password=layout.secret("app.password"),
+        password=layout.read_secret("app.password"),
         authSource="admin",
         appname=name,
         retryWrites=True,
@@ -137,13 +137,16 @@ async def _serve(layout: Layout, name: str, workers: int) -> None:
         maxPoolSize=20,
     )
     server = Server(
-        name, Application(name, layout.secret("health.token"), workers, client, layout.fault_file(node)).answer
+        name,
+        Application(
+            name, layout.read_secret("health.token"), workers, client, layout.get_fault_file(node)
+        ).handle_request,
     )
-    await server.listen(layout.real_address(node), layout.ports.app)
+    await server.listen(layout.get_real_address(node), layout.ports.app)
     stop = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
     await stop.wait()
-    await server.stop(STOP_PATIENCE_S)
+    await server.stop(STOP_TIMEOUT_S)
     await client.close()
 
 

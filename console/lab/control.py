@@ -7,37 +7,37 @@ from typing import Literal
 from console.lab.error import LabError
 from console.lab.layout import Layout, Node
 
-ANSWER_PATIENCE_S = 5.0
+NETWORK_TIMEOUT_S = 5.0
 FRONTENDS = ("app-front", "web-front")
-TIMEOUT_S = 5.0
+HAPROXY_TIMEOUT_S = 5.0
 
 
-def ask(layout: Layout, do: str, node: str = "", pid: int = 0) -> list[str]:
+def send_to_network(layout: Layout, command: str, node: str = "", pid: int = 0) -> list[str]:
     """Ask the hosts process to `list`, `partition` or `heal`; return the names of the partitioned nodes.
 
     Raises:
         LabError: the hosts process does not answer, so no node of the lab can be reached.
     """
-    request = json.dumps({"do": do, "node": node, "pid": pid})
+    request = json.dumps({"do": command, "node": node, "pid": pid})
     try:
         with socket.socket(socket.AF_UNIX) as connection:
-            connection.settimeout(ANSWER_PATIENCE_S)
-            connection.connect(str(layout.socket("hosts")))
+            connection.settimeout(NETWORK_TIMEOUT_S)
+            connection.connect(str(layout.get_socket_path("hosts")))
             connection.sendall(request.encode() + b"\n")
             with connection.makefile("rb") as answers:
                 return [str(name) for name in json.loads(answers.readline())]
     except (OSError, ValueError) as error:
         raise LabError(
-            f"The network of lab {layout.name!r} does not answer at {layout.socket('hosts')} ({error}). "
+            f"The network of lab {layout.name!r} does not answer at {layout.get_socket_path('hosts')} ({error}). "
             "Restart the lab with `watchkeeper lab down` and `watchkeeper lab up`"
         ) from error
 
 
-def send(layout: Layout, node: Node, command: str) -> str:
+def send_to_haproxy(layout: Layout, node: Node, command: str) -> str:
     """Return the answer to one command. Raises OSError."""
     with socket.socket(socket.AF_UNIX) as admin:
-        admin.settimeout(TIMEOUT_S)
-        admin.connect(str(layout.socket(node.name)))
+        admin.settimeout(HAPROXY_TIMEOUT_S)
+        admin.connect(str(layout.get_socket_path(node.name)))
         admin.sendall(f"{command}\n".encode())
         with admin.makefile() as answer:
             return answer.read()
@@ -51,6 +51,6 @@ def set_frontends(layout: Layout, node: Node, verb: Literal["enable", "disable"]
     """
     try:
         for frontend in FRONTENDS:
-            send(layout, node, f"{verb} frontend {frontend}")
+            send_to_haproxy(layout, node, f"{verb} frontend {frontend}")
     except OSError as error:
         raise LabError(f"Cannot {verb} the frontends of {node.name}: {error}. See `watchkeeper lab status`") from error

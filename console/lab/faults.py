@@ -6,8 +6,8 @@ from pathlib import Path
 
 from console.lab import control, nodes, processes, replica_set
 from console.lab.error import LabError
-from console.lab.layout import Node, Role, directory, of_role
-from console.lab.record import Record
+from console.lab.layout import Node, Role, get_lab_dir, list_initial_nodes
+from console.lab.record import LabRecord
 
 
 def kill(name: str, state_dir: Path, node: str) -> None:
@@ -16,9 +16,9 @@ def kill(name: str, state_dir: Path, node: str) -> None:
     Raises:
         LabError: there is no such lab or node.
     """
-    with nodes.opened(directory(name, state_dir), node) as (record, found):
-        processes.send(record.processes[found.name], signal.SIGKILL)
-        _until_life(record, found, "dead")
+    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+        processes.send_signal(record.processes[target.name], signal.SIGKILL)
+        _wait_for_state(record, target, "dead")
 
 
 def pause(name: str, state_dir: Path, node: str) -> None:
@@ -27,10 +27,10 @@ def pause(name: str, state_dir: Path, node: str) -> None:
     Raises:
         LabError: there is no such lab or node, or the node is dead.
     """
-    with nodes.opened(directory(name, state_dir), node) as (record, found):
-        _must_live(record, found)
-        processes.send(record.processes[found.name], signal.SIGSTOP)
-        _until_life(record, found, "paused")
+    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+        _require_alive(record, target)
+        processes.send_signal(record.processes[target.name], signal.SIGSTOP)
+        _wait_for_state(record, target, "paused")
 
 
 def resume(name: str, state_dir: Path, node: str) -> None:
@@ -39,10 +39,10 @@ def resume(name: str, state_dir: Path, node: str) -> None:
     Raises:
         LabError: there is no such lab or node, or the node is dead.
     """
-    with nodes.opened(directory(name, state_dir), node) as (record, found):
-        _must_live(record, found)
-        processes.send(record.processes[found.name], signal.SIGCONT)
-        _until_life(record, found, "running")
+    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+        _require_alive(record, target)
+        processes.send_signal(record.processes[target.name], signal.SIGCONT)
+        _wait_for_state(record, target, "running")
 
 
 def partition(name: str, state_dir: Path, node: str) -> None:
@@ -51,8 +51,8 @@ def partition(name: str, state_dir: Path, node: str) -> None:
     Raises:
         LabError: there is no such lab or node.
     """
-    with nodes.opened(directory(name, state_dir), node) as (record, found):
-        control.ask(record.layout, "partition", found.name, record.processes[found.name].pid)
+    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+        control.send_to_network(record.layout, "partition", target.name, record.processes[target.name].pid)
 
 
 def fail(name: str, state_dir: Path, node: str) -> None:
@@ -61,10 +61,10 @@ def fail(name: str, state_dir: Path, node: str) -> None:
     Raises:
         LabError: there is no such lab or application server, or it is dead.
     """
-    with nodes.opened(directory(name, state_dir), node) as (record, found):
-        _require_role(found, "app", "an application server")
-        _must_live(record, found)
-        record.layout.fault_file(found).touch()
+    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+        _require_role(target, "app", "an application server")
+        _require_alive(record, target)
+        record.layout.get_fault_file(target).touch()
 
 
 def lock(name: str, state_dir: Path, node: str) -> None:
@@ -73,11 +73,11 @@ def lock(name: str, state_dir: Path, node: str) -> None:
     Raises:
         LabError: there is no such lab or member, or it does not answer.
     """
-    with nodes.opened(directory(name, state_dir), node) as (record, found):
-        _require_role(found, "member", "a member")
-        _must_live(record, found)
-        replica_set.set_backup_lock(record.layout, found, locked=True)
-        record.layout.fault_file(found).touch()
+    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+        _require_role(target, "member", "a member")
+        _require_alive(record, target)
+        replica_set.set_backup_lock(record.layout, target, locked=True)
+        record.layout.get_fault_file(target).touch()
 
 
 def close(name: str, state_dir: Path, node: str) -> None:
@@ -86,11 +86,11 @@ def close(name: str, state_dir: Path, node: str) -> None:
     Raises:
         LabError: there is no such lab or load balancer, or it does not answer.
     """
-    with nodes.opened(directory(name, state_dir), node) as (record, found):
-        _require_role(found, "balancer", "a load balancer")
-        _must_live(record, found)
-        record.layout.fault_file(found).touch()
-        control.set_frontends(record.layout, found, "disable")
+    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+        _require_role(target, "balancer", "a load balancer")
+        _require_alive(record, target)
+        record.layout.get_fault_file(target).touch()
+        control.set_frontends(record.layout, target, "disable")
 
 
 def heal(name: str, state_dir: Path, node: str) -> None:
@@ -99,18 +99,18 @@ def heal(name: str, state_dir: Path, node: str) -> None:
     Raises:
         LabError: there is no such lab or node, or its process does not start.
     """
-    with nodes.opened(directory(name, state_dir), node) as (record, found):
-        if processes.life(record.processes[found.name]) == "dead":
-            nodes.begin(record, found)
-        processes.send(record.processes[found.name], signal.SIGCONT)
-        control.ask(record.layout, "heal", found.name)
-        _end_fault(record, found)
-        nodes.await_listening(record, found)
+    with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
+        if processes.read_state(record.processes[target.name]) == "dead":
+            nodes.start_service(record, target)
+        processes.send_signal(record.processes[target.name], signal.SIGCONT)
+        control.send_to_network(record.layout, "heal", target.name)
+        _end_fault(record, target)
+        nodes.wait_until_listening(record, target)
 
 
-def _end_fault(record: Record, node: Node) -> None:
+def _end_fault(record: LabRecord, node: Node) -> None:
     """Undo `fail`, `lock` or `close`."""
-    fault_file = record.layout.fault_file(node)
+    fault_file = record.layout.get_fault_file(node)
     if not fault_file.exists():
         return
     if node.role == "member":
@@ -122,17 +122,19 @@ def _end_fault(record: Record, node: Node) -> None:
 
 def _require_role(node: Node, role: Role, noun: str) -> None:
     if node.role != role:
-        raise LabError(f"{node.name} is not {noun}; use one of {', '.join(other.name for other in of_role(role))}")
+        raise LabError(
+            f"{node.name} is not {noun}; use one of {', '.join(other.name for other in list_initial_nodes(role))}"
+        )
 
 
-def _must_live(record: Record, node: Node) -> None:
-    if processes.life(record.processes[node.name]) == "dead":
+def _require_alive(record: LabRecord, node: Node) -> None:
+    if processes.read_state(record.processes[node.name]) == "dead":
         raise LabError(f"{node.name} is dead; start it with `watchkeeper lab heal {node.name}`")
 
 
-def _until_life(record: Record, node: Node, wanted: processes.Life) -> None:
+def _wait_for_state(record: LabRecord, node: Node, wanted: processes.ProcessState) -> None:
     deadline = time.monotonic() + 5
-    while processes.life(record.processes[node.name]) != wanted:
+    while processes.read_state(record.processes[node.name]) != wanted:
         if time.monotonic() > deadline:
             raise LabError(f"{node.name} is not {wanted} after 5 s; see `watchkeeper lab status`")
         time.sleep(0.005)

@@ -8,49 +8,49 @@ import secrets
 from console.cluster.snapshot import Size
 from console.lab import processes
 from console.lab.control import FRONTENDS
-from console.lab.layout import NODES, Layout, Node, of_role
+from console.lab.layout import NODES, Layout, Node, list_initial_nodes
 from console.lab.record import write_private
 
-USERS = ("monitor", "operator", "app", "root")
+DATABASE_USERS = ("monitor", "operator", "app", "root")
 HEALTH_PATH = "/api/v1/app/health-check"
-HEALTHY = '{"states":{"mongodb":"ok"},"errors":[]}'
-HEALTHY_BASE64 = base64.b64encode(HEALTHY.encode()).decode()
+HEALTHY_BODY = '{"states":{"mongodb":"ok"},"errors":[]}'
+HEALTHY_BODY_BASE64 = base64.b64encode(HEALTHY_BODY.encode()).decode()
 
 
-def write(layout: Layout, haproxy: str) -> None:
+def write_all(layout: Layout, haproxy: str) -> None:
     """Write every file that the processes of a lab need before they start, each readable by its owner only."""
-    texts = {f"{user}.password": secrets.token_urlsafe(24) for user in USERS}
+    texts = {f"{user}.password": secrets.token_urlsafe(24) for user in DATABASE_USERS}
     texts["health.token"] = secrets.token_urlsafe(24)
     texts["keyfile"] = base64.b64encode(secrets.token_bytes(96)).decode()
-    texts["cluster.toml"] = _cluster(layout, haproxy)
-    texts["ssh_config"] = "\n".join(_host(layout, node) for node in NODES)
-    for node in of_role("balancer"):
-        texts[f"{node.name}.cfg"] = _balancer(layout, node, texts["health.token"])
+    texts["cluster.toml"] = _render_cluster_file(layout, haproxy)
+    texts["ssh_config"] = "\n".join(_render_ssh_host(layout, node) for node in NODES)
+    for node in list_initial_nodes("balancer"):
+        texts[f"{node.name}.cfg"] = _render_haproxy_config(layout, node, texts["health.token"])
     for node in NODES:
         if node.role == "member":
-            layout.path(node.name).mkdir(mode=0o700)
+            layout.get_path(node.name).mkdir(mode=0o700)
     for name, text in texts.items():
-        write_private(layout.path(name), text.encode())
+        write_private(layout.get_path(name), text.encode())
 
 
-def _cluster(layout: Layout, haproxy: str) -> str:
-    def quoted(text: object) -> str:
+def _render_cluster_file(layout: Layout, haproxy: str) -> str:
+    def quote(text: object) -> str:
         return json.dumps(str(text), ensure_ascii=False)
 
-    def file(name: str) -> str:
-        return f"{{ file = {quoted(layout.path(name))} }}"
+    def format_secret(name: str) -> str:
+        return f"{{ file = {quote(layout.get_path(name))} }}"
 
     balancers = "".join(
         f"""
 [[balancers]]
 name = "{node.name}"
 plugin = "haproxy"
-socket = {quoted(f"unix://{layout.socket(node.name)}")}
-config = {quoted(layout.path(f"{node.name}.cfg"))}
+socket = {quote(f"unix://{layout.get_socket_path(node.name)}")}
+config = {quote(layout.get_path(f"{node.name}.cfg"))}
 checker = {json.dumps([haproxy, "-c", "-f", "{config}"])}
 backends = ["app", "web"]
 """
-        for node in of_role("balancer")
+        for node in list_initial_nodes("balancer")
     )
     frontends = dict(zip((layout.ports.front_app, layout.ports.front_web), FRONTENDS, strict=True))
     probes = "".join(
@@ -60,43 +60,43 @@ name = "{balancer}/{frontends[port]}"
 url = "http://{address}:{port}/"
 balancer = "{balancer}"
 """
-        for balancer, address, port in layout.fronts()
+        for balancer, address, port in layout.list_frontends()
     )
     nodes = "".join(
         f"""
 [[nodes]]
 name = "{node.name}"
-address = "{layout.address(node)}"
+address = "{layout.get_address(node)}"
 domain = "{node.domain}"
 roles = ["{node.role}"]
 spare = {json.dumps(node.spare)}
-{_service(layout, node)}"""
+{_render_service(layout, node)}"""
         for node in NODES
     )
     return f"""\
-name = {quoted(layout.name)}
+name = {quote(layout.name)}
 environment = "lab"
 
 [replica_set]
 plugin = "mongodb"
-uri = {quoted(layout.uri())}
+uri = {quote(layout.get_uri())}
 username = "monitor"
-password = {file("monitor.password")}
+password = {format_secret("monitor.password")}
 write_probe = true
 
 [replica_set.operator]
 username = "operator"
-password = {file("operator.password")}
+password = {format_secret("operator.password")}
 
 [health]
 plugin = "passwork"
 port = {layout.ports.app}
 path = "{HEALTH_PATH}"
-token = {file("health.token")}
+token = {format_secret("health.token")}
 
 [shell]
 plugin = "ssh"
-config = {quoted(layout.path("ssh_config"))}
+config = {quote(layout.get_path("ssh_config"))}
 
 [safety]
 block_s = 0  # allows repeated step-downs in rehearsals; use the default of 300 in production
@@ -104,22 +104,22 @@ lease_ttl_s = 20
 {balancers}{probes}{nodes}"""
 
 
-def _service(layout: Layout, node: Node) -> str:
-    """How its service is started and stopped, and except for a load balancer, its size."""
+def _render_service(layout: Layout, node: Node) -> str:
+    """The tables for the node's service and, except for a load balancer, its size."""
 
-    def array(words: list[str]) -> str:
-        return json.dumps(words, ensure_ascii=False)
+    def format_array(args: list[str]) -> str:
+        return json.dumps(args, ensure_ascii=False)
 
-    def command(*words: str) -> str:
-        return array(processes.python("service", layout.dir, node.name, *words))
+    def format_command(*args: str) -> str:
+        return format_array(processes.make_python_argv("service", layout.dir, node.name, *args))
 
     service = f"""
 [nodes.service]
 plugin = "command"
-state = {array(processes.read_service(layout.path(), node.name, "state"))}
-start = {command("start")}
-stop = {command("stop")}
-logs = {array(["tail", "-n", "{lines}", str(layout.path(f"{node.name}.log"))])}
+state = {format_array(processes.make_read_argv(layout.get_path(), node.name, "state"))}
+start = {format_command("start")}
+stop = {format_command("stop")}
+logs = {format_array(["tail", "-n", "{lines}", str(layout.get_path(f"{node.name}.log"))])}
 deadline_s = 40
 """
     if node.role == "balancer":
@@ -128,30 +128,30 @@ deadline_s = 40
     return f"""{service}
 [nodes.size]
 plugin = "command"
-read = {array(processes.read_service(layout.path(), node.name, "size"))}
-set = {command("resize", *resize)}
+read = {format_array(processes.make_read_argv(layout.get_path(), node.name, "size"))}
+set = {format_command("resize", *resize)}
 live = false
 deadline_s = 40
 """
 
 
-def _host(layout: Layout, node: Node) -> str:
+def _render_ssh_host(layout: Layout, node: Node) -> str:
     return f"""\
 Host {node.name}
-    HostName {layout.address(node)}
+    HostName {layout.get_address(node)}
     Port {layout.ports.ssh}
     User operator
-    IdentityFile {layout.path("client_key")}
+    IdentityFile {layout.get_path("client_key")}
     IdentitiesOnly yes
-    UserKnownHostsFile {layout.path("known_hosts")}
+    UserKnownHostsFile {layout.get_path("known_hosts")}
     StrictHostKeyChecking yes
 """
 
 
-def _balancer(layout: Layout, node: Node, token: str) -> str:
-    real, ports = layout.real_address(node), layout.ports
+def _render_haproxy_config(layout: Layout, node: Node, token: str) -> str:
+    real, ports = layout.get_real_address(node), layout.ports
     # Status 200 alone is not health: the body must say that the database answers, plain or in base64.
-    healthy = f"{re.escape(HEALTHY)}|{re.escape(HEALTHY_BASE64)}"
+    healthy = f"{re.escape(HEALTHY_BODY)}|{re.escape(HEALTHY_BODY_BASE64)}"
     check = f"""\
     option httpchk
     http-check send meth POST uri {HEALTH_PATH} ver HTTP/1.1 hdr Host lab hdr Content-Type application/json \
@@ -160,12 +160,12 @@ body '{json.dumps({"token": token})}'
     http-check expect rstring '{healthy}'
     default-server check inter 500ms fall 2 rise 2 weight 100
 """
-    servers = [(app.name, f"{layout.address(app)}:{ports.app}") for app in of_role("app")]
+    servers = [(app.name, f"{layout.get_address(app)}:{ports.app}") for app in list_initial_nodes("app")]
     plain = "".join(f"    server {name} {address}\n" for name, address in servers)
     sticky = "".join(f"    server {name} {address} cookie {name}\n" for name, address in servers)
     return f"""\
 global
-    stats socket {layout.socket(node.name)} mode 600 level admin
+    stats socket {layout.get_socket_path(node.name)} mode 600 level admin
     stats socket ipv4@{real}:{ports.stats} level admin
     stats timeout 30s
     nbthread 1

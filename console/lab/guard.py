@@ -7,14 +7,14 @@ from pathlib import Path
 from console.lab import processes
 from console.lab.lifecycle import down
 
-LOOK_EVERY_S = 0.5
+POLL_INTERVAL_S = 0.5
 
 
-def _guard(home: Path, owner: processes.Started) -> None:
-    while processes.life(owner) != "dead":
-        time.sleep(LOOK_EVERY_S)
+def _guard(home: Path, owner: processes.LabProcess) -> None:
+    while processes.read_state(owner) != "dead":
+        time.sleep(POLL_INTERVAL_S)
     down(home.name, home.parent.parent)
 
 
 if __name__ == "__main__":
-    _guard(Path(sys.argv[1]), processes.Started(int(sys.argv[2]), int(sys.argv[3])))
+    _guard(Path(sys.argv[1]), processes.LabProcess(int(sys.argv[2]), int(sys.argv[3])))

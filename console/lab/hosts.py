@@ -18,26 +18,28 @@ async def _serve(layout: Layout) -> None:
 
     network = Network()
     for node in NODES:
-        for port in layout.ports.of(node.role):
-            await network.relay(node.name, (layout.address(node), port), (layout.real_address(node), port))
+        for port in layout.ports.list_for_role(node.role):
+            await network.start_relay(
+                node.name, (layout.get_address(node), port), (layout.get_real_address(node), port)
+            )
 
-    async def steer(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def handle_request(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         request = json.loads(await reader.readline())
         match request["do"]:
             case "partition":
                 network.partition(request["node"], request["pid"])
             case "heal":
                 network.heal(request["node"])
-        writer.write(json.dumps(network.partitioned).encode() + b"\n")
+        writer.write(json.dumps(network.partitioned_nodes).encode() + b"\n")
         await writer.drain()
         writer.close()
 
     # Imported after the relays listen, because the database members wait for the relays only.
-    from console.lab import shell
+    from console.lab import ssh_server as shell
 
     await shell.listen(layout)
     # Last, because an answer means that everything is up.
-    await asyncio.start_unix_server(steer, layout.socket("hosts"))
+    await asyncio.start_unix_server(handle_request, layout.get_socket_path("hosts"))
 
     stop = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)

@@ -39,31 +39,31 @@ class _Connection:
         self._reader = reader
 
     @property
-    def kept(self) -> bool:
+    def reusable(self) -> bool:
         """Whether another request can follow."""
         return self.http.our_state in (h11.IDLE, h11.DONE)
 
     async def send(self, head: h11.Request | h11.Response, body: bytes) -> None:
         """Send a message. Raises OSError."""
-        self._begin()
+        self._start_cycle()
         parts = (head, h11.Data(data=body), h11.EndOfMessage())
         self.writer.write(b"".join(self.http.send(part) or b"" for part in parts))
         await self.writer.drain()
 
     async def receive(self) -> tuple[Any, bytes]:
         """Return the head and the body of the next message. Raises OSError if there is none."""
-        self._begin()
-        head, body = await self._event(), bytearray()
-        while isinstance(event := await self._event(), h11.Data):
+        self._start_cycle()
+        head, body = await self._read_event(), bytearray()
+        while isinstance(event := await self._read_event(), h11.Data):
             body += event.data
         return head, bytes(body)
 
-    def _begin(self) -> None:
+    def _start_cycle(self) -> None:
         """Begin the next request, if the one before has its answer."""
         if self.http.our_state is self.http.their_state is h11.DONE:
             self.http.start_next_cycle()
 
-    async def _event(self) -> object:
+    async def _read_event(self) -> object:
         try:
             while (event := self.http.next_event()) is h11.NEED_DATA:
                 self.http.receive_data(await self._reader.read(CHUNK_BYTES))
@@ -92,7 +92,7 @@ class Server:
         """
         self._listener = await asyncio.start_server(self._serve, address, port, backlog=512)
 
-    async def stop(self, patience_s: float) -> None:
+    async def stop(self, timeout_s: float) -> None:
         """Refuse new connections, close idle ones, and let requests in progress finish."""
         self._stopping = True
         if self._listener:
@@ -101,14 +101,14 @@ class Server:
             if connection.http.their_state is h11.IDLE and not connection.http.trailing_data[0]:
                 connection.writer.close()
         if self._connections:
-            await asyncio.wait(self._connections, timeout=patience_s)
+            await asyncio.wait(self._connections, timeout=timeout_s)
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         task = asyncio.current_task()
         assert task is not None
         connection = self._connections[task] = _Connection(h11.Connection(h11.SERVER), reader, writer)
         with suppress(OSError):
-            while connection.kept and not self._stopping:
+            while connection.reusable and not self._stopping:
                 head, body = await connection.receive()
                 request = Request(head.method.decode(), head.target.decode(), body)
                 status, answer = await self._handler(request)
@@ -136,11 +136,7 @@ class Client:
         self._connection: _Connection | None = None
 
     async def request(self, method: str, path: str, body: bytes, timeout_s: float) -> Response:
-        """Send a request and return its response.
-
-        Raises:
-            OSError: there was none.
-        """
+        """Send a request and return its response. Raises OSError if there is no response."""
         try:
             async with asyncio.timeout(timeout_s):
                 if self._connection:
@@ -169,6 +165,6 @@ class Client:
         for name, value in head.headers:
             if name == b"set-cookie":
                 self._cookies.load(value.decode())
-        if not connection.kept:
+        if not connection.reusable:
             self.close()
         return Response(head.status_code, answer)

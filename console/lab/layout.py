@@ -15,9 +15,9 @@ from console.lab.error import LabError
 
 Role = Literal["app", "balancer", "member"]
 
-NAME = re.compile(r"[a-z0-9][a-z0-9-]{0,30}")
-SOCKET_PATH_LIMIT = 90  # bytes; sun_path holds 108, and haproxy binds to a longer temporary name first
-REAL_OFFSET = 100  # clients connect to 127.a.b.21; the process itself listens on 127.a.b.121
+NAME_PATTERN = re.compile(r"[a-z0-9][a-z0-9-]{0,30}")
+MAX_SOCKET_PATH_BYTES = 90  # bytes; sun_path holds 108, and haproxy binds to a longer temporary name first
+REAL_ADDRESS_OFFSET = 100  # clients connect to 127.a.b.21; the process itself listens on 127.a.b.121
 
 
 class Node(msgspec.Struct, frozen=True):
@@ -39,12 +39,12 @@ NODES = (
 )
 
 
-def of_role(role: Role) -> tuple[Node, ...]:
+def list_initial_nodes(role: Role) -> tuple[Node, ...]:
     """Return the nodes of one role that are in a pool or the replica set at the start, without the spares."""
     return tuple(node for node in NODES if node.role == role and not node.spare)
 
 
-SPARES = tuple(node for node in NODES if node.spare)
+SPARE_NODES = tuple(node for node in NODES if node.spare)
 
 
 class Ports(msgspec.Struct, frozen=True):
@@ -57,11 +57,11 @@ class Ports(msgspec.Struct, frozen=True):
     stats: int = 9999
     ssh: int = 2222
 
-    def shifted(self, by: int) -> "Ports":
+    def with_offset(self, offset: int) -> "Ports":
         """Return every port moved up by a number, for a machine where the usual ones are taken."""
-        return Ports(**{field: getattr(self, field) + by for field in self.__struct_fields__})
+        return Ports(**{field: getattr(self, field) + offset for field in self.__struct_fields__})
 
-    def of(self, role: Role) -> tuple[int, ...]:
+    def list_for_role(self, role: Role) -> tuple[int, ...]:
         """Return the ports on which a node of this role serves, its own service first, SSH last."""
         match role:
             case "app":
@@ -81,57 +81,52 @@ class Layout(msgspec.Struct, frozen=True):
     network: str  # the first three bytes, "127.12.34"
     ports: Ports
 
-    def path(self, *parts: str) -> Path:
+    def get_path(self, *parts: str) -> Path:
         """Return a path inside the lab's directory."""
         return Path(self.dir, *parts)
 
-    def socket(self, name: str) -> Path:
+    def get_socket_path(self, name: str) -> Path:
         """Return the path of a unix socket, short enough to bind."""
         return Path(self.sockets, f"{name}.sock")
 
-    def fault_file(self, node: Node) -> Path:
+    def get_fault_file(self, node: Node) -> Path:
         """Return the path of the file that exists after `fail`, `lock` or `close`, until a repair or a restart."""
-        return self.path(f"{node.name}.fault")
+        return self.get_path(f"{node.name}.fault")
 
-    def secret(self, name: str) -> str:
-        """Return the text of a secret file of this lab."""
-        return self.path(name).read_text()
+    def read_secret(self, name: str) -> str:
+        return self.get_path(name).read_text()
 
-    def address(self, node: Node) -> str:
+    def get_address(self, node: Node) -> str:
         """Return the address for clients, where the relay listens."""
         return f"{self.network}.{node.last_byte}"
 
-    def real_address(self, node: Node) -> str:
+    def get_real_address(self, node: Node) -> str:
         """Return the address on which the node's own process listens, behind the relay."""
-        return f"{self.network}.{node.last_byte + REAL_OFFSET}"
+        return f"{self.network}.{node.last_byte + REAL_ADDRESS_OFFSET}"
 
-    def members(self) -> list[str]:
+    def list_members(self) -> list[str]:
         """Return host:port of every initial member, as in the configuration of the replica set."""
-        return [f"{self.address(node)}:{self.ports.mongodb}" for node in of_role("member")]
+        return [f"{self.get_address(node)}:{self.ports.mongodb}" for node in list_initial_nodes("member")]
 
-    def uri(self) -> str:
+    def get_uri(self) -> str:
         """Return the connection string of the replica set, without credentials."""
-        return f"mongodb://{','.join(self.members())}/?replicaSet=rs0"
+        return f"mongodb://{','.join(self.list_members())}/?replicaSet=rs0"
 
-    def fronts(self) -> Iterator[tuple[str, str, int]]:
+    def list_frontends(self) -> Iterator[tuple[str, str, int]]:
         """Yield (balancer, address, port) of every front end: `app` of each balancer, then `web` of each."""
         for port in (self.ports.front_app, self.ports.front_web):
-            for node in of_role("balancer"):
-                yield node.name, self.address(node), port
+            for node in list_initial_nodes("balancer"):
+                yield node.name, self.get_address(node), port
 
 
-def directory(name: str, state_dir: Path) -> Path:
-    """Return the directory of a named lab.
-
-    Raises:
-        LabError: the name could not be a directory's.
-    """
-    if not NAME.fullmatch(name):
+def get_lab_dir(name: str, state_dir: Path) -> Path:
+    """Return the directory of a lab. Raises LabError if the name is invalid."""
+    if not NAME_PATTERN.fullmatch(name):
         raise LabError(f"Lab name {name!r}: expected lower-case letters, digits and hyphens, at most 31, as in 'lab'")
     return state_dir.absolute() / "labs" / name
 
 
-def choose(name: str, home: Path) -> Layout:
+def choose_layout(name: str, home: Path) -> Layout:
     """Choose a free 127.a.b.0/24 and free ports for a new lab, and where its unix sockets go.
 
     Raises:
@@ -142,7 +137,7 @@ def choose(name: str, home: Path) -> Layout:
     for attempt in range(24):
         seed = hashlib.sha256(f"{home}\0{attempt}".encode()).digest()
         network = f"127.{seed[0] % 253 + 2}.{seed[1] % 254 + 1}"
-        layout = Layout(name, str(home), str(home), network, Ports().shifted(0 if attempt < 4 else 37 * attempt))
+        layout = Layout(name, str(home), str(home), network, Ports().with_offset(0 if attempt < 4 else 37 * attempt))
         if _is_free(layout):
             break
     else:
@@ -150,15 +145,15 @@ def choose(name: str, home: Path) -> Layout:
             "No free loopback network found. The lab needs 127.0.0.0/8 on the loopback interface, as on "
             "Linux, and free ports near 2222, 8000, 8080, 9999 and 27017; see `ss -ltn`"
         )
-    if len(os.fsencode(layout.socket("hosts"))) > SOCKET_PATH_LIMIT:
+    if len(os.fsencode(layout.get_socket_path("hosts"))) > MAX_SOCKET_PATH_BYTES:
         layout = msgspec.structs.replace(layout, sockets=tempfile.mkdtemp(prefix="lab-", dir="/tmp"))
     return layout
 
 
 def _is_free(layout: Layout) -> bool:
     for node in NODES:
-        for address in (layout.address(node), layout.real_address(node)):
-            for port in layout.ports.of(node.role):
+        for address in (layout.get_address(node), layout.get_real_address(node)):
+            for port in layout.ports.list_for_role(node.role):
                 with socket.socket() as probe:
                     probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
                     try:

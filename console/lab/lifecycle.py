@@ -11,13 +11,13 @@ from types import FrameType
 from console.lab import processes, programs
 from console.lab import status as lab_status
 from console.lab.error import LabError
-from console.lab.layout import choose, directory
-from console.lab.record import FILE, Record, load, locked
-from console.lab.start import Say, start
+from console.lab.layout import choose_layout, get_lab_dir
+from console.lab.record import RECORD_FILE, LabRecord, load_record, lock_lab
+from console.lab.start import ProgressCallback, start_lab
 from console.lab.status import LabStatus
 
 
-def up(name: str, state_dir: Path, say: Say, traffic: bool = True, owned: bool = False) -> LabStatus:
+def up(name: str, state_dir: Path, report: ProgressCallback, traffic: bool = True, owned: bool = False) -> LabStatus:
     """Start a lab and wait until it is healthy; does nothing if it is already running.
 
     An `owned` lab stops when this process ends, even if it is killed.
@@ -25,24 +25,24 @@ def up(name: str, state_dir: Path, say: Say, traffic: bool = True, owned: bool =
     Raises:
         LabError: it could not be started; its processes and files were removed.
     """
-    home = directory(name, state_dir)
-    with _interruptible():
-        binaries = programs.mongod(say), programs.haproxy(say)
+    home = get_lab_dir(name, state_dir)
+    with _raise_on_signal():
+        binaries = programs.find_mongod(report), programs.find_haproxy(report)
     state_dir.mkdir(mode=0o700, parents=True, exist_ok=True)  # private, because it also contains the journal
     home.parent.mkdir(mode=0o700, exist_ok=True)
     home.mkdir(mode=0o700, exist_ok=True)
-    with locked(home):
+    with lock_lab(home):
         with suppress(LabError):
-            record = load(name, state_dir)
-            if record.ready and processes.life(record.processes["hosts"]) == "running":
-                say(f"lab {name} is already running")
-                return lab_status.of(record)
-        with _interruptible():
+            record = load_record(name, state_dir)
+            if record.ready and processes.read_state(record.processes["hosts"]) == "running":
+                report(f"lab {name} is already running")
+                return lab_status.from_record(record)
+        with _raise_on_signal():
             try:
                 _remove(home, keep=True)
-                record = Record(choose(name, home), *binaries)
-                start(record, say=say, traffic=traffic, owned=owned)
-                return lab_status.of(record)
+                record = LabRecord(choose_layout(name, home), *binaries)
+                start_lab(record, report=report, traffic=traffic, owned=owned)
+                return lab_status.from_record(record)
             except BaseException:
                 _remove(home)
                 raise
@@ -54,10 +54,10 @@ def down(name: str, state_dir: Path) -> bool:
     Raises:
         LabError: another command is using it.
     """
-    home = directory(name, state_dir)
+    home = get_lab_dir(name, state_dir)
     if not home.exists():
         return False
-    with locked(home):
+    with lock_lab(home):
         _remove(home)
     return True
 
@@ -66,12 +66,12 @@ def _remove(home: Path, keep: bool = False) -> None:
     """Stop the lab's processes and delete its files; `keep` leaves the empty directory."""
     record = None
     with suppress(LabError):
-        record = load(home.name, home.parent.parent)
-    processes.end_all(record.processes.values() if record else (), home)
+        record = load_record(home.name, home.parent.parent)
+    processes.stop_all(record.processes.values() if record else (), home)
     if record and record.layout.sockets != str(home):
         shutil.rmtree(record.layout.sockets, ignore_errors=True)
     # The record last, so that an interrupted removal can be repeated.
-    for entry in sorted(home.iterdir(), key=lambda entry: entry.name == FILE):
+    for entry in sorted(home.iterdir(), key=lambda entry: entry.name == RECORD_FILE):
         if entry.is_dir():
             shutil.rmtree(entry)
         else:
@@ -83,7 +83,7 @@ def _remove(home: Path, keep: bool = False) -> None:
 
 
 @contextmanager
-def _interruptible() -> Iterator[None]:
+def _raise_on_signal() -> Iterator[None]:
     """Turn the first SIGINT, SIGTERM or SIGHUP into an exception; ignore others during the clean-up."""
     if threading.current_thread() is not threading.main_thread():
         yield
@@ -98,9 +98,9 @@ def _interruptible() -> Iterator[None]:
             raise KeyboardInterrupt if number == signal.SIGINT else SystemExit(128 + number)
 
     numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-    before = {number: signal.signal(number, stop) for number in numbers}
+    old_handlers = {number: signal.signal(number, stop) for number in numbers}
     try:
         yield
     finally:
-        for number, handler in before.items():
+        for number, handler in old_handlers.items():
             signal.signal(number, handler)

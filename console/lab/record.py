@@ -11,39 +11,39 @@ import msgspec
 
 from console.cluster.snapshot import Size
 from console.lab.error import LabError
-from console.lab.layout import Layout, directory
-from console.lab.processes import Started
+from console.lab.layout import Layout, get_lab_dir
+from console.lab.processes import LabProcess
 
-FILE = "lab.json"
-LOCK_PATIENCE_S = 15.0
+RECORD_FILE = "lab.json"
+LOCK_TIMEOUT_S = 15.0
 
 
-class Record(msgspec.Struct):
+class LabRecord(msgspec.Struct):
     """The stored state of a lab: layout, programs, processes by node or job, and sizes for the next start of a node."""
 
     layout: Layout
     mongod: str
     haproxy: str
     sizes: dict[str, Size] = {}
-    processes: dict[str, Started] = {}
+    processes: dict[str, LabProcess] = {}
     ready: bool = False  # its start finished
 
     def save(self) -> None:
         """Write the record atomically, readable by its owner only."""
-        write_private(self.layout.path(FILE), msgspec.json.format(msgspec.json.encode(self)))
+        write_private(self.layout.get_path(RECORD_FILE), msgspec.json.format(msgspec.json.encode(self)))
 
 
-def load(name: str, state_dir: Path) -> Record:
+def load_record(name: str, state_dir: Path) -> LabRecord:
     """Return the record of a lab.
 
     Raises:
         LabError: there is no such lab, or its record can't be read.
     """
-    path = directory(name, state_dir) / FILE
+    path = get_lab_dir(name, state_dir) / RECORD_FILE
     try:
-        return msgspec.json.decode(path.read_bytes(), type=Record)
+        return msgspec.json.decode(path.read_bytes(), type=LabRecord)
     except FileNotFoundError:
-        others = sorted(record.parent.name for record in path.parent.parent.glob(f"*/{FILE}"))
+        others = sorted(record.parent.name for record in path.parent.parent.glob(f"*/{RECORD_FILE}"))
         known = f"; running labs: {', '.join(others)}" if others else ""
         raise LabError(
             f"Lab {name!r} is not running in {state_dir}{known}. To start it: `watchkeeper lab up`"
@@ -54,7 +54,7 @@ def load(name: str, state_dir: Path) -> Record:
 
 def load_layout(home: Path) -> Layout:
     """Return the layout of the lab in this directory, for its child processes."""
-    return msgspec.json.decode((home / FILE).read_bytes(), type=Record).layout
+    return msgspec.json.decode((home / RECORD_FILE).read_bytes(), type=LabRecord).layout
 
 
 def write_private(path: Path, content: bytes) -> None:
@@ -67,19 +67,19 @@ def write_private(path: Path, content: bytes) -> None:
 
 
 @contextmanager
-def locked(home: Path, patience_s: float = LOCK_PATIENCE_S) -> Iterator[None]:
+def lock_lab(home: Path, timeout_s: float = LOCK_TIMEOUT_S) -> Iterator[None]:
     """Lock the lab's directory against other commands, without a lock file in it.
 
     Raises:
-        LabError: another command removed it, or held it longer than the patience.
+        LabError: another command removed it, or held it longer than the timeout.
     """
-    gone = f"The lab in {home} was removed by another command. To start it: `watchkeeper lab up`"
+    removed = f"The lab in {home} was removed by another command. To start it: `watchkeeper lab up`"
     try:
         descriptor = os.open(home, os.O_RDONLY | os.O_DIRECTORY)
     except FileNotFoundError:
-        raise LabError(gone) from None
+        raise LabError(removed) from None
     try:
-        deadline = time.monotonic() + patience_s
+        deadline = time.monotonic() + timeout_s
         while True:
             try:
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -89,7 +89,7 @@ def locked(home: Path, patience_s: float = LOCK_PATIENCE_S) -> Iterator[None]:
                     raise LabError(f"Another command is using the lab in {home}. Try again when it has ended") from None
                 time.sleep(0.05)
         if not home.exists() or os.fstat(descriptor).st_ino != home.stat().st_ino:
-            raise LabError(gone)
+            raise LabError(removed)
         yield
     finally:
         os.close(descriptor)

@@ -13,57 +13,57 @@ import asyncio
 import socket
 import struct
 
-from console.lab.processes import local_ports
+from console.lab.processes import list_local_ports
 
 Endpoint = tuple[str, int]
-JUDGE_AFTER_S = 0.05  # a look at the sockets of a process costs 15 ms where the machine has many
-RESET = struct.pack("ii", 1, 0)  # SO_LINGER on, 0 s: close sends RST
+PARTITION_CHECK_DELAY_S = 0.05  # a look at the sockets of a process costs 15 ms where the machine has many
+LINGER_RESET = struct.pack("ii", 1, 0)  # SO_LINGER on, 0 s: close sends RST
 
 
-class _End(asyncio.Protocol):
+class _LinkEnd(asyncio.Protocol):
     """One of the two sockets of a link."""
 
     def __init__(self, link: "_Link") -> None:
         self.link = link
-        self.other: _End
+        self.peer: _LinkEnd
         self.transport: asyncio.Transport | None = None
         self.congested = False  # the other end can't take more for now
-        self.ended = False  # no more bytes come from here
+        self.at_eof = False  # no more bytes come from here
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport)
         self.transport = transport
-        self.link.made(self)
+        self.link.on_connected(self)
 
     def data_received(self, data: bytes) -> None:
-        if self.other.transport:
-            self.other.transport.write(data)
+        if self.peer.transport:
+            self.peer.transport.write(data)
 
     def eof_received(self) -> bool:
-        self.ended = True
-        if self.other.transport:
-            self.other.transport.write_eof()
-        if self.other.ended:
+        self.at_eof = True
+        if self.peer.transport:
+            self.peer.transport.write_eof()
+        if self.peer.at_eof:
             self.link.close()
         return True  # a half-closed connection stays open the other way
 
     def pause_writing(self) -> None:
-        self.other.congested = True
-        self.other.steer()
+        self.peer.congested = True
+        self.peer.update_flow()
 
     def resume_writing(self) -> None:
-        self.other.congested = False
-        self.other.steer()
+        self.peer.congested = False
+        self.peer.update_flow()
 
     def connection_lost(self, exc: Exception | None) -> None:
         self.transport = None
-        self.link.lost(exc)
+        self.link.on_closed(exc)
 
-    def steer(self) -> None:
+    def update_flow(self) -> None:
         """Read from here only while the bytes have somewhere to go."""
         if self.transport is None:
             return
-        if self.congested or not self.link.flows:
+        if self.congested or not self.link.can_forward:
             self.transport.pause_reading()
         else:
             self.transport.resume_reading()
@@ -71,7 +71,7 @@ class _End(asyncio.Protocol):
     def reset(self) -> None:
         """Close immediately, with RST."""
         if self.transport:
-            self.transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, RESET)
+            self.transport.get_extra_info("socket").setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, LINGER_RESET)
             self.transport.abort()
 
 
@@ -82,46 +82,46 @@ class _Link:
         self.network = network
         self.node = node
         self.target = target
-        self.near = _End(self)
-        self.far = _End(self)
-        self.near.other, self.far.other = self.far, self.near
-        self.cut_by: set[str] = set()
+        self.client_end = _LinkEnd(self)
+        self.server_end = _LinkEnd(self)
+        self.client_end.peer, self.server_end.peer = self.server_end, self.client_end
+        self.blocked_by: set[str] = set()
         self.broken = False
         self.source_port = 0
-        self.dial: asyncio.Task[None] | None = None
+        self.connect_task: asyncio.Task[None] | None = None
 
     @property
-    def flows(self) -> bool:
+    def can_forward(self) -> bool:
         """Whether both ends are connected and not partitioned."""
-        return not self.cut_by and self.near.transport is not None and self.far.transport is not None
+        return not self.blocked_by and self.client_end.transport is not None and self.server_end.transport is not None
 
-    def made(self, end: _End) -> None:
-        if end is self.near and end.transport:
+    def on_connected(self, end: _LinkEnd) -> None:
+        if end is self.client_end and end.transport:
             self.source_port = end.transport.get_extra_info("peername")[1]
-            self.network.join(self)
-        elif self.near.transport is None:
+            self.network.add_link(self)
+        elif self.client_end.transport is None:
             end.reset()  # the client left while its service was being dialled
         # Not now: asyncio of Python 3.11.2 starts to read after `connection_made`, even if that paused the transport.
-        asyncio.get_running_loop().call_soon(self.steer)
+        asyncio.get_running_loop().call_soon(self.update_flow)
 
-    def steer(self) -> None:
+    def update_flow(self) -> None:
         """Forward or hold bytes according to the partitions; connect to the service when nothing blocks it."""
-        if self.broken and not self.cut_by:
+        if self.broken and not self.blocked_by:
             self.reset()
-        elif self.dial is None and not self.cut_by:
-            self.dial = asyncio.get_running_loop().create_task(self._dial())
-        self.near.steer()
-        self.far.steer()
+        elif self.connect_task is None and not self.blocked_by:
+            self.connect_task = asyncio.get_running_loop().create_task(self._connect())
+        self.client_end.update_flow()
+        self.server_end.update_flow()
 
-    async def _dial(self) -> None:
+    async def _connect(self) -> None:
         try:
-            await asyncio.get_running_loop().create_connection(lambda: self.far, *self.target)
+            await asyncio.get_running_loop().create_connection(lambda: self.server_end, *self.target)
         except OSError:
-            self.lost(ConnectionRefusedError())  # the service is dead: its client must get an error immediately
+            self.on_closed(ConnectionRefusedError())  # the service is dead: its client must get an error immediately
 
-    def lost(self, error: Exception | None) -> None:
+    def on_closed(self, error: Exception | None) -> None:
         """One end has closed: close the other, immediately or after the partition."""
-        if self.cut_by:
+        if self.blocked_by:
             self.broken = True
         elif error:
             self.reset()
@@ -129,15 +129,15 @@ class _Link:
             self.close()
 
     def close(self) -> None:
-        for end in (self.near, self.far):
+        for end in (self.client_end, self.server_end):
             if end.transport:
                 end.transport.close()
-        self.network.leave(self)
+        self.network.remove_link(self)
 
     def reset(self) -> None:
-        self.near.reset()
-        self.far.reset()
-        self.network.leave(self)
+        self.client_end.reset()
+        self.server_end.reset()
+        self.network.remove_link(self)
 
 
 class Network:
@@ -145,61 +145,60 @@ class Network:
 
     def __init__(self) -> None:
         self._links: set[_Link] = set()
-        self._cut: dict[str, int] = {}  # node name -> pid of its service process
-        self._unjudged: set[_Link] = set()
+        self._partitions: dict[str, int] = {}  # node name -> pid of its service process
+        self._unchecked: set[_Link] = set()
 
-    async def relay(self, node: str, public: Endpoint, real: Endpoint) -> None:
+    async def start_relay(self, node: str, public: Endpoint, real: Endpoint) -> None:
         """Accept connections to a node at its public endpoint and pass them on to the real one.
 
         Raises:
             OSError: the public endpoint is taken.
         """
         loop = asyncio.get_running_loop()
-        await loop.create_server(lambda: _Link(self, node, real).near, *public, backlog=512)
+        await loop.create_server(lambda: _Link(self, node, real).client_end, *public, backlog=512)
 
     @property
-    def partitioned(self) -> list[str]:
-        """The partitioned nodes."""
-        return sorted(self._cut)
+    def partitioned_nodes(self) -> list[str]:
+        return sorted(self._partitions)
 
     def partition(self, node: str, pid: int) -> None:
         """Block connections to a node, and those that its service process `pid` has opened."""
-        self._cut[node] = pid
-        ports = local_ports(pid)
+        self._partitions[node] = pid
+        ports = list_local_ports(pid)
         for link in tuple(self._links):
             if link.node == node or link.source_port in ports:
-                link.cut_by.add(node)
-                link.steer()
+                link.blocked_by.add(node)
+                link.update_flow()
 
     def heal(self, node: str) -> None:
         """Unblock a node, and send the waiting bytes."""
-        self._cut.pop(node, None)
+        self._partitions.pop(node, None)
         for link in tuple(self._links):
-            if node in link.cut_by:
-                link.cut_by.discard(node)
-                link.steer()
+            if node in link.blocked_by:
+                link.blocked_by.discard(node)
+                link.update_flow()
 
-    def join(self, link: _Link) -> None:
+    def add_link(self, link: _Link) -> None:
         """Accept a new connection; hold it until it is clear whether a partition affects it."""
         self._links.add(link)
-        if self._cut:
-            link.cut_by.update(self._cut)
-            if not self._unjudged:
-                asyncio.get_running_loop().call_later(JUDGE_AFTER_S, self._judge)
-            self._unjudged.add(link)
+        if self._partitions:
+            link.blocked_by.update(self._partitions)
+            if not self._unchecked:
+                asyncio.get_running_loop().call_later(PARTITION_CHECK_DELAY_S, self._release_links)
+            self._unchecked.add(link)
 
-    def _judge(self) -> None:
+    def _release_links(self) -> None:
         """Release the new connections that no partition affects."""
-        links, self._unjudged = self._unjudged, set()
-        for node, pid in self._cut.items():
-            ports = local_ports(pid)
+        links, self._unchecked = self._unchecked, set()
+        for node, pid in self._partitions.items():
+            ports = list_local_ports(pid)
             for link in links:
                 if link.node != node and link.source_port not in ports:
-                    link.cut_by.discard(node)
+                    link.blocked_by.discard(node)
         for link in links:
-            link.steer()
+            link.update_flow()
 
-    def leave(self, link: _Link) -> None:
+    def remove_link(self, link: _Link) -> None:
         """Remove a closed connection."""
         self._links.discard(link)
-        self._unjudged.discard(link)
+        self._unchecked.discard(link)

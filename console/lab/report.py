@@ -6,49 +6,49 @@ from pathlib import Path
 
 from console.lab import replica_set
 from console.lab.error import LabError
-from console.lab.ledger import FILE, RESET_FILE, STATS_FILE, Gaps, read
-from console.lab.record import load, write_private
+from console.lab.ledger import GAP_RESET_FILE, LEDGER_FILE, STATS_FILE, WriteGaps, read_writes
+from console.lab.record import load_record, write_private
 
-LOST_SHOWN = 10
+MAX_LOST_IDS = 10
 
 
-def traffic_report(name: str, state_dir: Path) -> dict[str, object]:
+def read_traffic_report(name: str, state_dir: Path) -> dict[str, object]:
     """Return the traffic's counts, the gaps since the last reset, and the acknowledged writes that are missing.
 
     Raises:
         LabError: there is no such lab, it has no traffic, or there is no Primary to ask.
     """
-    layout = load(name, state_dir).layout
+    layout = load_record(name, state_dir).layout
     try:
-        counts: dict[str, object] = json.loads(layout.path(STATS_FILE).read_text())
+        counts: dict[str, object] = json.loads(layout.get_path(STATS_FILE).read_text())
     except FileNotFoundError:
         raise LabError(
             f"Lab {name!r} was started without traffic. Restart it with `watchkeeper lab down` and `watchkeeper lab up`"
         ) from None
-    writes = list(read(layout.path(FILE)))
-    reset = layout.path(RESET_FILE)
+    writes = list(read_writes(layout.get_path(LEDGER_FILE)))
+    reset = layout.get_path(GAP_RESET_FILE)
     since_s = float(reset.read_text()) if reset.exists() else None
-    gaps = Gaps(since_s)
+    gaps = WriteGaps(since_s)
     for write in writes:
         if since_s is None or write.monotonic_s > since_s:
             gaps.add(write)
     open_until_s = time.monotonic()
-    lost = replica_set.missing(layout, [write.entry for write in writes])
+    lost = replica_set.find_lost_writes(layout, [write.entry_id for write in writes])
     return {
         **counts,
         "acknowledged": len(writes),
-        "write_gap_max_since_reset_s": gaps.longest_until_s(open_until_s),
+        "write_gap_max_since_reset_s": gaps.measure_longest_s(open_until_s),
         "write_gaps_since_reset": list(gaps.notable),
         "lost": len(lost),
-        "lost_ids": lost[:LOST_SHOWN],
+        "lost_ids": lost[:MAX_LOST_IDS],
     }
 
 
-def reset_gap(name: str, state_dir: Path) -> None:
+def reset_write_gaps(name: str, state_dir: Path) -> None:
     """Restart the measurement of write gaps.
 
     Raises:
         LabError: there is no such lab.
     """
-    layout = load(name, state_dir).layout
-    write_private(layout.path(RESET_FILE), f"{time.monotonic():.6f}".encode())
+    layout = load_record(name, state_dir).layout
+    write_private(layout.get_path(GAP_RESET_FILE), f"{time.monotonic():.6f}".encode())

@@ -9,13 +9,14 @@ import time
 from pathlib import Path
 
 from console.cluster.snapshot import Size
-from console.lab import nodes, processes, reading
+from console.lab import nodes, processes
+from console.lab import service_status as reading
 from console.lab import size as sizes
 from console.lab.error import LabError
-from console.lab.record import load
+from console.lab.record import load_record
 
-STOP_PATIENCE_S = 30.0
-VERBS = ("state", "start", "stop", "restart", "size", "resize")
+STOP_TIMEOUT_S = 30.0
+COMMANDS = ("state", "start", "stop", "restart", "size", "resize")
 
 
 def start(home: Path, name: str) -> None:
@@ -24,10 +25,10 @@ def start(home: Path, name: str) -> None:
     Raises:
         LabError: there is no such lab or node, or its process does not start.
     """
-    with nodes.opened(home, name) as (record, node):
-        if processes.life(record.processes[node.name]) == "dead":
-            nodes.begin(record, node)
-    nodes.await_listening(record, node)
+    with nodes.open_locked(home, name) as (record, node):
+        if processes.read_state(record.processes[node.name]) == "dead":
+            nodes.start_service(record, node)
+    nodes.wait_until_listening(record, node)
 
 
 def stop(home: Path, name: str) -> None:
@@ -36,42 +37,38 @@ def stop(home: Path, name: str) -> None:
     Raises:
         LabError: there is no such lab or node, or it did not end in time.
     """
-    record, node = load(home.name, home.parent.parent), nodes.find(name)
-    ending = record.processes[node.name]
+    record, node = load_record(home.name, home.parent.parent), nodes.find(name)
+    process = record.processes[node.name]
     for number in (signal.SIGTERM, signal.SIGCONT):
-        processes.send(ending, number)
-    deadline = time.monotonic() + STOP_PATIENCE_S
-    while processes.life(ending) != "dead":
+        processes.send_signal(process, number)
+    deadline = time.monotonic() + STOP_TIMEOUT_S
+    while processes.read_state(process) != "dead":
         if time.monotonic() > deadline:
-            log = record.layout.path(f"{name}.log")
-            raise LabError(f"{name} did not stop within {STOP_PATIENCE_S:.0f} s after SIGTERM; see {log}")
+            log = record.layout.get_path(f"{name}.log")
+            raise LabError(f"{name} did not stop within {STOP_TIMEOUT_S:.0f} s after SIGTERM; see {log}")
         time.sleep(0.02)
 
 
-def resize(home: Path, name: str, words: list[str]) -> None:
+def resize(home: Path, name: str, args: list[str]) -> None:
     """Store another size for the service's next start.
 
     Raises:
         LabError: there is no such lab or node, it has no size, or it can't have this one.
     """
-    with nodes.opened(home, name) as (record, node):
-        record.sizes[node.name] = sizes.changed(_stored(record.sizes, name), words)
+    with nodes.open_locked(home, name) as (record, node):
+        record.sizes[node.name] = sizes.apply_changes(_get_size(record.sizes, name), args)
         record.save()
 
 
-def _stored(stored: dict[str, Size], name: str) -> Size:
+def _get_size(stored: dict[str, Size], name: str) -> Size:
     if name not in stored:
         raise LabError(f"{name} has no size: expected one of {', '.join(stored)}")
     return stored[name]
 
 
-def answer(words: list[str]) -> str:
-    """Run one command, and return its output.
-
-    Raises:
-        LabError: it can't be done, or the words are not understood.
-    """
-    match words:
+def run_command(args: list[str]) -> str:
+    """Run one command and return its output. Raises LabError if it fails or the arguments are invalid."""
+    match args:
         case [home, node, "start"]:
             start(Path(home), node)
         case [home, node, "stop"]:
@@ -80,17 +77,17 @@ def answer(words: list[str]) -> str:
             stop(Path(home), node)
             start(Path(home), node)
         case [home, node, "state" | "size" as verb]:
-            return reading.answer(home, node, verb)
+            return reading.describe_service(home, node, verb)
         case [home, node, "resize", *values]:
             resize(Path(home), node, values)
         case _:
-            raise LabError(f"{' '.join(words)!r}: expected DIR NODE and one of {', '.join(VERBS)}")
+            raise LabError(f"{' '.join(args)!r}: expected DIR NODE and one of {', '.join(COMMANDS)}")
     return ""
 
 
 if __name__ == "__main__":
     try:
-        if says := answer(sys.argv[1:]):
-            sys.stdout.write(f"{says}\n")
+        if output := run_command(sys.argv[1:]):
+            sys.stdout.write(f"{output}\n")
     except (LabError, OSError) as error:
         sys.exit(str(error))

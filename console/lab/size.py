@@ -15,12 +15,12 @@ from console.lab.error import LabError
 from console.lab.layout import Node
 
 MIB = 2**20
-CACHE_LEAST_BYTES = 256 * MIB  # mongod refuses less
+MIN_CACHE_BYTES = 256 * MIB  # mongod refuses less
 
 
-def at_start(node: Node) -> Size | None:
+def get_initial_size(node: Node) -> Size | None:
     """Return the size with which a node begins; a balancer has none."""
-    cpus = float(_cpus())
+    cpus = float(_count_cpus())
     match node.role:
         case "app":
             return Size(cpus=cpus, memory_bytes=1024 * MIB, workers=8)
@@ -30,23 +30,19 @@ def at_start(node: Node) -> Size | None:
             return None
 
 
-def changed(size: Size, words: Iterable[str]) -> Size:
-    """Return the size with each `key=value` of these words in it; an empty value leaves it as it is.
-
-    Raises:
-        LabError: a word is not of that form, its key not of this node, or its value can't be had.
-    """
+def apply_changes(size: Size, args: Iterable[str]) -> Size:
+    """Apply `key=value` arguments to a size; empty values are ignored. Raises LabError for an invalid argument."""
     values = msgspec.to_builtins(size)
-    for word in words:
-        key, equals, text = word.partition("=")
+    for arg in args:
+        key, equals, text = arg.partition("=")
         if not equals or key not in values:
-            raise LabError(f"{word!r}: expected KEY=NUMBER with a key out of {', '.join(values)}")
+            raise LabError(f"{arg!r}: expected KEY=NUMBER with a key out of {', '.join(values)}")
         if not text:
             continue
         if values[key] is None:
-            raise LabError(f"{word}: this node has no {key}")
+            raise LabError(f"{arg}: this node has no {key}")
         if not text.isascii() or not text.removesuffix(".0").isdigit():
-            raise LabError(f"{word}: expected a whole number")
+            raise LabError(f"{arg}: expected a whole number")
         values[key] = int(text.removesuffix(".0"))
     new = msgspec.convert(values, Size)
     _check(new)
@@ -54,18 +50,18 @@ def changed(size: Size, words: Iterable[str]) -> Size:
 
 
 def _check(size: Size) -> None:
-    if not 1 <= (size.cpus or 0) <= _cpus():
-        raise LabError(f"cpus={size.cpus:g}: expected 1 to {_cpus()}, the CPUs of this machine")
+    if not 1 <= (size.cpus or 0) <= _count_cpus():
+        raise LabError(f"cpus={size.cpus:g}: expected 1 to {_count_cpus()}, the CPUs of this machine")
     if size.workers is not None and size.workers < 1:
         raise LabError(f"workers={size.workers}: expected at least 1")
     memory_bytes, cache_bytes = size.memory_bytes or 0, size.cache_bytes
     if cache_bytes is None:
         return
-    if cache_bytes < CACHE_LEAST_BYTES or cache_bytes % MIB:
-        raise LabError(f"cache_bytes={cache_bytes}: expected whole MiB ({MIB}), {CACHE_LEAST_BYTES} or more")
+    if cache_bytes < MIN_CACHE_BYTES or cache_bytes % MIB:
+        raise LabError(f"cache_bytes={cache_bytes}: expected whole MiB ({MIB}), {MIN_CACHE_BYTES} or more")
     if cache_bytes >= memory_bytes:
         raise LabError(f"cache_bytes={cache_bytes}: expected less than memory_bytes, {memory_bytes}")
 
 
-def _cpus() -> int:
+def _count_cpus() -> int:
     return len(os.sched_getaffinity(0))

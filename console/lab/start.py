@@ -7,102 +7,103 @@ from contextlib import suppress
 from console.lab import control, files, health, ledger, nodes, processes, replica_set
 from console.lab import size as sizes
 from console.lab.error import LabError
-from console.lab.layout import NODES, SPARES, Layout, of_role
-from console.lab.record import Record
+from console.lab.layout import NODES, SPARE_NODES, Layout, list_initial_nodes
+from console.lab.record import LabRecord
 
-PATIENCE_S = 60.0  # for each step; all of them take about 6 s on two cores
+STEP_TIMEOUT_S = 60.0  # for each step; all of them take about 6 s on two cores
 
-Say = Callable[[str], None]
+ProgressCallback = Callable[[str], None]
 
 
-def start(record: Record, *, say: Say, traffic: bool, owned: bool) -> None:
+def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool, owned: bool) -> None:
     """Start every process of a lab, report the progress, and wait until it is healthy.
 
     Raises:
         LabError: a process ended, or a step timed out.
     """
-    starting = _Starting(record, say)
+    startup = _Startup(record, report)
     layout = record.layout
-    record.sizes = {node.name: size for node in NODES if (size := sizes.at_start(node))}
+    record.sizes = {node.name: size for node in NODES if (size := sizes.get_initial_size(node))}
     record.save()
-    files.write(layout, record.haproxy)
+    files.write_all(layout, record.haproxy)
     if owned:
-        starting.spawn("guard", processes.python("guard", layout.dir, *map(str, processes.this())))
-    for node in of_role("member"):
-        nodes.begin(record, node)
-    starting.spawn("hosts", processes.python("hosts", layout.dir))
-    starting.until("the relays and SSH servers listen", lambda: _hosts_answer(layout))
-    starting.report("network and SSH servers are up")
-    for node in of_role("app"):
-        nodes.begin(record, node)
-    replica_set.initiate(layout, starting.must_live, PATIENCE_S)
-    starting.report("replica set has a Primary")
-    for node in SPARES:  # here, because the replica set is mostly waiting for heartbeats now
-        nodes.begin(record, node)
-    primary = replica_set.settle(layout, starting.must_live, PATIENCE_S)
-    starting.report(f"all members are up to date, Primary is {primary}")
+        startup.spawn("guard", processes.make_python_argv("guard", layout.dir, *map(str, processes.identify_self())))
+    for node in list_initial_nodes("member"):
+        nodes.start_service(record, node)
+    startup.spawn("hosts", processes.make_python_argv("hosts", layout.dir))
+    startup.wait_until("the relays and SSH servers listen", lambda: _is_network_up(layout))
+    startup.report("network and SSH servers are up")
+    for node in list_initial_nodes("app"):
+        nodes.start_service(record, node)
+    replica_set.initiate(layout, startup.check_alive, STEP_TIMEOUT_S)
+    startup.report("replica set has a Primary")
+    for node in SPARE_NODES:  # here, because the replica set is mostly waiting for heartbeats now
+        nodes.start_service(record, node)
+    primary = replica_set.finish_setup(layout, startup.check_alive, STEP_TIMEOUT_S)
+    startup.report(f"all members are up to date, Primary is {primary}")
     # The load balancers start last, so that their history does not begin with DOWN servers.
-    for node in of_role("balancer"):
-        nodes.begin(record, node)
-    starting.until("all application servers are UP on both load balancers", lambda: health.pools_up(layout))
-    starting.report("application servers are UP on both load balancers")
+    for node in list_initial_nodes("balancer"):
+        nodes.start_service(record, node)
+    startup.wait_until("all application servers are UP on both load balancers", lambda: health.are_pools_up(layout))
+    startup.report("application servers are UP on both load balancers")
     if traffic:
-        starting.spawn("traffic", processes.python("traffic", layout.dir))
-        written = layout.path(ledger.FILE)
-        starting.until("a write is acknowledged", lambda: written.exists() and written.stat().st_size > 0)
-        starting.report("test traffic is running")
-    starting.until("the spare nodes are up", lambda: all(nodes.listens(record, node) for node in SPARES))
-    starting.report("spare nodes are up")
+        startup.spawn("traffic", processes.make_python_argv("traffic", layout.dir))
+        writes = layout.get_path(ledger.LEDGER_FILE)
+        startup.wait_until("a write is acknowledged", lambda: writes.exists() and writes.stat().st_size > 0)
+        startup.report("test traffic is running")
+    startup.wait_until("the spare nodes are up", lambda: all(nodes.is_listening(record, node) for node in SPARE_NODES))
+    startup.report("spare nodes are up")
     record.ready = True
     record.save()
 
 
-class _Starting:
+class _Startup:
     """A start in progress; fails if a started process ends."""
 
-    def __init__(self, record: Record, say: Say) -> None:
+    def __init__(self, record: LabRecord, report: ProgressCallback) -> None:
         self._record = record
-        self._say = say
-        self._began_s = time.monotonic()
+        self._report = report
+        self._started_s = time.monotonic()
 
     def report(self, text: str) -> None:
         """Print a completed step with the seconds since the start."""
-        self._say(f"{time.monotonic() - self._began_s:4.1f} s  {text}")
+        self._report(f"{time.monotonic() - self._started_s:4.1f} s  {text}")
 
     def spawn(self, job: str, argv: list[str]) -> None:
         """Start and record a process that is not a node."""
-        self._record.processes[job] = processes.start(argv, self._record.layout.path(), job)
+        self._record.processes[job] = processes.start(argv, self._record.layout.get_path(), job)
         self._record.save()
 
-    def must_live(self) -> None:
+    def check_alive(self) -> None:
         """Raise LabError with the last lines of the log if a process has ended."""
         for job, started in self._record.processes.items():
-            if processes.life(started) == "dead":
-                lines = _last_lines(self._record.layout, job)
+            if processes.read_state(started) == "dead":
+                lines = _read_log_tail(self._record.layout, job)
                 raise LabError(f"{job} ended during the start of the lab; end of its log: {lines}")
 
-    def until(self, what: str, met: Callable[[], bool]) -> None:
-        """Wait for a condition. Raises LabError after PATIENCE_S."""
-        deadline = time.monotonic() + PATIENCE_S
-        while not met():
-            self.must_live()
+    def wait_until(self, goal: str, is_met: Callable[[], bool]) -> None:
+        """Wait for a condition. Raises LabError after STEP_TIMEOUT_S."""
+        deadline = time.monotonic() + STEP_TIMEOUT_S
+        while not is_met():
+            self.check_alive()
             if time.monotonic() > deadline:
                 raise LabError(
-                    f"Timeout after {PATIENCE_S:.0f} s, waiting until {what}. Try again when the machine is less busy"
+                    f"Timeout after {STEP_TIMEOUT_S:.0f} s, waiting until {goal}. "
+                    "Try again when the machine is less busy"
                 )
             time.sleep(0.03)
 
 
-def _hosts_answer(layout: Layout) -> bool:
+def _is_network_up(layout: Layout) -> bool:
     try:
-        control.ask(layout, "list")
+        control.send_to_network(layout, "list")
     except LabError:
         return False
     return True
 
 
-def _last_lines(layout: Layout, job: str) -> str:
+def _read_log_tail(layout: Layout, job: str) -> str:
     with suppress(OSError):
-        lines = layout.path(f"{job}.log").read_text(errors="replace").strip().splitlines()
+        lines = layout.get_path(f"{job}.log").read_text(errors="replace").strip().splitlines()
         return " | ".join(line[:300] for line in lines[-3:]) or "none"
     return "none"

@@ -9,10 +9,10 @@ from console.cluster.base.immutable import Immutable
 from console.lab import control, processes
 from console.lab.error import LabError
 from console.lab.layout import NODES, Role
-from console.lab.record import Record, load
+from console.lab.record import LabRecord, load_record
 
-State = Literal["running", "paused", "partitioned", "dead", "failing", "locked", "closed"]
-FAULT_STATES: dict[Role, State] = {"app": "failing", "member": "locked", "balancer": "closed"}
+NodeState = Literal["running", "paused", "partitioned", "dead", "failing", "locked", "closed"]
+FAULT_STATES: dict[Role, NodeState] = {"app": "failing", "member": "locked", "balancer": "closed"}
 
 
 class NodeStatus(Immutable):
@@ -23,7 +23,7 @@ class NodeStatus(Immutable):
     address: str
     port: int
     pid: int
-    state: State
+    state: NodeState
 
 
 class LabStatus(Immutable):
@@ -47,37 +47,33 @@ class LabStatus(Immutable):
 
 
 def status(name: str, state_dir: Path) -> LabStatus:
-    """Return the state of a lab.
-
-    Raises:
-        LabError: there is no such lab, or it did not start or survive whole.
-    """
-    record = load(name, state_dir)
+    """Return the state of a lab. Raises LabError if it does not exist, is still starting, or does not answer."""
+    record = load_record(name, state_dir)
     if not record.ready:
         raise LabError(
             f"Lab {name!r} is starting, or its start was interrupted. "
             "Finish it with `watchkeeper lab up`, or remove it with `watchkeeper lab down`"
         )
-    return of(record)
+    return from_record(record)
 
 
-def of(record: Record) -> LabStatus:
+def from_record(record: LabRecord) -> LabStatus:
     """Return the state of the lab in this record.
 
     Raises:
         LabError: its hosts process does not answer.
     """
     layout = record.layout
-    partitioned = control.ask(layout, "list")
+    partitioned = control.send_to_network(layout, "list")
     nodes = []
     for node in NODES:
-        started = record.processes[node.name]
-        state: State = processes.life(started)
+        process = record.processes[node.name]
+        state: NodeState = processes.read_state(process)
         if state == "running" and node.name in partitioned:
             state = "partitioned"
-        elif state == "running" and layout.fault_file(node).exists():
+        elif state == "running" and layout.get_fault_file(node).exists():
             state = FAULT_STATES[node.role]
-        port = layout.ports.of(node.role)[0]
-        nodes.append(NodeStatus(node.name, node.role, layout.address(node), port, started.pid, state))
-    urls = tuple(f"http://{address}:{port}" for _, address, port in layout.fronts())
-    return LabStatus(layout.name, layout.path(), layout.path("cluster.toml"), urls, tuple(nodes))
+        port = layout.ports.list_for_role(node.role)[0]
+        nodes.append(NodeStatus(node.name, node.role, layout.get_address(node), port, process.pid, state))
+    urls = tuple(f"http://{address}:{port}" for _, address, port in layout.list_frontends())
+    return LabStatus(layout.name, layout.get_path(), layout.get_path("cluster.toml"), urls, tuple(nodes))

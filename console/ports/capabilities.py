@@ -6,44 +6,50 @@ from msgspec.structs import replace
 
 from console.cluster.snapshot import Backend
 from console.cluster.views import BalancerView
-from console.ports.interface import lacks
+from console.ports.interface import list_missing_names
 from console.ports.protocols import BalancerPort, Persists, SetsAdmin
-from console.ports.protocols.declaration import CAPABILITIES, LACKS
+from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON
 
 
-def offered(port: BalancerPort, view: BalancerView) -> BalancerView:
+def with_refusals(port: BalancerPort, view: BalancerView) -> BalancerView:
     """The view, in which every backend refuses what its plugin does not support."""
     reported = {backend.name: backend for backend in view.pools}
     names = dict.fromkeys((*view.backends, *reported, *(server.backend for server in view.servers)))
-    lacking = [kind for kind in _list_protocols("balancer") if not isinstance(port, kind)]
-    return replace(view, pools=tuple(_offered(lacking, reported.get(name, Backend(name=name))) for name in names))
+    missing = [kind for kind in _list_protocols("balancer") if not isinstance(port, kind)]
+    return replace(view, pools=tuple(_add_refusals(missing, reported.get(name, Backend(name=name))) for name in names))
 
 
-def _offered(lacking: list[type], backend: Backend) -> Backend:
+def _add_refusals(missing: list[type], backend: Backend) -> Backend:
     """Each reason is in `unsupported`, and also in its `refuses_…` field if there is one."""
-    if Persists in lacking:  # the default of this field is not the plugin's own reason
+    if Persists in missing:  # the default of this field is not the plugin's own reason
         backend = replace(backend, refuses_lines="")
     reasons = {
-        CAPABILITIES[kind]: find_refusal(backend, kind) or (LACKS if kind in lacking else "")
+        CAPABILITIES[kind]: find_refusal(backend, kind) or (UNSUPPORTED_REASON if kind in missing else "")
         for kind in _list_protocols("balancer")
     }
-    fields: dict[str, Any] = {known.backend_field: reason for known, reason in reasons.items() if known.backend_field}
+    fields: dict[str, Any] = {
+        capability.backend_field: reason for capability, reason in reasons.items() if capability.backend_field
+    }
     fields["refuses_drain"] = backend.refuses_drain or reasons[CAPABILITIES[SetsAdmin]]
-    return replace(backend, unsupported={known.name: reason for known, reason in reasons.items() if reason}, **fields)
+    return replace(
+        backend, unsupported={capability.name: reason for capability, reason in reasons.items() if reason}, **fields
+    )
 
 
 def find_refusal(backend: Backend | None, protocol: type) -> str:
     """Why a backend does not support a capability; empty if it does."""
-    known = CAPABILITIES[protocol]
+    capability = CAPABILITIES[protocol]
     if backend is None:
-        return "unknown" if known.backend_field else ""
-    return backend.unsupported.get(known.name) or str(getattr(backend, known.backend_field, ""))
+        return "unknown" if capability.backend_field else ""
+    return backend.unsupported.get(capability.name) or str(getattr(backend, capability.backend_field, ""))
 
 
 def _list_protocols(port: str) -> list[type]:
-    return [protocol for protocol, known in CAPABILITIES.items() if port in known.ports]
+    return [protocol for protocol, capability in CAPABILITIES.items() if port in capability.ports]
 
 
-def capabilities(port: str, provider: type) -> tuple[str, ...]:
-    """The names of those that a plugin's class has."""
-    return tuple(CAPABILITIES[protocol].name for protocol in _list_protocols(port) if not lacks(provider, protocol))
+def list_capabilities(port: str, provider: type) -> tuple[str, ...]:
+    """The names of the capabilities that a plugin's class has."""
+    return tuple(
+        CAPABILITIES[protocol].name for protocol in _list_protocols(port) if not list_missing_names(provider, protocol)
+    )

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from console.cluster.configuration import Lines, difference, mended
+from console.cluster.configuration import MemberConfigs, difference, rebase_config
 from console.cluster.views import MemberConfig
 from console.ports.protocols import Refused
 
@@ -13,11 +13,11 @@ def to_do(
     found: Sequence[MemberConfig],
     *,
     thorough: bool = False,
-) -> Lines:
-    """The lines to set; none if they are set already. Raises Refused with any other difference."""
-    wanted = mended(before, after, found) if thorough else tuple(after)
+) -> MemberConfigs:
+    """The members to configure; empty if no change is needed. Raises Refused if `found` is not as planned."""
+    wanted = rebase_config(before, after, found) if thorough else tuple(after)
     if not difference(wanted, found):
         return ()
-    if not thorough and (otherwise := difference(before, found)):
-        raise Refused(f"the configuration has changed since the plan was made: {otherwise}")
+    if not thorough and (mismatch := difference(before, found)):
+        raise Refused(f"the configuration has changed since the plan was made: {mismatch}")
     return wanted

@@ -20,7 +20,7 @@ from console.ports.protocols import (
 )
 from console.ports.system.error import OperatorError
 
-PROTOCOLS: Mapping[str, type] = {
+PROTOCOL_BY_PORT: Mapping[str, type] = {
     "replica_set": ReplicaSetPort,
     "balancer": BalancerPort,
     "health": HealthCheck,
@@ -31,62 +31,65 @@ PROTOCOLS: Mapping[str, type] = {
     "journal": JournalCopy,
     "probe": ProbePort,
 }
-"""By port."""
 
 
-class WrongResult(OperatorError):
+class ResultTypeError(OperatorError):
     """A plugin returned a value of the wrong type; the message names the plugin, the value's type and the right one."""
 
 
-def lacks(provider: type, protocol: type) -> tuple[str, ...]:
+def list_missing_names(provider: type, protocol: type) -> tuple[str, ...]:
     """The names in a protocol that a class does not have, as methods or as declared fields."""
     declared = {name for kind in provider.__mro__ for name in inspect.get_annotations(kind)}
     names = (name for name in vars(protocol) if not name.startswith("_"))
     return tuple(name for name in names if not hasattr(provider, name) and name not in declared)
 
 
-def missing(provider: type, port: str) -> tuple[str, ...]:
+def list_missing_methods(provider: type, port: str) -> tuple[str, ...]:
     """The required methods that a class lacks; `close` is optional, because many plugins keep no connections."""
-    return tuple(name for name in lacks(provider, PROTOCOLS[port]) if name not in vars(Closes))
+    return tuple(name for name in list_missing_names(provider, PROTOCOL_BY_PORT[port]) if name not in vars(Closes))
 
 
-def checked(made: Any, port: str, plugin: str) -> Any:
-    """The same plugin, whose `look` raises WrongResult instead of returning a value of the wrong type."""
-    expected = _look_type(port)
+def with_result_check(instance: Any, port: str, plugin: str) -> Any:
+    """The same plugin, whose `look` raises ResultTypeError instead of returning a value of the wrong type."""
+    expected = _get_result_type(port)
     if expected is not None:
         with suppress(AttributeError):  # a class with __slots__ stays as it is
-            made.look = _checked(made.look, expected, plugin)
-    return made
+            instance.look = _wrap_look(instance.look, expected, plugin)
+    return instance
 
 
 @cache  # there is one plugin for each service and size of a node
-def _look_type(port: str) -> Any:
+def _get_result_type(port: str) -> Any:
     """What the `look` of a port returns; None if it has none."""
-    declared = getattr(PROTOCOLS.get(port), "look", None)
+    declared = getattr(PROTOCOL_BY_PORT.get(port), "look", None)
     return None if declared is None else inspect.signature(declared).return_annotation
 
 
-def _checked(look: Callable[..., Awaitable[Any]], expected: Any, plugin: str) -> Callable[..., Awaitable[Any]]:
-    several = get_args(expected)[:1]  # tuple[MemberView, ...]
+def _wrap_look(look: Callable[..., Awaitable[Any]], expected: Any, plugin: str) -> Callable[..., Awaitable[Any]]:
+    item_types = get_args(expected)[:1]  # tuple[MemberView, ...]
 
     @wraps(look)
     async def checked_look(*args: Any, **options: Any) -> Any:
         reading = look(*args, **options)
         if not inspect.isawaitable(reading):
-            raise WrongResult(f"plugin '{plugin}': `look` must be declared with `async def`")
-        found = await reading
-        if several and isinstance(found, list | tuple):
-            wrong = [f"{_type(found)} of {_type(value)}" for value in found if not isinstance(value, several)]
+            raise ResultTypeError(f"plugin '{plugin}': `look` must be declared with `async def`")
+        result = await reading
+        if item_types and isinstance(result, list | tuple):
+            wrong = [
+                f"{_describe_type(result)} of {_describe_type(value)}"
+                for value in result
+                if not isinstance(value, item_types)
+            ]
         else:
-            wrong = [] if not several and isinstance(found, expected) else [_type(found)]
+            wrong = [] if not item_types and isinstance(result, expected) else [_describe_type(result)]
         if wrong:
-            name = f"tuple of {several[0].__name__}" if several else expected.__name__
-            raise WrongResult(f"plugin '{plugin}': `look` returned {wrong[0]}, expected {name}")
-        return found
+            name = f"tuple of {item_types[0].__name__}" if item_types else expected.__name__
+            raise ResultTypeError(f"plugin '{plugin}': `look` returned {wrong[0]}, expected {name}")
+        return result
 
     return checked_look
 
 
-def _type(value: object) -> str:
+def _describe_type(value: object) -> str:
     """The name of its type; the value itself may contain secrets."""
     return "None" if value is None else type(value).__name__

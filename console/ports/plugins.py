@@ -21,28 +21,27 @@ from typing import TYPE_CHECKING, Any
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.layout import NodeLine
-from console.cluster.text import form, meant
+from console.cluster.text import inflect, suggest_name
 from console.ports.secrets import describe_error
-from console.ports.system.files import changeable_by_anyone
+from console.ports.system.files import check_world_writable
 
 if TYPE_CHECKING:  # not imported before the first frame, to start faster
     from importlib.metadata import EntryPoint, EntryPoints
 
     from console.ports.protocols import Shells
 
-PORTS = ("replica_set", "balancer", "health", "shell", "facts", "service", "size", "journal", "probe")
+PORT_NAMES = ("replica_set", "balancer", "health", "shell", "facts", "service", "size", "journal", "probe")
 """Every port that a plugin may provide."""
-FOR_INIT = ("config", "address")
+INIT_PORT_NAMES = ("config", "address")
 """Readers of existing configurations, which only bundled plugins provide."""
-GROUP = "watchkeeper.plugins"
-"""The entry points of installed packages that bring plugins."""
+ENTRY_POINT_GROUP = "watchkeeper.plugins"
 
 
 class PluginError(Exception):
     """A plugin is unknown, broken, or does not provide the port; the message is a sentence with the fix."""
 
 
-class NotProvided(PluginError):
+class PortNotProvided(PluginError):
     """A plugin works, but does not provide the port."""
 
 
@@ -59,76 +58,76 @@ class Context:
     lines: tuple[NodeLine, ...] = ()
     """The same nodes with their ports and roles, and which are spare."""
     hosts: Mapping[str, str] = field(default_factory=dict)
-    """The name that each node's shell goes by; nodes without a shell are missing."""
+    """The shell name of each node that has a shell."""
 
 
-def bundled(kind: str) -> Path:
+def find_bundled_dir(kind: str) -> Path:
     """The folder of bundled `plugins` or `themes`: inside an installed wheel, or in the checkout."""
     package = Path(__file__).resolve().parent.parent
     installed = package / "bundled" / kind
     return installed if installed.is_dir() else package.parent / kind
 
 
-LOADING = threading.RLock()
+IMPORT_LOCK = threading.RLock()
 """Clusters are opened in several threads; none may get a module that another has only half loaded."""
 
 
-class Plugins(Immutable):
+class PluginLoader(Immutable):
     """The folders of plugins; the first one that has the name is used."""
 
     folders: tuple[Path, ...]
 
-    def names(self) -> tuple[str, ...]:
+    def list_names(self) -> tuple[str, ...]:
         """The names of all plugins, without importing them."""
-        found = {
+        stems = {
             entry.stem.replace("_", "-")
             for folder in self.folders
             if folder.is_dir()
             for entry in folder.iterdir()
             if (entry.suffix == ".py" or (entry / "__init__.py").is_file()) and not entry.name.startswith(("_", "."))
         }
-        return tuple(sorted(found | set(_entry_points().names)))
+        return tuple(sorted(stems | set(_list_entry_points().names)))
 
-    def place(self, name: str) -> str:
+    def describe_origin(self, name: str) -> str:
         """Where a plugin comes from: `bundled`, its file, or the package that brings it."""
         try:
-            path = self._path(name)
+            path = self._find_path(name)
         except PluginError:
-            entry = next(iter(_entry_points().select(name=name)), None)
+            entry = next(iter(_list_entry_points().select(name=name)), None)
             return f"package {entry.dist.name}" if entry and entry.dist else ""
-        return "bundled" if path.is_relative_to(bundled("plugins")) else str(path)
+        return "bundled" if path.is_relative_to(find_bundled_dir("plugins")) else str(path)
 
     def load(self, name: str, port: str) -> type[Any]:
         """The class that plugin `name` provides for `port`. Raises PluginError."""
-        module = self._module(name)
+        module = self._import(name)
         provides: Mapping[str, type[Any]] = getattr(module, "PROVIDES", {})
         if port in provides:
-            _check(name, port, provides[port])
+            _check_provider(name, port, provides[port])
             return provides[port]
-        ports = f"ports are: {', '.join(PORTS)}"
-        if unknown := next((one for one in provides if one not in (*PORTS, *FOR_INIT)), None):
+        ports = f"ports are: {', '.join(PORT_NAMES)}"
+        if unknown := next((key for key in provides if key not in (*PORT_NAMES, *INIT_PORT_NAMES)), None):
             raise PluginError(
-                f"plugin '{name}': PROVIDES has an unknown port '{unknown}'; {meant(unknown, PORTS)}{ports}"
+                f"plugin '{name}': PROVIDES has an unknown port '{unknown}'; {suggest_name(unknown, PORT_NAMES)}{ports}"
             )
         if not provides:
             raise PluginError(f"plugin '{name}' provides nothing: add PROVIDES = {{\"PORT\": CLASS}}; {ports}")
-        raise NotProvided(f"plugin '{name}' does not provide {port}; it provides {', '.join(sorted(provides))}")
+        raise PortNotProvided(f"plugin '{name}' does not provide {port}; it provides {', '.join(sorted(provides))}")
 
-    def _module(self, name: str) -> ModuleType:
-        with LOADING:
-            return self._loaded(name)
+    def _import(self, name: str) -> ModuleType:
+        with IMPORT_LOCK:
+            return self._import_unlocked(name)
 
-    def _loaded(self, name: str) -> ModuleType:
-        qualified = f"plugins.{_stem(name)}"
+    def _import_unlocked(self, name: str) -> ModuleType:
+        qualified = f"plugins.{_to_module_name(name)}"
         if qualified in sys.modules:
             return sys.modules[qualified]
         try:
-            path = self._path(name)
+            path = self._find_path(name)
         except PluginError:
-            if entry := next(iter(_entry_points().select(name=name)), None):
-                return _installed(entry)
+            if entry := next(iter(_list_entry_points().select(name=name)), None):
+                return _import_installed(entry)
             raise
-        if not path.is_relative_to(bundled("plugins")) and (insecure := changeable_by_anyone(path)):
+        if not path.is_relative_to(find_bundled_dir("plugins")) and (insecure := check_world_writable(path)):
             raise PluginError(f"plugin '{name}' at {path} runs with your rights, but {insecure}")
         self._join_namespace()
         spec = importlib.util.spec_from_file_location(qualified, path)
@@ -138,62 +137,59 @@ class Plugins(Immutable):
         sys.modules[qualified] = module
         try:
             spec.loader.exec_module(module)
-        except Exception as broken:
+        except Exception as error:
             del sys.modules[qualified]
-            raise PluginError(f"plugin '{name}' failed to load from {path}: {describe_error(broken)}") from broken
-        setattr(sys.modules["plugins"], _stem(name), module)  # as `import` does
+            raise PluginError(f"plugin '{name}' failed to load from {path}: {describe_error(error)}") from error
+        setattr(sys.modules["plugins"], _to_module_name(name), module)  # as `import` does
         return module
 
     def _join_namespace(self) -> None:
         """Let one plugin import another as `plugins.NAME`, from the same folders in the same order."""
         package = sys.modules.setdefault("plugins", ModuleType("plugins"))
-        already = getattr(package, "__path__", ())
-        package.__path__ = list(dict.fromkeys([*map(str, self.folders), *already]))
+        existing = getattr(package, "__path__", ())
+        package.__path__ = list(dict.fromkeys([*map(str, self.folders), *existing]))
 
-    def _path(self, name: str) -> Path:
+    def _find_path(self, name: str) -> Path:
         for folder in self.folders:
-            for path in (folder / f"{_stem(name)}.py", folder / _stem(name) / "__init__.py"):
+            for path in (folder / f"{_to_module_name(name)}.py", folder / _to_module_name(name) / "__init__.py"):
                 if path.is_file():
                     return path
-        names = self.names()
-        raise PluginError(f"no plugin '{name}'; {meant(name, names)}there are: {', '.join(names)}")
+        names = self.list_names()
+        raise PluginError(f"no plugin '{name}'; {suggest_name(name, names)}there are: {', '.join(names)}")
 
 
-def _check(name: str, port: str, provider: type[Any]) -> None:
+def _check_provider(name: str, port: str, provider: type[Any]) -> None:
     """Raises PluginError if the class lacks something that its port requires."""
-    from console.ports.interface import missing  # imports the protocols, as the plugin has done already
+    from console.ports.interface import list_missing_methods  # imports the protocols, as the plugin has done already
 
-    if port not in PORTS:
+    if port not in PORT_NAMES:
         return
     if not isinstance(provider, type):
         raise PluginError(f"plugin '{name}': PROVIDES must map {port} to a class, without parentheses behind its name")
     if not hasattr(provider, "Settings"):
         raise PluginError(f"plugin '{name}': class {provider.__name__} has no `Settings`, a msgspec.Struct")
-    if lacking := missing(provider, port):
-        names = ", ".join(f"`{one}`" for one in lacking)
-        what = form(len(lacking), "method", "methods")
-        raise PluginError(f"plugin '{name}': class {provider.__name__} lacks the {what} {names}, required for {port}")
+    if methods := list_missing_methods(provider, port):
+        names = ", ".join(f"`{method}`" for method in methods)
+        noun = inflect(len(methods), "method", "methods")
+        raise PluginError(f"plugin '{name}': class {provider.__name__} lacks the {noun} {names}, required for {port}")
 
 
-def _entry_points() -> "EntryPoints":
-    """What installed packages bring."""
+def _list_entry_points() -> "EntryPoints":
     from importlib.metadata import entry_points  # slow to import, and bundled plugins do not need it
 
-    return entry_points(group=GROUP)
+    return entry_points(group=ENTRY_POINT_GROUP)
 
 
-def _installed(entry: "EntryPoint") -> ModuleType:
-    """The module of a plugin that an installed package brings. Raises PluginError."""
+def _import_installed(entry: "EntryPoint") -> ModuleType:
     try:
         module = entry.load()
-    except Exception as broken:
-        where = f"package {entry.dist.name}" if entry.dist else entry.value
-        raise PluginError(f"plugin '{entry.name}' failed to load from {where}: {describe_error(broken)}") from broken
+    except Exception as error:
+        origin = f"package {entry.dist.name}" if entry.dist else entry.value
+        raise PluginError(f"plugin '{entry.name}' failed to load from {origin}: {describe_error(error)}") from error
     if not isinstance(module, ModuleType):
         raise PluginError(f"plugin '{entry.name}': its entry point {entry.value} is not a module")
     return module
 
 
-def _stem(name: str) -> str:
-    """The file's name: a module has no dash."""
+def _to_module_name(name: str) -> str:
     return name.replace("-", "_")

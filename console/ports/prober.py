@@ -9,12 +9,12 @@ from console.cluster.service.meter import has_too_many_failures
 from console.cluster.snapshot import Probe, ProbeFailure, Result, Traffic
 from console.ports.protocols import ProbePort, ProbeReply
 
-WITHOUT_COUNTERS = 4
+REQUESTS_WITHOUT_COUNTERS = 4
 """Requests of a round if nothing else would show that one server of several fails."""
-AFTER_ERROR, AFTER_SILENCE = 8, 2
+RETRIES_ON_ERROR, RETRIES_ON_TIMEOUT = 8, 2
 """Further requests after a server error, and when an answer is missing or slow."""
-SLOW_S = 1.0
-ROUNDS_JUDGED = 2
+SLOW_REPLY_S = 1.0
+ROUNDS_TO_KEEP = 2
 
 
 class Prober:
@@ -22,13 +22,13 @@ class Prober:
 
     def __init__(self, name: str, balancer: str, port: ProbePort) -> None:
         self.port = port
-        self.unmeasured = Probe(name=name, balancer=balancer)
-        self._rounds: deque[list[ProbeReply]] = deque(maxlen=ROUNDS_JUDGED)
+        self.empty_result = Probe(name=name, balancer=balancer)
+        self._rounds: deque[list[ProbeReply]] = deque(maxlen=ROUNDS_TO_KEEP)
         self._sent = 0
 
     async def measure(self, *, counted: bool) -> Probe:
         """Make one round, and judge it; `counted`: the load balancers count failed answers themselves."""
-        replies = await self._make_round(1 if counted else WITHOUT_COUNTERS)
+        replies = await self._make_round(1 if counted else REQUESTS_WITHOUT_COUNTERS)
         self._sent += len(replies)
         successes = [reply for reply in replies if not reply.failure]
         # A complete failure that begins or ends says more than the round before it.
@@ -41,9 +41,9 @@ class Prober:
             failed=len(failures),
             succeeded_per_s=len(successes),  # at most, because rounds are a second or more apart
         )
-        ends = [reply.certificate_expires_at for reply in replies if reply.certificate_expires_at]
+        expiries = [reply.certificate_expires_at for reply in replies if reply.certificate_expires_at]
         probe = replace(
-            self.unmeasured, traffic=traffic, sent=self._sent, certificate_expires_at=min(ends, default=None)
+            self.empty_result, traffic=traffic, sent=self._sent, certificate_expires_at=min(expiries, default=None)
         )
         if has_too_many_failures(traffic):
             result = Result.PARTLY if successes else Result.NO
@@ -53,10 +53,16 @@ class Prober:
     async def _make_round(self, size: int) -> list[ProbeReply]:
         requests = [asyncio.create_task(self.port.look()) for _ in range(size)]
         try:
-            done, slow = await asyncio.wait(requests, timeout=SLOW_S)
+            done, slow = await asyncio.wait(requests, timeout=SLOW_REPLY_S)
             failures = {reply.failure for reply in (*(request.result() for request in done), *self._list_failures())}
-            more = AFTER_ERROR if ProbeFailure.ERROR in failures else AFTER_SILENCE if slow or any(failures) else 0
-            requests += [asyncio.create_task(self.port.look()) for _ in range(more)]
+            extra = (
+                RETRIES_ON_ERROR
+                if ProbeFailure.ERROR in failures
+                else RETRIES_ON_TIMEOUT
+                if slow or any(failures)
+                else 0
+            )
+            requests += [asyncio.create_task(self.port.look()) for _ in range(extra)]
             return await asyncio.gather(*requests)
         finally:
             for request in requests:

@@ -7,12 +7,11 @@ from console.cluster.base.reason import Reason
 from console.ports.system.files import read_limited
 from console.ports.toml.textfile import decode_text
 
-LIMIT_BYTES = 64 * 1024
-KINDS = ("env", "file", "keyring")
-"""Where a secret can be stored."""
-_VARIABLES: set[str] = set()
+MAX_SECRET_BYTES = 64 * 1024
+SECRET_SOURCES = ("env", "file", "keyring")
+_SECRET_VARIABLES: set[str] = set()
 """The environment variables from which secrets were read."""
-_VALUES: set[str] = set()
+_SECRET_VALUES: set[str] = set()
 """Every secret of this process, also as `repr` quotes it."""
 
 
@@ -23,7 +22,7 @@ class Secret:
 
     def __init__(self, value: str) -> None:
         self._value = value
-        _VALUES.update((value, repr(value)[1:-1]))
+        _SECRET_VALUES.update((value, repr(value)[1:-1]))
 
     def reveal(self) -> str:
         """The value itself, only to be sent."""
@@ -35,7 +34,7 @@ class Secret:
 
 def hide_secrets(message: str) -> str:
     """The message with `***` for every secret; the longest first, because one may contain another."""
-    for secret in sorted(_VALUES, key=len, reverse=True):
+    for secret in sorted(_SECRET_VALUES, key=len, reverse=True):
         if secret and secret in message:
             message = message.replace(secret, "***")
     return message
@@ -46,7 +45,7 @@ def describe_error(error: BaseException | None) -> str:
     return f"{type(error).__name__}: {hide_secrets(str(error))}"
 
 
-def resolve(reference: object) -> Secret:
+def resolve_secret(reference: object) -> Secret:
     """Read the secret that a reference names. Raises ValueError with what was expected and the fix."""
     if isinstance(reference, str):
         raise ValueError(
@@ -63,16 +62,16 @@ def resolve(reference: object) -> Secret:
         return _from_file(Path(name).expanduser())
     if kind == "keyring":
         return _from_keyring(name)
-    raise ValueError(f"unknown kind of secret '{kind}'; there are: {', '.join(KINDS)}")
+    raise ValueError(f"unknown kind of secret '{kind}'; there are: {', '.join(SECRET_SOURCES)}")
 
 
 def copy_safe_environment() -> dict[str, str]:
     """The environment for other programs: without the secrets of the cluster file."""
-    return {name: value for name, value in os.environ.items() if name not in _VARIABLES}
+    return {name: value for name, value in os.environ.items() if name not in _SECRET_VARIABLES}
 
 
 def _from_environment(name: str) -> Secret:
-    _VARIABLES.add(name)
+    _SECRET_VARIABLES.add(name)
     if not (value := os.environ.get(name)):
         raise ValueError(Reason(f"environment variable {name} is not set", fix="export it before starting"))
     return Secret(value)
@@ -80,7 +79,7 @@ def _from_environment(name: str) -> Secret:
 
 def _from_file(path: Path) -> Secret:
     try:
-        value = decode_text(read_limited(path, LIMIT_BYTES), comments="").strip()
+        value = decode_text(read_limited(path, MAX_SECRET_BYTES), comments="").strip()
         exposed = path.stat().st_mode & 0o077
     except OSError as error:
         raise ValueError(f"secret file {path} cannot be read: {error.strerror}") from None

@@ -2,28 +2,28 @@
 
 from collections.abc import Sequence
 
-from console.change.nodes.proofs import size_words
-from console.cluster.analysis.oplog import reach_s
-from console.cluster.base.bytesize import amount
-from console.cluster.base.duration import span
+from console.change.nodes.proofs import format_size
+from console.cluster.analysis.oplog import get_window_s
+from console.cluster.base.bytesize import format_bytes
+from console.cluster.base.duration import format_span
 from console.cluster.base.times import format_date, format_time
-from console.cluster.diagnoses.progress import progress_words
+from console.cluster.diagnoses.progress import describe_sync_progress
 from console.cluster.snapshot import AppServer, Balancer, Member, Node, PoolMember, Route, Snapshot, SpareMember
-from console.cluster.text import count
+from console.cluster.text import pluralize
 from console.presentation.rows import Row, Section, format_number, format_value, list_facts, make_remark
 from console.presentation.states import (
     HEALTH_STATUS,
     SPARE_STATUS,
+    classify_member,
     format_age,
     present_entry,
     present_peers,
-    rate_member,
 )
 
-Part = AppServer | Balancer | Member | SpareMember | Node
+Component = AppServer | Balancer | Member | SpareMember | Node
 
 
-def list_parts(snapshot: Snapshot) -> dict[str, Sequence[Part]]:
+def list_components(snapshot: Snapshot) -> dict[str, Sequence[Component]]:
     """Everything that has facts, by tier; an application server is also a node."""
     return {
         "app": (*snapshot.app_servers, *snapshot.spare_servers),
@@ -35,7 +35,7 @@ def list_parts(snapshot: Snapshot) -> dict[str, Sequence[Part]]:
 
 def present_node(snapshot: Snapshot, tier: str, name: str) -> list[Section]:
     """Its own facts, then what others report about it; empty if the tier has nothing of this name."""
-    match next((part for part in list_parts(snapshot)[tier] if part.name == name), None):
+    match next((part for part in list_components(snapshot)[tier] if part.name == name), None):
         case AppServer() as server:
             return _present_server(server, snapshot)
         case Balancer() as balancer:
@@ -51,19 +51,19 @@ def present_node(snapshot: Snapshot, tier: str, name: str) -> list[Section]:
     return []
 
 
-def _collect_facts(part: Part, health_label: str, facts: dict[str, object], *first: Row) -> Section:
+def _collect_facts(part: Component, health_label: str, facts: dict[str, object], *first: Row) -> Section:
     health = Row(health_label, part.reason, HEALTH_STATUS[part.health])
-    place = {"address": part.address, "failure domain": part.domain or "not declared"}
-    return Section("Facts", [*first, health, *list_facts({**place, **facts, "last seen": format_age(part.age_s)})])
+    location = {"address": part.address, "failure domain": part.domain or "not declared"}
+    return Section("Facts", [*first, health, *list_facts({**location, **facts, "last seen": format_age(part.age_s)})])
 
 
 def _present_server(server: AppServer, snapshot: Snapshot) -> list[Section]:
     facts: dict[str, object] = {
         "hold": next((hold.describe(snapshot.at) for hold in snapshot.holds if hold.target == server.name), None),
         "latency": format_number(server.latency_ms, "{:.0f} ms"),
-        "database": server.database,
+        "database": server.database_health,
     }
-    entries = [present_entry(entry, _describe_entry(entry)) for entry in server.pools]
+    entries = [present_entry(entry, _describe_entry(entry)) for entry in server.entries]
     backends = Section("Backends", entries or [make_remark("in no backend: a spare, or not added yet")])
     return [_collect_facts(server, "health", facts), backends]
 
@@ -71,7 +71,9 @@ def _present_server(server: AppServer, snapshot: Snapshot) -> list[Section]:
 def _describe_entry(entry: PoolMember) -> str:
     facts = [
         *_list_problems(entry),
-        "sessions unknown" if entry.sessions is None else f"{count(entry.sessions, 'session')}, {entry.queue} queued",
+        "sessions unknown"
+        if entry.sessions is None
+        else f"{pluralize(entry.sessions, 'session')}, {entry.queue} queued",
         format_number(entry.limit, "limit {}", ""),
         f"weight {entry.weight}",
         "sticky sessions" if entry.sticky else "",
@@ -83,7 +85,7 @@ def _describe_entry(entry: PoolMember) -> str:
 def _list_problems(part: PoolMember | Route) -> list[str]:
     if not part.fault or not (traffic := part.traffic):
         return []
-    failed = f"{traffic.failed} of {traffic.failed + traffic.succeeded} requests failed in {traffic.over_s:.0f} s"
+    failed = f"{traffic.failed} of {traffic.failed + traffic.succeeded} requests failed in {traffic.window_s:.0f} s"
     return [failed if traffic.failed else f"{traffic.unanswered} requests without an answer"]
 
 
@@ -94,11 +96,11 @@ def _describe_frontend(route: Route) -> str:
 
 
 def _present_balancer(balancer: Balancer, snapshot: Snapshot) -> Section:
-    refusal = f"no: {balancer.writable_reason or 'the connection is read-only'}"
-    servers = (server for server in snapshot.app_servers if any(p.balancer == balancer.name for p in server.pools))
+    refusal = f"no: {balancer.read_only_reason or 'the connection is read-only'}"
+    servers = (server for server in snapshot.app_servers if any(p.balancer == balancer.name for p in server.entries))
     facts: dict[str, object] = {
         "plugin": f"{balancer.plugin} {balancer.version}",
-        "up for": "unknown" if balancer.uptime_s is None else span(balancer.uptime_s),
+        "up for": "unknown" if balancer.uptime_s is None else format_span(balancer.uptime_s),
         "process ID": format_value(balancer.process_id),
         "reloads seen": balancer.reloads,
         "allows changes": refusal if balancer.writable is False else format_value(balancer.writable),
@@ -114,16 +116,16 @@ def _present_member(member: Member) -> Section:
         "vote": f"{member.votes}, priority {member.priority:g}{', hidden' if member.hidden else ''}",
         "tags": ", ".join(map("=".join, member.tags)),
         "replication": format_number(member.lag_s, "{:.0f} s behind the Primary"),
-        "delayed by": span(member.delay_s) if member.delay_s else None,
-        "initial sync": progress_words(member.progress),
-        "oplog window": "unknown" if (window_s := reach_s(member)) is None else span(window_s),
+        "delayed by": format_span(member.delay_s) if member.delay_s else None,
+        "initial sync": describe_sync_progress(member.progress),
+        "oplog window": "unknown" if (window_s := get_window_s(member)) is None else format_span(window_s),
         "syncs from": member.sync_source or "none",
         "sees as Primary": member.believes_primary or "none",
         "accepts writes": "no: locked for a backup" if member.backup_lock else member.writable,
         "index builds": member.index_builds or None,
         "connections": member.connections and f"{member.connections.used} of {member.connections.limit}",
-        "data": member.data_bytes and amount(member.data_bytes),
-        "cache": member.cache_bytes and amount(member.cache_bytes),
+        "data": member.data_bytes and format_bytes(member.data_bytes),
+        "cache": member.cache_bytes and format_bytes(member.cache_bytes),
         "certificate": member.certificate_expires_at and f"until {format_date(member.certificate_expires_at)}",
         "elected": member.election_at and format_time(member.election_at),
         "term": format_value(member.term),
@@ -131,7 +133,9 @@ def _present_member(member: Member) -> Section:
         "version": member.version or "unknown",
         "compatibility": member.compatibility,
     }
-    return _collect_facts(member, "connection", facts, Row("state", status=rate_member(member.state, member.health)))
+    return _collect_facts(
+        member, "connection", facts, Row("state", status=classify_member(member.state, member.health))
+    )
 
 
 def _present_spare(spare: SpareMember) -> Section:
@@ -152,13 +156,13 @@ def _present_host(node: Node) -> Section:
         "load": format_number(node.load1, "{:.2f}"),
         "memory": _describe_usage(node.memory_used_bytes, node.memory_bytes),
         "disk": _describe_usage(node.disk_used_bytes, node.disk_bytes),
-        "service": node.service_says,
-        "limits": size_words(node.size) if node.size else node.size_reason,
-        "largest size": size_words(node.size_most),
+        "service": node.service_status,
+        "limits": format_size(node.size) if node.size else node.size_reason,
+        "largest size": format_size(node.max_size),
     }
     return _collect_facts(node, "host", facts)
 
 
 def _describe_usage(used_bytes: int | None, total_bytes: int | None) -> str:
-    used = "?" if used_bytes is None else amount(used_bytes)
-    return "unknown" if total_bytes is None else f"{used} of {amount(total_bytes)} used"
+    used = "?" if used_bytes is None else format_bytes(used_bytes)
+    return "unknown" if total_bytes is None else f"{used} of {format_bytes(total_bytes)} used"

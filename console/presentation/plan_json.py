@@ -5,33 +5,33 @@ from typing import Any
 
 from console.change.model.events import Event
 from console.change.model.plan import Plan
-from console.change.reports.aftercare import Aftercare
-from console.cluster.analysis.whatif import Standing
+from console.change.reports.aftercare import PostChangeReport
+from console.cluster.analysis.whatif import Redundancy
 from console.presentation.plans import describe_rollback, present_result
-from console.presentation.status_json import round_figure
+from console.presentation.status_json import round_number
 
 
-def plan_document(plan: Plan) -> dict[str, Any]:
+def plan_to_json(plan: Plan) -> dict[str, Any]:
     """`plan --json`."""
     return {
         "title": plan.title,
-        "result": present_result(plan).status.word,
+        "result": present_result(plan).status.label,
         "hash": plan.hash,
         "fingerprint": plan.fingerprint_hash,
         "impact": {
             "grade": str(plan.impact.grade),
-            "says": plan.impact.says,
-            "before": _standing(plan.impact.before),
-            "after": _standing(plan.impact.after),
-            "after_one_more": _standing(plan.impact.after_one_more),
-            "weighed": list(plan.impact.weighed),
+            "says": plan.impact.summary,
+            "before": _redundancy_to_json(plan.impact.before),
+            "after": _redundancy_to_json(plan.impact.after),
+            "after_one_more": _redundancy_to_json(plan.impact.after_next_loss),
+            "weighed": list(plan.impact.considerations),
         },
         "preflight": [
             {
-                "says": check.says,
+                "says": check.name,
                 "result": check.result,
-                "ok": check.ok or check.warns,
-                "warning": check.warns and not check.ok,
+                "ok": check.ok or check.only_warns,
+                "warning": check.only_warns and not check.ok,
                 "value": check.value,
                 "limit": check.requirement,
             }
@@ -40,65 +40,66 @@ def plan_document(plan: Plan) -> dict[str, Any]:
         "notes": list(plan.notes),
         "steps": [
             {
-                "does": step.does,
+                "does": step.description,
                 "command": step.command,
-                "only_if": step.expects.says if step.expects else None,
-                "proof": step.proof.says,
+                "only_if": step.precondition.description if step.precondition else None,
+                "proof": step.proof.description,
                 "undo": describe_rollback(step),
-                "patience_s": step.patience_s,
+                "patience_s": step.timeout_s,
             }
             for step in plan.steps
         ],
     }
 
 
-def event_document(event: Event) -> dict[str, Any]:
+def event_to_json(event: Event) -> dict[str, Any]:
     """One line of `run --json`."""
     return {
         "at": event.at.isoformat(),
         "run": event.run,
         "kind": str(event.kind),
         "step": event.step,
-        "says": event.says,
+        "says": event.message,
     }
 
 
-def aftercare_document(found: Aftercare, run: str, at: datetime) -> dict[str, Any]:
+def report_to_json(report: PostChangeReport, run: str, at: datetime) -> dict[str, Any]:
     """The last line of `run --json --watch-after`."""
-    back = found.way_back
+    reversal = report.reversal
     return {
         "at": at.isoformat(),
         "run": run,
         "kind": "aftercare",
         "step": None,
-        "says": found.says,
-        "verdict": str(found.verdict),
-        "watched_s": round(found.watched_s, 1),
+        "says": report.summary,
+        "verdict": str(report.verdict),
+        "watched_s": round(report.watched_s, 1),
         "measures": [
             {
-                "what": measure.what,
-                "before": round_figure(measure.before),
-                "since": round_figure(measure.since),
-                "worse": measure.worse,
+                "what": metric.name,
+                "before": round_number(metric.before),
+                "since": round_number(metric.after),
+                "worse": metric.worse,
             }
-            for measure in found.measures
+            for metric in report.metrics
         ],
-        "way_back": back and {"action": back.action, "target": back.target, "parameters": dict(back.parameters)},
+        "way_back": reversal
+        and {"action": reversal.action, "target": reversal.target, "parameters": dict(reversal.parameters)},
     }
 
 
-def _standing(standing: Standing) -> dict[str, Any]:
+def _redundancy_to_json(redundancy: Redundancy) -> dict[str, Any]:
     return {
-        "app_servers_serving": standing.serving,
-        "capacity": round(standing.capacity, 3),
-        "busiest_server": standing.burden.server or None,
-        "busiest_share": round(standing.burden.share, 3),
-        "busiest_requests_s": round_figure(standing.burden.requests_s),
-        "busiest_of_session_limit": round_figure(standing.burden.of_limit),
-        "busiest_of_most_seen": round_figure(standing.burden.of_seen),
-        "votes_up": standing.votes_up,
-        "majority": standing.majority,
-        "electable": standing.electable,
-        "app_servers_tolerated": max(0, standing.serving - 1),
-        "members_tolerated": standing.members,
+        "app_servers_serving": redundancy.servers_up,
+        "capacity": round(redundancy.capacity, 3),
+        "busiest_server": redundancy.peak_load.server or None,
+        "busiest_share": round(redundancy.peak_load.traffic_share, 3),
+        "busiest_requests_s": round_number(redundancy.peak_load.requests_per_s),
+        "busiest_of_session_limit": round_number(redundancy.peak_load.limit_usage),
+        "busiest_of_most_seen": round_number(redundancy.peak_load.ratio_to_seen_peak),
+        "votes_up": redundancy.votes_up,
+        "majority": redundancy.majority,
+        "electable": redundancy.electable,
+        "app_servers_tolerated": max(0, redundancy.servers_up - 1),
+        "members_tolerated": redundancy.tolerated_losses,
     }

@@ -9,11 +9,11 @@ CHECK_LEVELS = {"failed": Level.FAILED, "warning": Level.WARNING, "ok": Level.OK
 GRADE_LEVELS = {Grade.SAFE: Level.OK, Grade.DEGRADED: Level.WARNING, Grade.UNSAFE: Level.FAILED}
 
 
-def present_impact(impact: Impact, *, warned: bool) -> Row:
+def present_impact(impact: Impact, *, has_warnings: bool) -> Row:
     """The grade and its reason; with a failed check it is never called safe."""
-    if warned and impact.grade is Grade.SAFE:
-        return Row("impact", impact.says, Status("warning", Level.WARNING))
-    return Row("impact", impact.says, Status(str(impact.grade), GRADE_LEVELS[impact.grade]))
+    if has_warnings and impact.grade is Grade.SAFE:
+        return Row("impact", impact.summary, Status("warning", Level.WARNING))
+    return Row("impact", impact.summary, Status(str(impact.grade), GRADE_LEVELS[impact.grade]))
 
 
 def present_result(plan: Plan) -> Row:
@@ -23,7 +23,7 @@ def present_result(plan: Plan) -> Row:
     if not plan.steps:
         reason = f"{plan.target or 'the cluster'} is already in the requested state"
         return Row("result", reason, Status("no change needed", Level.OK))
-    return present_impact(plan.impact, warned=plan.warned)
+    return present_impact(plan.impact, has_warnings=plan.has_warnings)
 
 
 def present_notes(plan: Plan) -> list[Row]:
@@ -45,14 +45,14 @@ def present_plan(plan: Plan) -> tuple[Section, Section]:
 
 def describe_rollback(step: Step) -> str:
     """What holds after its rollback, or why it has none."""
-    return step.undone.says if step.undone else step.undo_says
+    return step.undo_proof.description if step.undo_proof else step.undo_note
 
 
 def _present_step(number: int, step: Step) -> Row:
     details = [
-        *([Row("only if", step.expects.says)] if step.expects else []),
+        *([Row("only if", step.precondition.description)] if step.precondition else []),
         *(Row("command", command) for command in step.command.splitlines()),
-        Row("proof", f"{step.proof.says} (within {step.patience_s:g} s)"),
+        Row("proof", f"{step.proof.description} (within {step.timeout_s:g} s)"),
         Row("rollback", describe_rollback(step) or "none"),
     ]
-    return Row(str(number), step.does, details=details)
+    return Row(str(number), step.description, details=details)

@@ -4,13 +4,13 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from console.change.journal import PastChange, Record
-from console.change.planning.plan_storage import NotStored, decoded
-from console.change.runbook.evidence_reader import SHOWN
+from console.change.planning.plan_storage import PlanDecodeError, decode_plan
+from console.change.runbook.report_reader import VALUE_LABELS
 from console.cluster.base.times import format_time
 from console.presentation.plans import present_plan
 from console.presentation.rows import Row, Section, format_value, list_facts, make_remark
 
-LABELS = {
+DETAIL_LABELS = {
     "does": "step",
     "says": "message",
     "seen": "observed",
@@ -37,12 +37,12 @@ def summarize_change(change: PastChange) -> str:
 
 def summarize_record(record: Record) -> str:
     """Its reason and its most important details in one line."""
-    if record.corrupt:
-        return f"CORRUPT: {record.corrupt}"
-    of_runbook = _list_runbook_facts(record.detail) if record.kind.startswith("runbook.") else ()
+    if record.corruption:
+        return f"CORRUPT: {record.corruption}"
+    runbook_facts = _list_runbook_facts(record.detail) if record.kind.startswith("runbook.") else ()
     # In the records of a runbook, `seen` is not a text, but the state of the whole cluster.
     texts = (record.reason, *map(record.detail.get, ("does", "seen", "says", "answer", "title")))
-    return "  ".join(text for text in (*of_runbook, *texts) if text and isinstance(text, str))
+    return "  ".join(text for text in (*runbook_facts, *texts) if text and isinstance(text, str))
 
 
 def _list_runbook_facts(detail: Mapping[str, Any]) -> Iterator[str]:
@@ -58,7 +58,7 @@ def _list_runbook_facts(detail: Mapping[str, Any]) -> Iterator[str]:
 def present_record(record: Record) -> list[Section]:
     """Who wrote it and when, its details, and the plan that it stores."""
     facts = {
-        "CORRUPT": record.corrupt,
+        "CORRUPT": record.corruption,
         "kind": record.kind,
         "time": format_time(record.at),
         "operator": record.operator,
@@ -80,16 +80,16 @@ def present_record(record: Record) -> list[Section]:
     ]
     sections = [Section("Record", list_facts(facts)), Section("Details", details or [make_remark("none")])]
     try:
-        return [*sections, *(present_plan(decoded(record.detail["plan"])) if "plan" in record.detail else ())]
-    except NotStored as problem:
+        return [*sections, *(present_plan(decode_plan(record.detail["plan"])) if "plan" in record.detail else ())]
+    except PlanDecodeError as problem:
         return [*sections, Section("Plan", [make_remark(str(problem))])]
 
 
 def _present_detail(key: str, value: object) -> Row:
-    label = LABELS.get(key, key)
+    label = DETAIL_LABELS.get(key, key)
     if isinstance(value, Mapping):
         return Row(label, "" if value else "none", details=[_present_detail(*item) for item in value.items()])
     text = format_value(value)
     if "\n" in text:
         return Row(label, details=[Row("", line) for line in text.splitlines()])
-    return Row(label, SHOWN.get(text, text) if key in ("way", "outcome") else text)
+    return Row(label, VALUE_LABELS.get(text, text) if key in ("way", "outcome") else text)

@@ -9,9 +9,9 @@ Level = Enum("Level", "PLAIN QUIET INFO OK CHANGING OFF WARNING FAILED UNKNOWN")
 
 
 class Status(NamedTuple):
-    """A state in a word or two; without a word, the severity is that of the row's value."""
+    """A short label for a state; without a label, the severity is that of the row's value."""
 
-    word: str = ""
+    label: str = ""
     severity: Level = Level.PLAIN
 
 

@@ -4,12 +4,12 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from console.change.model.action import Value
 from console.change.runbook import Runbook
-from console.change.runbook.dry_run import DryStage
-from console.change.runbook.format import FIELD, TARGET, StageTable, filled
+from console.change.runbook.dry_run import DryRunStage
+from console.change.runbook.format import PLACEHOLDER, TARGET_PARAMETER, StageTable, fill_placeholders
 from console.presentation.plans import present_result
 from console.presentation.rows import Level, Row, Status, make_remark
 
-DRY_STATUS = {
+DRY_RUN_STATUS = {
     "ok": Status("ok", Level.OK),
     "asked": Status("needs input", Level.CHANGING),
     "so already": Status("no change", Level.OK),
@@ -17,7 +17,7 @@ DRY_STATUS = {
     "refused": Status("refused", Level.FAILED),
     "not reached": Status("not reached", Level.QUIET),
 }
-"""By `DryStage.word`."""
+"""By the predicted result of a stage."""
 
 
 def present_purpose(runbook: Runbook) -> list[Row]:
@@ -28,7 +28,6 @@ def present_purpose(runbook: Runbook) -> list[Row]:
 
 
 def describe_stage(stage: StageTable) -> str:
-    """What a stage does."""
     gap = "\n" if "\n" in (stage.question or stage.manual).strip() else " "
     return {
         "action": f"{stage.action} {stage.on}".strip(),
@@ -48,29 +47,29 @@ def present_stages(
     for position, stage in enumerate(stages, 1):
         number = f"{prefix}{position}"
         name = "" if stage.name == stage.check else f"{stage.name}: "  # many checks are named like their condition
-        chosen = filled(stage.only, values)
-        only = f", only {chosen}" if chosen and not FIELD.search(chosen) else ""
-        details = [make_remark(filled(stage.says, values))] if stage.says else []
+        chosen = fill_placeholders(stage.only, values)
+        only = f", only {chosen}" if chosen and not PLACEHOLDER.search(chosen) else ""
+        details = [make_remark(fill_placeholders(stage.says, values))] if stage.says else []
         details += results.get(number, ())
-        if not any(row.status == DRY_STATUS["left out"] for row in details):
-            details += present_stages(stage.stages, {**values, TARGET: "each target"}, results, f"{number}.")
-        rows.append(Row(number, filled(f"{name}{describe_stage(stage)}{only}", values), details=details))
+        if not any(row.status == DRY_RUN_STATUS["left out"] for row in details):
+            details += present_stages(stage.stages, {**values, TARGET_PARAMETER: "each target"}, results, f"{number}.")
+        rows.append(Row(number, fill_placeholders(f"{name}{describe_stage(stage)}{only}", values), details=details))
     return rows
 
 
-def _present_dry_stage(stage: DryStage) -> Row:
+def _present_dry_stage(stage: DryRunStage) -> Row:
     """The predicted result of one stage; a plan has the same result as on its own."""
-    if stage.word == "ok" and stage.plan is not None:
-        return Row("", f"{stage.plan.title}: {stage.plan.impact.says}", present_result(stage.plan).status)
-    return Row("", stage.says, DRY_STATUS[stage.word])
+    if stage.status == "ok" and stage.plan is not None:
+        return Row("", f"{stage.plan.title}: {stage.plan.impact.summary}", present_result(stage.plan).status)
+    return Row("", stage.message, DRY_RUN_STATUS[stage.status])
 
 
-def group_dry_stages(stages: Iterable[DryStage]) -> dict[str, list[Row]]:
+def group_dry_run_results(stages: Iterable[DryRunStage]) -> dict[str, list[Row]]:
     """The results by the number of their stage; equal results for several targets are listed once."""
     results: dict[str, dict[Row, None]] = {}
     for stage in stages:
         row = _present_dry_stage(stage)
-        if stage.word == "asked" and "/" in stage.key:
+        if stage.status == "asked" and "/" in stage.key:
             row = row._replace(value="for each target")  # the question is in the row above
         results.setdefault(format_stage_number(stage.key), {})[row] = None
     return {number: list(rows) for number, rows in results.items()}

@@ -1,6 +1,6 @@
 """The states of servers, members and the service, and the findings."""
 
-from console.cluster.base.duration import span
+from console.cluster.base.duration import format_span
 from console.cluster.snapshot import Admin, Finding, Health, Member, MemberState, PoolMember, Service, Severity
 from console.presentation.rows import Level, Row, Status, format_number
 
@@ -16,17 +16,17 @@ MEMBER_LEVELS = {
     MemberState.UNKNOWN: Level.UNKNOWN,
 }
 FINDING_LEVELS = {Severity.CRITICAL: Level.FAILED, Severity.WARNING: Level.WARNING, Severity.INFO: Level.INFO}
-ANSWER_LEVELS = {True: Level.OK, False: Level.FAILED, None: Level.UNKNOWN}
+YES_NO_LEVELS = {True: Level.OK, False: Level.FAILED, None: Level.UNKNOWN}
 
 
-def rate_member(state: MemberState, health: Health) -> Status:
+def classify_member(state: MemberState, health: Health) -> Status:
     """The state of a member; a transitional state such as RECOVERING is neither up nor down."""
     if health is Health.DOWN and state is not MemberState.REMOVED:
         state = MemberState.DOWN
     return Status(str(state), MEMBER_LEVELS.get(state, Level.CHANGING))
 
 
-def rate_entry(admin: Admin, check: Health) -> Level:
+def classify_entry(admin: Admin, check: Health) -> Level:
     """The severity of a server's state on a load balancer; a failed check is expected in maintenance."""
     if admin is Admin.MAINT:
         return Level.OFF
@@ -35,7 +35,9 @@ def rate_entry(admin: Admin, check: Health) -> Level:
 
 def present_entry(entry: PoolMember, prefix: str = "") -> Row:
     """The state of a server in one backend, and the result of its health check there."""
-    level = Level.FAILED if entry.fault else Level.WARNING if entry.saturated else rate_entry(entry.admin, entry.check)
+    level = (
+        Level.FAILED if entry.fault else Level.WARNING if entry.saturated else classify_entry(entry.admin, entry.check)
+    )
     check = f"{prefix}{entry.check_says or 'no result'}{'' if entry.known else ' (last reported value)'}"
     return Row(f"{entry.balancer}/{entry.backend}", check, Status(entry.state, level if entry.known else Level.UNKNOWN))
 
@@ -44,15 +46,14 @@ def present_peers(member: Member) -> list[Row]:
     """What each other member reports about this one."""
     rows = []
     for peer, view in member.seen_by:
-        heartbeat = "" if view.heartbeat_age_s is None else f"heartbeat {span(view.heartbeat_age_s)} ago"
+        heartbeat = "" if view.heartbeat_age_s is None else f"heartbeat {format_span(view.heartbeat_age_s)} ago"
         report = ": ".join(filter(None, (heartbeat, view.says)))
-        rows.append(Row(f"seen by {peer}", report, rate_member(view.state, view.health)))
+        rows.append(Row(f"seen by {peer}", report, classify_member(view.state, view.health)))
     return rows
 
 
 def present_finding(finding: Finding) -> Row:
-    """Its severity and its message."""
-    return Row("", finding.says, Status(str(finding.severity), FINDING_LEVELS[finding.severity]))
+    return Row("", finding.message, Status(str(finding.severity), FINDING_LEVELS[finding.severity]))
 
 
 def present_service(service: Service) -> list[Row]:

@@ -3,12 +3,13 @@
 from datetime import datetime
 from typing import Any
 
-from console.cluster.assessment.next_step import next_step
-from console.cluster.assessment.verdict import verdict
+from console.cluster.assessment.next_step import suggest_next_step
+from console.cluster.assessment.verdict import judge_cluster
 from console.cluster.events.changes import Change
 from console.cluster.snapshot import (
     AppServer,
     Balancer,
+    FaultTolerance,
     Finding,
     Hold,
     Lease,
@@ -16,11 +17,10 @@ from console.cluster.snapshot import (
     Node,
     Probe,
     Snapshot,
-    Tolerates,
 )
 
 
-def status_document(snapshot: Snapshot) -> dict[str, Any]:
+def status_to_json(snapshot: Snapshot) -> dict[str, Any]:
     """`status --json`."""
     replica_set = snapshot.replica_set
     primary = replica_set.primary
@@ -28,11 +28,11 @@ def status_document(snapshot: Snapshot) -> dict[str, Any]:
         "cluster": snapshot.cluster,
         "at": snapshot.at.isoformat(),
         "environment": snapshot.environment,
-        "tolerates": tolerates_document(snapshot.tolerates),
-        **service_document(snapshot),
-        "probes": [_probe(probe) for probe in snapshot.probes],
-        "app_servers": [_app_server(server) for server in snapshot.app_servers],
-        "balancers": [_balancer(balancer) for balancer in snapshot.balancers],
+        "tolerates": tolerance_to_json(snapshot.tolerance),
+        **service_to_json(snapshot),
+        "probes": [_probe_to_json(probe) for probe in snapshot.probes],
+        "app_servers": [_server_to_json(server) for server in snapshot.app_servers],
+        "balancers": [_balancer_to_json(balancer) for balancer in snapshot.balancers],
         "replica_set": {
             "name": replica_set.name,
             "term": replica_set.term,
@@ -40,44 +40,43 @@ def status_document(snapshot: Snapshot) -> dict[str, Any]:
             "primary": primary.name if primary else None,
             "votes": replica_set.votes,
             "majority": replica_set.majority,
-            "members": [_member(member) for member in replica_set.members],
+            "members": [_member_to_json(member) for member in replica_set.members],
         },
-        "nodes": [_node(node) for node in snapshot.nodes],
-        "findings": [finding_document(finding, snapshot) for finding in snapshot.findings],
-        "lease": snapshot.lease and _lease(snapshot.lease),
-        "lease_reason": snapshot.lease_reason,
-        "holds": [_hold(hold) for hold in snapshot.holds],
+        "nodes": [_node_to_json(node) for node in snapshot.nodes],
+        "findings": [finding_to_json(finding, snapshot) for finding in snapshot.findings],
+        "lease": snapshot.lease and _lease_to_json(snapshot.lease),
+        "lease_reason": snapshot.lease_error,
+        "holds": [_hold_to_json(hold) for hold in snapshot.holds],
     }
 
 
-def service_document(snapshot: Snapshot) -> dict[str, Any]:
+def service_to_json(snapshot: Snapshot) -> dict[str, Any]:
     """The verdict and both answers, as `status`, `check` and `fleet` print them."""
     answers = {
-        name: {"result": str(answer.result), "evidence": answer.evidence, "age_s": round_figure(answer.age_s)}
+        name: {"result": str(answer.result), "evidence": answer.evidence, "age_s": round_number(answer.age_s)}
         for name, answer in snapshot.service.answers.items()
     }
-    return {"verdict": str(verdict(snapshot).condition), "service": answers}
+    return {"verdict": str(judge_cluster(snapshot).condition), "service": answers}
 
 
-def tolerates_document(tolerates: Tolerates) -> dict[str, int]:
-    """What can still be lost."""
-    return {"app_servers": tolerates.app_servers, "members": tolerates.members, "balancers": tolerates.balancers}
+def tolerance_to_json(tolerance: FaultTolerance) -> dict[str, int]:
+    return {"app_servers": tolerance.app_servers, "members": tolerance.members, "balancers": tolerance.balancers}
 
 
-def finding_document(finding: Finding, snapshot: Snapshot) -> dict[str, Any]:
+def finding_to_json(finding: Finding, snapshot: Snapshot) -> dict[str, Any]:
     """One finding, with its next step."""
-    step = next_step(finding, snapshot)
+    step = suggest_next_step(finding, snapshot)
     return {
         "code": finding.code,
         "severity": str(finding.severity),
         "subject": finding.subject,
-        "says": finding.says,
-        "mend": finding.mend,
-        "next": {"says": step.says, "action": step.action, "target": step.target, "runbook": step.runbook},
+        "says": finding.message,
+        "mend": finding.fix,
+        "next": {"says": step.label, "action": step.action, "target": step.target, "runbook": step.runbook},
     }
 
 
-def change_document(at: datetime, change: Change) -> dict[str, Any]:
+def change_to_json(at: datetime, change: Change) -> dict[str, Any]:
     """One line of `events --json`."""
     return {
         "at": at.isoformat(),
@@ -86,19 +85,19 @@ def change_document(at: datetime, change: Change) -> dict[str, Any]:
         "subject": change.subject,
         "before": change.before,
         "after": change.after,
-        "says": change.says,
+        "says": change.message,
     }
 
 
-def _app_server(server: AppServer) -> dict[str, Any]:
+def _server_to_json(server: AppServer) -> dict[str, Any]:
     return {
         "name": server.name,
         "address": server.address,
         "domain": server.domain,
         "health": str(server.health),
         "reason": server.reason,
-        "latency_ms": round_figure(server.latency_ms),
-        "age_s": round_figure(server.age_s),
+        "latency_ms": round_number(server.latency_ms),
+        "age_s": round_number(server.age_s),
         "pools": [
             {
                 "balancer": pool.balancer,
@@ -115,12 +114,12 @@ def _app_server(server: AppServer) -> dict[str, Any]:
                 "fault": pool.fault and str(pool.fault),
                 "saturated": pool.saturated,
             }
-            for pool in server.pools
+            for pool in server.entries
         ],
     }
 
 
-def _balancer(balancer: Balancer) -> dict[str, Any]:
+def _balancer_to_json(balancer: Balancer) -> dict[str, Any]:
     return {
         "name": balancer.name,
         "plugin": balancer.plugin,
@@ -128,21 +127,21 @@ def _balancer(balancer: Balancer) -> dict[str, Any]:
         "reason": balancer.reason,
         "version": balancer.version,
         "uptime_s": balancer.uptime_s,
-        "age_s": round_figure(balancer.age_s),
+        "age_s": round_number(balancer.age_s),
     }
 
 
-def _probe(probe: Probe) -> dict[str, Any]:
+def _probe_to_json(probe: Probe) -> dict[str, Any]:
     return {
         "name": probe.name,
         "result": str(probe.result),
         "reason": probe.reason,
-        "latency_ms": round_figure(probe.latency_ms),
-        "age_s": round_figure(probe.age_s),
+        "latency_ms": round_number(probe.latency_ms),
+        "age_s": round_number(probe.age_s),
     }
 
 
-def _member(member: Member) -> dict[str, Any]:
+def _member_to_json(member: Member) -> dict[str, Any]:
     progress = member.progress
     return {
         "name": member.name,
@@ -153,8 +152,8 @@ def _member(member: Member) -> dict[str, Any]:
         "reason": member.reason,
         "votes": member.votes,
         "priority": member.priority,
-        "lag_s": round_figure(member.lag_s),
-        "ping_ms": round_figure(member.ping_ms),
+        "lag_s": round_number(member.lag_s),
+        "ping_ms": round_number(member.ping_ms),
         "sync_source": member.sync_source,
         "progress": progress
         and {
@@ -164,11 +163,11 @@ def _member(member: Member) -> dict[str, Any]:
             "remaining_s": progress.remaining_s,
         },
         "version": member.version,
-        "age_s": round_figure(member.age_s),
+        "age_s": round_number(member.age_s),
     }
 
 
-def _node(node: Node) -> dict[str, Any]:
+def _node_to_json(node: Node) -> dict[str, Any]:
     return {
         "name": node.name,
         "address": node.address,
@@ -180,22 +179,22 @@ def _node(node: Node) -> dict[str, Any]:
         "load1": node.load1,
         "health": str(node.health),
         "reason": node.reason,
-        "age_s": round_figure(node.age_s),
+        "age_s": round_number(node.age_s),
     }
 
 
-def _lease(lease: Lease) -> dict[str, Any]:
+def _lease_to_json(lease: Lease) -> dict[str, Any]:
     return {
         "owner": lease.owner,
         "run": lease.run,
         "says": lease.says,
         "reason": lease.reason,
         "fence": lease.fence,
-        "left_s": round_figure(lease.left_s),
+        "left_s": round_number(lease.left_s),
     }
 
 
-def _hold(hold: Hold) -> dict[str, Any]:
+def _hold_to_json(hold: Hold) -> dict[str, Any]:
     return {
         "target": hold.target,
         "admin": str(hold.admin),
@@ -207,6 +206,6 @@ def _hold(hold: Hold) -> dict[str, Any]:
     }
 
 
-def round_figure(value: float | None) -> float | None:
+def round_number(value: float | None) -> float | None:
     """Three decimal places, as in all documents."""
     return None if value is None else round(value, 3)

@@ -19,14 +19,14 @@ from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.system.error import OperatorError
 from console.tui import last_state
-from console.tui.commands import Command, bindings
-from console.tui.failsafe import crash_line
+from console.tui.commands import Command, make_bindings
+from console.tui.failsafe import describe_crash
 from console.tui.navigation import NavigationApp
-from console.tui.palette import Entry, Palette
+from console.tui.palette import Palette, PaletteEntry
 from console.tui.screens.dashboard.screen import Dashboard
-from console.tui.screens.text import Question, TooSmall, fits
-from console.tui.shutdown import ShutdownHandler, end_run
-from console.tui.themes import DEFAULT, ThemeLibrary, own_variables
+from console.tui.screens.text import QuestionDialog, TooSmallScreen, is_large_enough
+from console.tui.shutdown import ShutdownHandler, stop_run
+from console.tui.themes import DEFAULT_THEME, ThemeLibrary, get_variable_defaults
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock
 
@@ -36,20 +36,18 @@ if TYPE_CHECKING:
     from console.tui.screens.fleet import FleetScreen
     from console.tui.tour import Tour
 
-TOUR_S = 0.2
-"""How often the progress of the tour is checked."""
-RUNNING = 20_000
+TOUR_CHECK_INTERVAL_S = 0.2
+GC_THRESHOLD = 20_000
 """New objects before the garbage collector runs, after the start."""
-TICK_S = 1.0
+TICK_INTERVAL_S = 1.0
 """How often it is checked whether the numbers and ages on screen are due."""
-TOGETHER_S = 0.5
+FIRST_READ_WAIT_S = 0.5
 """Answers within this time are first shown together: each time, most of the screen is drawn."""
-DRAWN_S = 0.3
+FIRST_DRAW_WAIT_S = 0.3
 """After this time the first answers have been drawn, which further work would delay."""
-KEPT_EVERY_S = 30.0
-"""How often the last known state is written."""
+SAVE_STATE_INTERVAL_S = 30.0
 
-Open = Callable[[], "AbstractAsyncContextManager[Session]"]
+SessionOpener = Callable[[], "AbstractAsyncContextManager[Session]"]
 
 
 class Console(NavigationApp):
@@ -57,275 +55,278 @@ class Console(NavigationApp):
 
     CSS_PATH = "console.tcss"
     COMMANDS: ClassVar = {Palette}
-    BINDINGS = bindings("everywhere")
+    BINDINGS = make_bindings("everywhere")
 
     def __init__(
         self,
         cluster: str,
-        open_session: Open,
-        journal: Path,
-        shelf: ThemeLibrary,
+        open_session: SessionOpener,
+        state_dir: Path,
+        themes: ThemeLibrary,
         *,
         config_dir: Path,
         live: bool = True,
         tour: "Tour | None" = None,
     ):
-        super().__init__(cluster, journal, config_dir, shelf)
+        super().__init__(cluster, state_dir, config_dir, themes)
         self.tour = tour
-        self.opens = "dashboard"
-        """The first view."""
-        self.wanted: ClusterFile | None = None
+        self.first_view = "dashboard"
+        self.next_cluster: ClusterFile | None = None
         """The cluster to open after this console has ended; None to quit."""
         self._open_session = open_session
-        self._live = live
+        self._is_live = live
         """Whether timers run and signals are handled; False in tests."""
         self._reported_run: object = None
         self._warned_run: object = None
-        for theme in shelf.themes:
+        for theme in themes.themes:
             self.register_theme(theme)
-        if any(theme.name == DEFAULT for theme in shelf.themes):
+        if any(theme.name == DEFAULT_THEME for theme in themes.themes):
             # An assignment would parse all styles twice before the first frame.
-            self.set_reactive(Console.theme, DEFAULT)
+            self.set_reactive(Console.theme, DEFAULT_THEME)
             self.stylesheet.set_variables(self.get_css_variables())
 
     def get_default_screen(self) -> Screen[None]:
         """The dashboard; until there is a session, it shows `connecting` and the last known state."""
-        last = last_state.read(self.journal_folder, self.cluster) if self._keeps_last_state else None
-        return Dashboard(self.feed, self.guide, self.cluster, last)
+        state = last_state.read(self.journal_folder, self.cluster) if self._saves_last_state else None
+        return Dashboard(self.feed, self.runbook_driver, self.cluster, state)
 
     @property
-    def _keeps_last_state(self) -> bool:
-        return self._live and self.tour is None  # the cluster of the tour ends with the console
+    def _saves_last_state(self) -> bool:
+        return self._is_live and self.tour is None  # the cluster of the tour ends with the console
 
     def get_theme_variable_defaults(self) -> dict[str, str]:
         """Defaults for the theme variables that only this console has."""
-        return own_variables(self.current_theme)
+        return get_variable_defaults(self.current_theme)
 
     def on_load(self) -> None:
         """Start to handle signals while the terminal still has its original settings, to restore them later."""
-        if self._live:
-            ShutdownHandler(self, lambda: self.going, self.end).watch()
+        if self._is_live:
+            ShutdownHandler(self, lambda: self.active_run, self.stop_runs).install()
 
     def on_ready(self) -> None:
         """Open the session after the first frame."""
-        if self._live:
-            self.set_interval(TICK_S, self._tick)
-        if self._keeps_last_state:
-            self.set_interval(KEPT_EVERY_S, self._keep_last_state)
+        if self._is_live:
+            self.set_interval(TICK_INTERVAL_S, self._tick)
+        if self._saves_last_state:
+            self.set_interval(SAVE_STATE_INTERVAL_S, self._save_last_state)
         if self.tour is not None:
-            self.set_interval(TOUR_S, self._advance_tour)
-        self.run_worker(self._follow(), name="follow")
-        self.feed.changed.subscribe(self, lambda _: self._show_verdict())
+            self.set_interval(TOUR_CHECK_INTERVAL_S, self._advance_tour)
+        self.run_worker(self._follow_session(), name="follow")
+        self.feed.change_signal.subscribe(self, lambda _: self._redraw_title())
         self.set_keymap(self.keymap.keys)
-        if self.opens != "dashboard":
-            self.action_view(self.opens)
-        for failure in (*self.shelf.failures, *self.keymap.mistakes):
-            self.tell(failure, "warning")
+        if self.first_view != "dashboard":
+            self.action_view(self.first_view)
+        for failure in (*self.theme_library.errors, *self.keymap.errors):
+            self.show_notice(failure, "warning")
 
     async def on_event(self, event: Event) -> None:
         """Note each key and mouse event before it is handled."""
         if isinstance(event, InputEvent):
-            self.feed.use()
+            self.feed.record_activity()
         await super().on_event(event)
 
     def on_resize(self, event: Resize) -> None:
         """Cover the screen while the terminal is too small."""
-        if not fits(event.size) and not isinstance(self.screen, TooSmall):
-            self.push_screen(TooSmall())
+        if not is_large_enough(event.size) and not isinstance(self.screen, TooSmallScreen):
+            self.push_screen(TooSmallScreen())
 
-    def offers(self) -> Iterator[Entry]:
+    def list_palette_entries(self) -> Iterator[PaletteEntry]:
         """Entries of the palette: each action for each target, and the themes."""
-        from console.change.members.step_down_to import successors
+        from console.change.members.step_down_to import list_successors
 
         if self.feed.connected and self.feed.snapshot is not None:
-            for name in successors(self.feed.snapshot):
-                make = partial(self.open_plan, "step-down", "", {"to": name})
-                yield f"make {name} Primary (step-down)", f"Step down the Primary in favour of {name}", make
+            for name in list_successors(self.feed.snapshot):
+                callback = partial(self.open_plan, "step-down", "", {"to": name})
+                yield f"make {name} Primary (step-down)", f"Step down the Primary in favour of {name}", callback
             for action in self.feed.session.actions:
-                for target in action.targets(self.feed.snapshot):
-                    yield f"{action.name} {target}", action.does, partial(self.open_plan, action.name, target)
-        for theme in self.shelf.themes:
+                for target in action.list_targets(self.feed.snapshot):
+                    yield f"{action.name} {target}", action.description, partial(self.open_plan, action.name, target)
+        for theme in self.theme_library.themes:
             yield f"theme {theme.name}", "Use this colour theme", partial(setattr, self, "theme", theme.name)
 
     async def on_view_command_entered(self, message: View.CommandEntered) -> None:
-        """Run a typed command."""
-        from console.tui.commandline import arguments, understand
+        from console.tui.commandline import parse_arguments, parse_command
 
         try:
-            understood = understand(message.text, self.feed.session, self.faults)
-            if isinstance(understood, Command):
-                if understood.where == "dashboard":
+            command = parse_command(message.text, self.feed.session, self.fault_commands)
+            if isinstance(command, Command):
+                if command.scope == "dashboard":
                     self.action_view("dashboard")
-                await self.screen.run_action(understood.action)
+                await self.screen.run_action(command.action)
                 return
-            verb, target = understood
-            if self.tour is not None and verb in self.tour.faults:
-                self.tour.used.add(verb)
-                await asyncio.to_thread(self.tour.faults[verb], target)
-                self.tell(f"{verb} {target}: done")
+            verb, target = command
+            if self.tour is not None and verb in self.tour.fault_commands:
+                self.tour.used_faults.add(verb)
+                await asyncio.to_thread(self.tour.fault_commands[verb], target)
+                self.show_notice(f"{verb} {target}: done")
             elif verb == "cluster":
                 await self.go_to_cluster(target)
             elif verb == "theme":
-                self.theme = self.shelf.find(target).name
+                self.theme = self.theme_library.find(target).name
             else:
-                self.open_plans(verb, *arguments(target))
+                self.open_plans(verb, *parse_arguments(target))
         except (OperatorError, ValueError) as error:
-            self.tell(str(error), "error")
+            self.show_notice(str(error), "error")
 
     @property
-    def faults(self) -> tuple[str, ...]:
+    def fault_commands(self) -> tuple[str, ...]:
         """The commands that break and heal nodes in the demo."""
-        return tuple(self.tour.faults) if self.tour is not None else ()
+        return tuple(self.tour.fault_commands) if self.tour is not None else ()
 
     async def on_fleet_screen_chosen(self, message: "FleetScreen.Chosen") -> None:
-        """Open the selected cluster."""
         await self.go_to_cluster(message.name)
 
     async def go_to_cluster(self, name: str) -> None:
         """Close this cluster and open another, unless its cluster file has an error."""
-        fleet = self.fleet() if self.fleet is not None else None
+        fleet = self.load_fleet() if self.load_fleet is not None else None
         if fleet is None or name not in fleet.paths:
-            there = ", ".join(fleet.paths) if fleet else "none"
-            self.tell(f"No cluster '{name}'; available: {there}", "error")
+            available = ", ".join(fleet.paths) if fleet else "none"
+            self.show_notice(f"No cluster '{name}'; available: {available}", "error")
             return
         try:
-            self._leave(await asyncio.to_thread(fleet.read, fleet.paths[name]))
-        except ClusterFileError as mistake:
-            self.tell(str(mistake), "error")
+            self._request_quit(await asyncio.to_thread(fleet.read_file, fleet.paths[name]))
+        except ClusterFileError as error:
+            self.show_notice(str(error), "error")
 
     def action_leave(self) -> None:
         """Quit; ask first if a change or a runbook is running, or if this operator has left something changed."""
-        self._leave(None)
+        self._request_quit(None)
 
-    def _leave(self, wanted: ClusterFile | None) -> None:
-        self.run_worker(self._ask_to_leave(wanted), group="leave", exclusive=True)
+    def _request_quit(self, next_cluster: ClusterFile | None) -> None:
+        self.run_worker(self._confirm_quit(next_cluster), group="leave", exclusive=True)
 
-    async def _ask_to_leave(self, wanted: ClusterFile | None) -> None:
-        from console.tui.leaving import if_left, left_changed
+    async def _confirm_quit(self, next_cluster: ClusterFile | None) -> None:
+        from console.tui.unfinished_work import describe_quit_effect, describe_remaining_changes
 
         # The cluster of the tour ends with the console.
-        left = () if self.tour is not None else await left_changed(self.feed, self.journal_folder)
-        run = self.going
-        if run is None and not self.guide.going and not left:
-            self.wanted = wanted
+        leftovers = () if self.tour is not None else await describe_remaining_changes(self.feed, self.journal_folder)
+        run = self.active_run
+        if run is None and not self.runbook_driver.is_active and not leftovers:
+            self.next_cluster = next_cluster
             self.exit(0)
             return
 
-        async def end() -> None:
-            self.tell("Finishing the current step before leaving")
-            remains = await self.end("quit")
-            self.wanted = wanted
-            self.exit(0, message=Text(remains))
+        async def stop_and_exit() -> None:
+            self.show_notice("Finishing the current step before leaving")
+            summary = await self.stop_runs("quit")
+            self.next_cluster = next_cluster
+            self.exit(0, message=Text(summary))
 
-        def answered(yes: bool | None) -> None:
+        def on_answer(yes: bool | None) -> None:
             if yes:
-                self.run_worker(end())
+                self.run_worker(stop_and_exit())
 
-        def asks() -> str:
-            runbook = f"{self.guide.title} is not finished. If you leave, it stops and can be resumed later."
-            change = [] if run is None else [if_left(run), *filter(None, [self._left_by(run)])]
-            return "\n".join([*([runbook] if self.guide.going else []), *change, *left])
+        def make_question() -> str:
+            runbook = f"{self.runbook_driver.title} is not finished. If you leave, it stops and can be resumed later."
+            change = [] if run is None else [describe_quit_effect(run), *filter(None, [self._describe_leftovers(run)])]
+            return "\n".join([*([runbook] if self.runbook_driver.is_active else []), *change, *leftovers])
 
-        self.push_screen(Question(asks, "Leave", "Stay"), answered)
+        self.push_screen(QuestionDialog(make_question, "Leave", "Stay"), on_answer)
 
-    async def end(self, why: str) -> str:
+    async def stop_runs(self, reason: str) -> str:
         """Stop the running change in a verified state, then its runbook; return what the change leaves."""
-        self.guide.end("stop", why)
-        if run := self.going:
-            await end_run(run, why)
-        await self.guide.ended()
+        self.runbook_driver.request_end("stop", reason)
+        if run := self.active_run:
+            await stop_run(run, reason)
+        await self.runbook_driver.wait_for_end()
         if run is None:
             return ""
         if self.tour is not None:
-            from console.tui.leaving import end_demo
+            from console.tui.unfinished_work import close_demo_run
 
-            return await end_demo(self.feed.session, run)
-        title, says = run.plan.title, run.events[-1].says if run.events else ""
-        return "\n".join(filter(None, [says if says.startswith(title) else f"{title}: {says}", self._left_by(run)]))
+            return await close_demo_run(self.feed.session, run)
+        title, message = run.plan.title, run.events[-1].message if run.events else ""
+        return "\n".join(
+            filter(
+                None, [message if message.startswith(title) else f"{title}: {message}", self._describe_leftovers(run)]
+            )
+        )
 
-    def _left_by(self, run: "Run") -> str:
-        from console.change.reports.remaining import left_by
+    def _describe_leftovers(self, run: "Run") -> str:
+        from console.change.reports.lasting_changes import describe_leftovers
 
-        return left_by(run) if self.tour is None else "The cluster of the demo ends with the console."
+        return describe_leftovers(run) if self.tour is None else "The cluster of the demo ends with the console."
 
     @property
-    def going(self) -> "Run | None":
-        """The running change, if any."""
+    def active_run(self) -> "Run | None":
         run = self.feed.session.run if self.feed.connected else None
         return run if run is not None and run.outcome is None else None
 
-    def completions(self) -> list[str]:
-        """All valid inputs for the command prompt."""
-        from console.tui.commandline import completions
+    def list_completions(self) -> list[str]:
+        from console.tui.commandline import list_completions
 
         if self.feed.snapshot is None:
             return []
-        return completions(self.feed.session, self.feed.snapshot, [theme.name for theme in self.shelf.themes])
+        return list_completions(
+            self.feed.session, self.feed.snapshot, [theme.name for theme in self.theme_library.themes]
+        )
 
-    async def _follow(self) -> None:
+    async def _follow_session(self) -> None:
         try:
             async with self._open_session() as session:
-                self.feed.noting = False
-                looking = asyncio.ensure_future(session.watch.look(background=False))
-                await asyncio.wait((looking,), timeout=TOGETHER_S)
-                self.feed.open(session)
-                self.run_worker(self._first_look(session, looking))
+                self.feed.is_recording = False
+                first_read = asyncio.ensure_future(session.watch.refresh(background=False))
+                await asyncio.wait((first_read,), timeout=FIRST_READ_WAIT_S)
+                self.feed.attach_session(session)
+                self.run_worker(self._finish_first_read(session, first_read))
                 while True:  # the session must stay open: closing it would end a running change
-                    with self.surviving():
+                    with self.catch_errors():
                         async with aclosing(session.follow()) as snapshots:
                             async for snapshot in snapshots:
-                                self.feed.show(snapshot)
-                    await asyncio.sleep(TICK_S)
+                                self.feed.publish(snapshot)
+                    await asyncio.sleep(TICK_INTERVAL_S)
         except ClusterFileError as error:
             self.exit(2, 2, Text(f"watchkeeper: {clean(str(error), limit=400)}"))
         except Exception as error:  # noqa: BLE001 - without a session there is nothing to continue with
-            self.exit(1, 1, Text(f"watchkeeper: {crash_line(error)}"))
+            self.exit(1, 1, Text(f"watchkeeper: {describe_crash(error)}"))
 
-    async def _first_look(self, session: "Session", looking: Awaitable[object]) -> None:
+    async def _finish_first_read(self, session: "Session", first_read: Awaitable[object]) -> None:
         """Read all sources once, the hosts last; only changes after that are events."""
-        await looking
-        await asyncio.sleep(DRAWN_S)
-        await asyncio.gather(session.look(), self._find_interrupted())
-        self.feed.show(session.snapshot)
-        self.feed.note()
-        gc.set_threshold(RUNNING)
-        if self._keeps_last_state:
-            self._keep_last_state()
-        if self.feed.interrupted and not isinstance(self.screen, Dashboard):  # which lists them
-            self.tell(self.feed.interrupted[0], "warning")
+        await first_read
+        await asyncio.sleep(FIRST_DRAW_WAIT_S)
+        await asyncio.gather(session.refresh(), self._find_interrupted())
+        self.feed.publish(session.snapshot)
+        self.feed.start_recording()
+        gc.set_threshold(GC_THRESHOLD)
+        if self._saves_last_state:
+            self._save_last_state()
+        if self.feed.interrupted_notices and not isinstance(self.screen, Dashboard):  # which lists them
+            self.show_notice(self.feed.interrupted_notices[0], "warning")
 
     async def _find_interrupted(self) -> None:
-        from console.tui.leaving import interrupted
+        from console.tui.unfinished_work import describe_interrupted_runs
 
         try:
-            self.feed.interrupted = await interrupted(self.feed)
+            self.feed.interrupted_notices = await describe_interrupted_runs(self.feed)
         except OperatorError as error:
-            self.tell(str(error), "error")
+            self.show_notice(str(error), "error")
 
-    def _keep_last_state(self) -> None:
+    def _save_last_state(self) -> None:
         """Write what this console shows at its next start until the cluster has been read."""
         if self.feed.connected:
             snapshot = self.feed.session.snapshot
             self.run_worker(partial(last_state.write, self.journal_folder, snapshot), thread=True, group="last-state")
 
-    def _show_verdict(self) -> None:
+    def _redraw_title(self) -> None:
         """Update the title of the current screen, which ends with the state of the cluster."""
         for title in self.screen.query("#title").results(TextBlock):
-            title.draw_again()
+            title.redraw_text()
 
     def _advance_tour(self) -> None:
         run = self.feed.session.run if self.feed.connected else None
-        if self.tour is not None and self.tour.advance(getattr(self.screen, "where", ""), run):
+        if self.tour is not None and self.tour.advance(getattr(self.screen, "key_scope", ""), run):
             self.redraw_keys()
 
     def _tick(self) -> None:
-        self.feed.tick_if_due()
+        self.feed.refresh_if_due()
         run = self.feed.session.run if self.feed.connected else None
         if run is not None and run.outcome is not None and run.id != self._reported_run:
             self._reported_run = run.id
-            if getattr(self.screen, "where", "") not in ("progress", "guided"):
-                self.tell(run.events[-1].says if run.events else str(run.outcome))
-        if run is not None and run.id != self._warned_run and self.feed.worse:
+            if getattr(self.screen, "key_scope", "") not in ("progress", "guided"):
+                self.show_notice(run.events[-1].message if run.events else str(run.outcome))
+        if run is not None and run.id != self._warned_run and self.feed.regression_warning:
             self._warned_run = run.id
-            way = self.feed.reversal
-            self.tell(f"{self.feed.worse}.{f' To reverse the change: {way}' if way else ''}", "warning")
+            reversal = self.feed.reversal
+            self.show_notice(
+                f"{self.feed.regression_warning}.{f' To reverse the change: {reversal}' if reversal else ''}", "warning"
+            )

@@ -18,14 +18,14 @@ KEY_NAMES = {
     "pageup": "PgUp",
 }
 
-AT_ONCE = ("screen.filter", "screen.command")
+PRIORITY_ACTIONS = ("screen.filter", "screen.command")
 """Actions that run before the next key is handled: the text typed after them belongs to the prompt that they open."""
-SORT = "Sort by the column that starts with this letter; press again to reverse, a third time to reset"
-RAW = "Show raw output from HAProxy, nginx or MongoDB"
-LOGS = "Show the last lines of the service log"
-DASHBOARD = "Return to the dashboard"
-PREVIOUS = "Return to the previous screen"
-NOTHING_CHANGED = "Close without changing anything"
+SORT_HELP = "Sort by the column that starts with this letter; press again to reverse, a third time to reset"
+RAW_HELP = "Show raw output from HAProxy, nginx or MongoDB"
+LOGS_HELP = "Show the last lines of the service log"
+TO_DASHBOARD_HELP = "Return to the dashboard"
+BACK_HELP = "Return to the previous screen"
+CANCEL_HELP = "Close without changing anything"
 
 
 class Command(Immutable):
@@ -36,35 +36,34 @@ class Command(Immutable):
     title: str
     help: str
     action: str
-    shown: bool = True
-    """Whether the key bar shows it."""
+    in_key_bar: bool = True
 
     @property
-    def where(self) -> str:
+    def scope(self) -> str:
         """The screen that the command belongs to."""
         return self.id.partition(".")[0]
 
     @property
-    def always_shown(self) -> bool:
+    def always_in_key_bar(self) -> bool:
         """Whether the key bar shows it at any width: the commands for help and for leaving."""
-        return self.where == "everywhere" or "escape" in self.keys.split(",")
+        return self.scope == "everywhere" or "escape" in self.keys.split(",")
 
 
-FORMS = ("plan", "reading")
+FORM_SCREENS = ("plan", "reading")
 """Screens with a page above a form: the paging keys work wherever the focus is, and text typed after Tab belongs to the
 next field, however busy this machine is."""
 NEXT_FIELD, PREVIOUS_FIELD = "app.focus_next", "app.focus_previous"
 
 
-def _view(name: str, keys: str, help: str, *, title: str = "", shown: bool = False) -> Command:
+def _make_view_command(name: str, keys: str, help: str, *, title: str = "", shown: bool = False) -> Command:
     return Command(f"view.{name}", keys, title or name, help, f"app.view('{name}')", shown)
 
 
 COMMANDS = (
     Command("dashboard.actions", "a", "actions", "Choose an action for the selected or marked rows", "screen.actions"),
     Command("dashboard.detail", "enter,d", "details", "Show everything about the selected row", "screen.detail"),
-    Command("dashboard.raw", "y", "raw", RAW, "screen.wanted('raw')", False),
-    Command("dashboard.logs", "l", "logs", LOGS, "screen.wanted('logs')"),
+    Command("dashboard.raw", "y", "raw", RAW_HELP, "screen.wanted('raw')", False),
+    Command("dashboard.logs", "l", "logs", LOGS_HELP, "screen.wanted('logs')"),
     Command("dashboard.next", "tab", "next", "Go to the next table", "app.focus_next", False),
     Command("dashboard.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
     Command("dashboard.wayback", "b", "reverse", "Plan the action that reverses the last change", "app.way_back"),
@@ -79,22 +78,22 @@ COMMANDS = (
         "screen.filter",
     ),
     Command("view.command", "colon", "command", "Type a command: drain app2, topology, theme NAME", "screen.command"),
-    _view("dashboard", "1", "Show the whole cluster on one screen"),
+    _make_view_command("dashboard", "1", "Show the whole cluster on one screen"),
     Command("topology.actions", "a", "actions", "Choose an action for the selected or marked rows", "screen.actions"),
     Command("topology.detail", "enter,d", "details", "Show everything about the selected row", "screen.detail"),
     Command("topology.next", "tab", "next", "Go to the next table in the request path", "app.focus_next"),
     Command("topology.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
     Command("topology.back", "escape", "back", "Clear filters and marks, then return to the dashboard", "screen.back"),
-    _view(
+    _make_view_command(
         "topology", "t,2", "Show the request path, conflicting health checks and the impact of losing a failure domain"
     ),
     Command("timeline.detail", "enter", "details", "Show every event of the incident or change", "screen.detail"),
     Command("timeline.export", "x", "export", "Save as Markdown in the state directory", "screen.export"),
-    Command("timeline.back", "escape", "back", DASHBOARD, "screen.back"),
-    _view("timeline", "e,3", "Show each failure and each change, with its effects"),
-    _view("findings", "f,4", "Show all findings, the worst first, and the next step for each"),
-    _view("runbooks", "r,5", "Read, start or return to a runbook", shown=True),
-    _view("journal", "j,6", "Show who changed what, and verify the records", shown=True),
+    Command("timeline.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
+    _make_view_command("timeline", "e,3", "Show each failure and each change, with its effects"),
+    _make_view_command("findings", "f,4", "Show all findings, the worst first, and the next step for each"),
+    _make_view_command("runbooks", "r,5", "Read, start or return to a runbook", shown=True),
+    _make_view_command("journal", "j,6", "Show who changed what, and verify the records", shown=True),
     Command(
         "view.mark",
         "space",
@@ -102,10 +101,10 @@ COMMANDS = (
         "Mark the row and go to the next one; an action then applies to all marked rows",
         "screen.mark",
     ),
-    _view("headroom", "h,7", "Show the capacity needed at peak load, and whether to scale out or up"),
-    _view("unfinished", "u,8", "Resume, roll back or close interrupted runs", title="interrupted"),
-    _view("fleet", "9", "Show all known clusters, the worst first"),
-    _view("connections", "0", "Test every connection in the cluster file, and show how to fix failures"),
+    _make_view_command("headroom", "h,7", "Show the capacity needed at peak load, and whether to scale out or up"),
+    _make_view_command("unfinished", "u,8", "Resume, roll back or close interrupted runs", title="interrupted"),
+    _make_view_command("fleet", "9", "Show all known clusters, the worst first"),
+    _make_view_command("connections", "0", "Test every connection in the cluster file, and show how to fix failures"),
     Command("view.themes", "T", "themes", "Preview and choose a colour theme", "app.view('themes')", False),
     Command("themes.keep", "enter", "use", "Use this theme until the console closes", "screen.keep(False)"),
     Command("themes.remember", "k", "save", "Save this theme for this cluster", "screen.keep(True)"),
@@ -116,15 +115,15 @@ COMMANDS = (
     Command("view.faults", "exclamation_mark", "faults", "Show only rows with problems", "screen.faults", False),
     Command("view.copy", "c", "copy", "Copy to your terminal's clipboard (OSC 52)", "app.copy", False),
     Command("detail.actions", "a", "actions", "Choose an action", "screen.wanted('actions')"),
-    Command("detail.raw", "y", "raw", RAW, "screen.wanted('raw')"),
-    Command("detail.logs", "l", "logs", LOGS, "screen.wanted('logs')"),
-    Command("detail.back", "escape", "back", PREVIOUS, "screen.back"),
+    Command("detail.raw", "y", "raw", RAW_HELP, "screen.wanted('raw')"),
+    Command("detail.logs", "l", "logs", LOGS_HELP, "screen.wanted('logs')"),
+    Command("detail.back", "escape", "back", BACK_HELP, "screen.back"),
     Command("raw.search", "slash", "search", "Search for text", "screen.search"),
     Command("raw.next", "n", "next match", "Go to the next match", "screen.seek(1)"),
     Command("raw.previous", "N", "previous match", "Go to the previous match", "screen.seek(-1)", False),
     Command("raw.wrap", "w", "wrap", "Wrap long lines, or scroll sideways", "screen.wrap"),
     Command("raw.again", "ctrl+r", "refresh", "Read it again now", "screen.again"),
-    Command("raw.back", "escape", "back", PREVIOUS, "screen.back"),
+    Command("raw.back", "escape", "back", BACK_HELP, "screen.back"),
     Command("logs.record", "enter", "record", "Show the complete record", "screen.record"),
     Command("logs.follow", "f", "follow", "Start or stop reading the log every 2 s", "screen.follow"),
     Command("logs.faults", "exclamation_mark", "warnings", "Show only errors and warnings", "screen.faults"),
@@ -134,9 +133,9 @@ COMMANDS = (
     Command("logs.previous", "N", "previous match", "Go to the previous match", "screen.seek(-1)", False),
     Command("logs.wrap", "w", "wrap", "Wrap long lines, or scroll sideways", "screen.wrap"),
     Command("logs.again", "ctrl+r", "refresh", "Read it again now", "screen.again"),
-    Command("logs.back", "escape", "back", PREVIOUS, "screen.back"),
+    Command("logs.back", "escape", "back", BACK_HELP, "screen.back"),
     Command("menu.choose", "enter", "plan", "Show the plan; nothing is changed yet", "screen.choose"),
-    Command("menu.back", "escape", "back", NOTHING_CHANGED, "screen.back"),
+    Command("menu.back", "escape", "back", CANCEL_HELP, "screen.back"),
     Command("plan.next", "tab", "next field", "Go to the next field or button", NEXT_FIELD),
     Command(
         "plan.previous", "shift+tab", "previous field", "Go to the previous field or button", PREVIOUS_FIELD, False
@@ -144,14 +143,14 @@ COMMANDS = (
     Command("plan.again", "ctrl+r", "refresh", "Plan again from the current state of the cluster", "screen.again"),
     Command("plan.copy", "c", "copy", "Copy the shell command that does the same", "app.copy", False),
     *(
-        Command(f"{where}.page-down", "pagedown", "page down", "Show the next page", "screen.turn(1)")
-        for where in FORMS
+        Command(f"{scope}.page-down", "pagedown", "page down", "Show the next page", "screen.turn(1)")
+        for scope in FORM_SCREENS
     ),
     *(
-        Command(f"{where}.page-up", "pageup", "page up", "Show the previous page", "screen.turn(-1)", False)
-        for where in FORMS
+        Command(f"{scope}.page-up", "pageup", "page up", "Show the previous page", "screen.turn(-1)", False)
+        for scope in FORM_SCREENS
     ),
-    Command("plan.back", "escape", "cancel", NOTHING_CHANGED, "screen.back"),
+    Command("plan.back", "escape", "cancel", CANCEL_HELP, "screen.back"),
     Command(
         "progress.wait", "w", "wait", "Wait for the remaining sessions without a time limit", "screen.decide('wait')"
     ),
@@ -161,9 +160,9 @@ COMMANDS = (
     Command("progress.back", "escape", "back", "Leave the change running; R shows it again", "screen.back"),
     Command("journal.verify", "v", "verify", "Check that no record was altered", "screen.verify"),
     Command("journal.detail", "enter", "records", "Show every record of the change", "screen.detail"),
-    Command("journal.back", "escape", "back", DASHBOARD, "screen.back"),
+    Command("journal.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
     Command("records.detail", "enter", "details", "Show the whole record", "screen.detail"),
-    Command("records.back", "escape", "back", PREVIOUS, "screen.back"),
+    Command("records.back", "escape", "back", BACK_HELP, "screen.back"),
     Command(
         "findings.mend",
         "enter",
@@ -171,9 +170,9 @@ COMMANDS = (
         "Open the next step: a plan, a runbook or details; nothing is changed yet",
         "screen.mend",
     ),
-    Command("findings.back", "escape", "back", DASHBOARD, "screen.back"),
+    Command("findings.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
     Command("fleet.open", "enter", "open", "Close this cluster and open the selected one", "screen.open"),
-    Command("fleet.back", "escape", "back", DASHBOARD, "screen.back"),
+    Command("fleet.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
     Command("connections.detail", "enter", "details", "Show the full result and how to fix it", "screen.detail"),
     Command(
         "connections.again", "ctrl+r", "test again", "Read the cluster file again and repeat all tests", "screen.again"
@@ -185,7 +184,7 @@ COMMANDS = (
         "unfinished.undo", "u", "roll back", "Roll back every step that was started, the newest first", "screen.undo"
     ),
     Command("unfinished.close", "c", "close", "Close the run without changing the cluster", "screen.close"),
-    Command("unfinished.back", "escape", "back", DASHBOARD, "screen.back"),
+    Command("unfinished.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
     Command("runbooks.open", "enter", "read", "Show the stages and a dry run; nothing is changed yet", "screen.open"),
     Command("runbooks.agree", "y", "approve", "Approve another operator's runbook", "screen.agree(True)"),
     Command(
@@ -196,7 +195,7 @@ COMMANDS = (
         "screen.agree(False)",
     ),
     Command("runbooks.next", "tab", "next", "Go to the other table", "app.focus_next"),
-    Command("runbooks.back", "escape", "back", DASHBOARD, "screen.back"),
+    Command("runbooks.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
     Command("reading.next", "tab", "next field", "Go to the next field or button", NEXT_FIELD),
     Command(
         "reading.previous", "shift+tab", "previous field", "Go to the previous field or button", PREVIOUS_FIELD, False
@@ -205,7 +204,7 @@ COMMANDS = (
         "reading.again", "ctrl+r", "refresh", "Repeat the dry run on the current state of the cluster", "screen.again"
     ),
     Command("reading.copy", "c", "copy", "Copy the shell command that does the same", "app.copy", False),
-    Command("reading.back", "escape", "cancel", NOTHING_CHANGED, "screen.back"),
+    Command("reading.back", "escape", "cancel", CANCEL_HELP, "screen.back"),
     Command("guided.again", "r", "retry", "Read the cluster again and repeat this stage", "screen.way('again')"),
     Command(
         "guided.accept", "g", "accept", "Accept the current state of the cluster and continue", "screen.way('go on')"
@@ -220,8 +219,8 @@ COMMANDS = (
     Command("guided.run", "R", "change", "Show the running change, step by step", "app.progress"),
     Command("guided.next", "tab", "next", "Go to the next field or button", "app.focus_next", False),
     Command("guided.back", "escape", "back", "Leave the runbook running; r shows it again", "screen.back"),
-    Command("text.back", "escape", "back", PREVIOUS, "screen.back"),
-    Command("question.back", "escape", "back", NOTHING_CHANGED, "screen.back"),
+    Command("text.back", "escape", "back", BACK_HELP, "screen.back"),
+    Command("question.back", "escape", "back", CANCEL_HELP, "screen.back"),
     Command("table.up", "up", "up", "Go to the row above, or to the table above", "move(-1)", False),
     Command("table.down", "down", "down", "Go to the row below, or to the table below", "move(1)", False),
     Command("table.left", "left", "left", "Go to the table before this one", "app.focus_previous", False),
@@ -231,7 +230,7 @@ COMMANDS = (
     Command("table.first", "home,g", "first", "Go to the first row", "move(-1000000)", False),
     Command("table.last", "end,G", "last", "Go to the last row", "move(1000000)", False),
     *(
-        Command(f"table.sort-{letter}", letter.upper(), "sort", SORT, f"sort('{letter}')", False)
+        Command(f"table.sort-{letter}", letter.upper(), "sort", SORT_HELP, f"sort('{letter}')", False)
         for letter in "acdehlmnopsuvw"
     ),
     Command("everywhere.help", "question_mark,f1", "help", "Show all keys", "app.help"),
@@ -242,30 +241,32 @@ COMMANDS = (
 )
 
 
-def key_names(keys: str) -> str:
+def format_keys(keys: str) -> str:
     """The names of keys as users know them."""
     return " ".join(KEY_NAMES.get(key, key) for key in keys.split(","))
 
 
-def commands(*where: str) -> tuple[Command, ...]:
+def list_commands(*scopes: str) -> tuple[Command, ...]:
     """The commands of these screens; where two share a key, the first one gets it."""
-    found: list[Command] = []
+    commands: list[Command] = []
     taken: set[str] = set()
-    for command in (command for place in where for command in COMMANDS if command.where == place):
+    for command in (command for scope in scopes for command in COMMANDS if command.scope == scope):
         free = [key for key in command.keys.split(",") if key not in taken]
         taken.update(free)
         if free:
-            found.append(replace(command, keys=",".join(free)))
-    return tuple(found)
+            commands.append(replace(command, keys=",".join(free)))
+    return tuple(commands)
 
 
-def bindings(*where: str) -> list[BindingType]:
+def make_bindings(*scopes: str) -> list[BindingType]:
     """Textual bindings of these screens, without duplicate keys: textual does not try those in this order."""
     return [
-        Binding(c.keys, c.action, c.title, show=c.shown, priority=_at_once(c), id=c.id, tooltip=c.help)
-        for c in commands(*where)
+        Binding(c.keys, c.action, c.title, show=c.in_key_bar, priority=_has_priority(c), id=c.id, tooltip=c.help)
+        for c in list_commands(*scopes)
     ]
 
 
-def _at_once(command: Command) -> bool:
-    return command.action in AT_ONCE or (command.where in FORMS and command.action in (NEXT_FIELD, PREVIOUS_FIELD))
+def _has_priority(command: Command) -> bool:
+    return command.action in PRIORITY_ACTIONS or (
+        command.scope in FORM_SCREENS and command.action in (NEXT_FIELD, PREVIOUS_FIELD)
+    )

@@ -20,7 +20,7 @@ from console.tui.terminal.app import TerminalApp
 from console.tui.terminal.internals import active_message_pump
 
 LOG = logging.getLogger("console.tui")
-FILE = "errors.log"
+ERROR_LOG_FILE = "errors.log"
 """The file in the state directory to which errors are logged."""
 
 
@@ -29,16 +29,16 @@ class FailSafeApp(TerminalApp):
 
     def __init__(self) -> None:
         super().__init__()
-        self._reported: set[str] = set()
+        self._reported_errors: set[str] = set()
         """The errors shown so far: a screen that cannot be drawn fails again with each frame."""
 
-    def tell(self, says: str, severity: str = "information") -> None:
+    def show_notice(self, message: str, severity: str = "information") -> None:
         """Show a notice; its text is never parsed as markup."""
         levels: dict[str, SeverityLevel] = {"warning": "warning", "error": "error"}
-        self.notify(clean(says, limit=400), severity=levels.get(severity, "information"), markup=False, timeout=8)
+        self.notify(clean(message, limit=400), severity=levels.get(severity, "information"), markup=False, timeout=8)
 
     @contextmanager
-    def surviving(self) -> Iterator[None]:
+    def catch_errors(self) -> Iterator[None]:
         """Report an exception of this block, and continue after it."""
         try:
             yield
@@ -46,18 +46,18 @@ class FailSafeApp(TerminalApp):
             self._handle_exception(error)
 
     async def _dispatch_message(self, message: Message) -> None:
-        with self.surviving():
+        with self.catch_errors():
             await super()._dispatch_message(message)
 
     def _register_child(self, parent: DOMNode, child: Widget, before: int | None, after: int | None) -> None:
         """Guard every screen and widget: textual stops and removes one whose message handler fails."""
         dispatch = child._dispatch_message
 
-        async def guarded(message: Message) -> None:
-            with self.surviving():
+        async def dispatch_safely(message: Message) -> None:
+            with self.catch_errors():
                 await dispatch(message)
 
-        child._dispatch_message = guarded  # type: ignore[method-assign]
+        child._dispatch_message = dispatch_safely  # type: ignore[method-assign]
         super()._register_child(parent, child, before, after)
 
     def _handle_exception(self, error: Exception) -> None:
@@ -66,38 +66,40 @@ class FailSafeApp(TerminalApp):
             super()._handle_exception(error)
             return
         source = get_current_worker().node if isinstance(error, WorkerFailed) else active_message_pump.get(None)
-        if self._exit or (isinstance(source, DOMNode) and _closed(source)):
-            LOG.debug("ignored after the end of its screen: %s", crash_line(error))
+        if self._exit or (isinstance(source, DOMNode) and _is_closed(source)):
+            LOG.debug("ignored after the end of its screen: %s", describe_crash(error))
             return
-        line = crash_line(error)
-        if line not in self._reported:
-            self._reported.add(line)
+        line = describe_crash(error)
+        if line not in self._reported_errors:
+            self._reported_errors.add(line)
             LOG.error("%s\n%s", line, hide_secrets("".join(traceback.format_exception(error))))
-            self.tell(
-                f"{line}. The console and any running change continue. Details: {FILE} in the state directory", "error"
+            self.show_notice(
+                f"{line}. The console and any running change continue. "
+                f"Details: {ERROR_LOG_FILE} in the state directory",
+                "error",
             )
 
     def _fatal_error(self) -> None:
         """End with one line: textual's own report shows all local variables, including secrets."""
-        self.panic(Text(f"watchkeeper: {crash_line(self._exception)}"))
+        self.panic(Text(f"watchkeeper: {describe_crash(self._exception)}"))
 
 
-def log_errors(state_dir: Path) -> None:
+def start_error_log(state_dir: Path) -> None:
     """Write all further errors of the screens to a file, if the directory can be written."""
     with suppress(OSError):
         state_dir.mkdir(mode=0o700, parents=True, exist_ok=True)
-    LOG.addHandler(RotatingFileHandler(state_dir / FILE, maxBytes=1_000_000, backupCount=1, delay=True))
+    LOG.addHandler(RotatingFileHandler(state_dir / ERROR_LOG_FILE, maxBytes=1_000_000, backupCount=1, delay=True))
 
 
-def crash_line(error: BaseException | None) -> str:
+def describe_crash(error: BaseException | None) -> str:
     """One line with the error and its place, without the values of variables."""
     while isinstance(error, WorkerFailed):
         error = error.error
     frames = traceback.extract_tb(error.__traceback__) if error else []
-    where = f" at {Path(frames[-1].filename).name}:{frames[-1].lineno}" if frames else ""
-    return f"internal error{where}: {clean(describe_error(error))}"
+    location = f" at {Path(frames[-1].filename).name}:{frames[-1].lineno}" if frames else ""
+    return f"internal error{location}: {clean(describe_error(error))}"
 
 
-def _closed(node: DOMNode) -> bool:
+def _is_closed(node: DOMNode) -> bool:
     """Whether a node is no longer on a screen, or about to be removed from it."""
-    return not node.is_attached or any(one._pruning or not one.is_running for one in node.ancestors_with_self)
+    return not node.is_attached or any(each._pruning or not each.is_running for each in node.ancestors_with_self)

@@ -2,22 +2,24 @@
 
 from collections.abc import Iterator
 
-from console.tui.commands import commands
-from console.tui.keymap import AS_DECLARED, Keymap
-from console.tui.screens.text import WHERE
+from console.tui.commands import list_commands
+from console.tui.keymap import DEFAULT_KEYMAP, Keymap
+from console.tui.screens.text import SCREEN_TITLES
 
 
-def reference(keymap: Keymap) -> Iterator[tuple[str, list[dict[str, str]]]]:
+def list_keys_by_screen(keymap: Keymap) -> Iterator[tuple[str, list[dict[str, str]]]]:
     """For each screen its title, and the keys, id, title and help of its commands."""
-    for where, title in WHERE.items():
-        rows = [(keymap.of_command(one), one) for one in commands(where)]
-        yield title, [{"keys": keys, "id": one.id, "title": one.title, "help": one.help} for keys, one in rows]
+    for scope, title in SCREEN_TITLES.items():
+        rows = [(keymap.format_keys(cmd), cmd) for cmd in list_commands(scope)]
+        yield title, [{"keys": keys, "id": cmd.id, "title": cmd.title, "help": cmd.help} for keys, cmd in rows]
 
 
-def as_declared() -> str:
+def format_default_keys() -> str:
     """The default keys as Markdown, with one table for each screen."""
     parts = []
-    for where, title in WHERE.items():
-        rows = [f"| `{keys}` | {command.title} | {command.help} |" for keys, command in AS_DECLARED.listed(where)]
+    for scope, title in SCREEN_TITLES.items():
+        rows = [
+            f"| `{keys}` | {command.title} | {command.help} |" for keys, command in DEFAULT_KEYMAP.list_commands(scope)
+        ]
         parts.append("\n".join([f"**{title}**", "", "| key | | |", "|---|---|---|", *rows, ""]))
     return "\n".join(parts)

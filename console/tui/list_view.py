@@ -22,14 +22,13 @@ class ListView(View[None], Generic[Item]):
 
     @property
     def selected_item(self) -> Item | None:
-        """The item of the selected row."""
-        return self.items.get(self.query_one(Table).selected or "") if self.is_mounted else None
+        return self.items.get(self.query_one(Table).selected_key or "") if self.is_mounted else None
 
     def compose_list(self) -> ComposeResult:
         """The table, the description, and the last lines of the screen."""
         yield Table("records")
         yield TextBlock(self._draw_selected, id="whole")
-        yield from self.foot()
+        yield from self.compose_footer()
 
     def draw_item(self, item: Item, width: int) -> list[Content]:
         """The description of an item."""
@@ -37,7 +36,7 @@ class ListView(View[None], Generic[Item]):
 
     def on_table_moved(self) -> None:
         """Describe the selected item, and offer its keys."""
-        self.query_one("#whole", TextBlock).draw_again()
+        self.query_one("#whole", TextBlock).redraw_text()
         self.query_one(KeyBar).redraw()
 
     async def on_table_opened(self) -> None:

@@ -17,34 +17,32 @@ class NodesView(View[None]):
             self.names = names
 
     @property
-    def selected(self) -> tuple[str, str] | None:
+    def selected_node(self) -> tuple[str, str] | None:
         """Tier and name of the selected row."""
-        table = self.table
-        return (table.id or "", table.selected) if table is not None and table.selected is not None else None
+        table = self.current_table
+        return (table.id or "", table.selected_key) if table is not None and table.selected_key is not None else None
 
     @property
-    def marked(self) -> tuple[str, ...]:
+    def marked_names(self) -> tuple[str, ...]:
         """The names of the marked rows of all tables, in the order of the screen."""
-        return tuple(name for table in self.tables for name in table.marked)
+        return tuple(name for table in self.visible_tables for name in table.marked_keys)
 
     def action_actions(self) -> None:
         """Request the actions for the marked rows, or for the selected one."""
-        if names := self.marked or (self.selected[1:] if self.selected else ()):
+        if names := self.marked_names or (self.selected_node[1:] if self.selected_node else ()):
             self.post_message(self.Chosen(names))
 
     def action_mark(self) -> None:
-        """Mark or unmark the selected row."""
-        if self.table is not None:
-            self.table.toggle_mark()
+        if self.current_table is not None:
+            self.current_table.toggle_mark()
 
     def action_detail(self) -> None:
-        """Request the details of the selected row."""
         self.action_wanted("detail")
 
-    def action_wanted(self, what: str) -> None:
+    def action_wanted(self, page: str) -> None:
         """Request a screen for the selected row: `detail`, `raw` or `logs`."""
-        if self.selected:
-            self.post_message(RowActionRequested(what, *self.selected))
+        if self.selected_node:
+            self.post_message(RowActionRequested(page, *self.selected_node))
 
     def on_table_opened(self) -> None:
         """Open the details when a selected row is clicked."""

@@ -6,17 +6,17 @@ from typing import Protocol, cast
 from rich.text import Text
 from textual.command import DiscoveryHit, Hit, Hits, Provider
 
-from console.tui.keymap import keymap_of
+from console.tui.keymap import get_keymap
 from console.tui.view import View
 
-Entry = tuple[str, str, Callable[[], object]]
+PaletteEntry = tuple[str, str, Callable[[], object]]
 """Name, help text and callback."""
 
 
-class Offers(Protocol):
+class PaletteSource(Protocol):
     """What the palette needs from the app."""
 
-    def offers(self) -> Iterator[Entry]:
+    def list_palette_entries(self) -> Iterator[PaletteEntry]:
         """Actions for targets, and themes."""
         ...
 
@@ -26,21 +26,23 @@ class Palette(Provider):
 
     async def discover(self) -> Hits:
         """All entries, in order."""
-        for name, help_text, call in self._entries():
-            yield DiscoveryHit(Text(name), call, text=name, help=help_text)
+        for name, help_text, callback in self._list_entries():
+            yield DiscoveryHit(Text(name), callback, text=name, help=help_text)
 
     async def search(self, query: str) -> Hits:
         """The matching entries, the best first."""
         matcher = self.matcher(query)
-        for name, help_text, call in self._entries():
+        for name, help_text, callback in self._list_entries():
             if (score := matcher.match(name)) > 0:
-                yield Hit(score, Text(name), call, text=name, help=help_text)
+                yield Hit(score, Text(name), callback, text=name, help=help_text)
 
-    def _entries(self) -> Iterator[Entry]:
+    def _list_entries(self) -> Iterator[PaletteEntry]:
         view = ("view",) if isinstance(self.screen, View) else ()
-        for keys, command in keymap_of(self.app).listed(getattr(self.screen, "where", ""), *view, "everywhere"):
-            yield f"{command.title} ({keys})", command.help, self._runs(command.action)
-        yield from cast(Offers, self.app).offers()
+        for keys, command in get_keymap(self.app).list_commands(
+            getattr(self.screen, "key_scope", ""), *view, "everywhere"
+        ):
+            yield f"{command.title} ({keys})", command.help, self._make_callback(command.action)
+        yield from cast(PaletteSource, self.app).list_palette_entries()
 
-    def _runs(self, action: str) -> Callable[[], object]:
+    def _make_callback(self, action: str) -> Callable[[], object]:
         return lambda: self.app.call_later(self.screen.run_action, action)

@@ -5,34 +5,34 @@ from console.change.model.action import Reversal
 from console.session import Session
 
 
-class Reversals:
+class ReversalStack:
     """The actions that reverse the completed changes of a session."""
 
     def __init__(self, session: Session) -> None:
         self._session = session
-        self._ways: list[Reversal] = []
+        self._stack: list[Reversal] = []
         """The newest last."""
-        self._last: Run | None = None
+        self._last_run: Run | None = None
         """The newest change that has been noted."""
 
     @property
-    def next(self) -> Reversal | None:
+    def next_reversal(self) -> Reversal | None:
         """Reverses the newest change that is still in effect; None if there is none, or while a change is running."""
-        run, care = self._session.run, self._session.aftercare()
+        run, aftercare = self._session.run, self._session.assess_last_change()
         if run is None or run.outcome is None:
             return None
-        if care is not None and run is not self._last:
-            self._last = run
-            if self._ways and _does(run, self._ways[-1]):
-                self._ways.pop()
-            elif care.way_back is None:
-                self._ways.clear()  # it cannot be reversed, and what was before it may depend on it
+        if aftercare is not None and run is not self._last_run:
+            self._last_run = run
+            if self._stack and _is_reversal(run, self._stack[-1]):
+                self._stack.pop()
+            elif aftercare.reversal is None:
+                self._stack.clear()  # it cannot be reversed, and what was before it may depend on it
             else:
-                self._ways.append(care.way_back)
-        return self._ways[-1] if self._ways else None
+                self._stack.append(aftercare.reversal)
+        return self._stack[-1] if self._stack else None
 
 
-def _does(run: Run, way: Reversal) -> bool:
+def _is_reversal(run: Run, reversal: Reversal) -> bool:
     plan = run.plan
-    same = (plan.action, plan.target) == (way.action, way.target)
-    return same and all(plan.parameters.get(name) == value for name, value in way.parameters)
+    same_action = (plan.action, plan.target) == (reversal.action, reversal.target)
+    return same_action and all(plan.parameters.get(name) == value for name, value in reversal.parameters)

@@ -8,83 +8,83 @@ from textual.content import Content
 
 from console.change.model.action import Value
 from console.change.model.plan import Plan
-from console.change.planning.registry import action_named
+from console.change.planning.registry import find_action
 from console.change.runbook import Runbook
 from console.cluster.text import clean
-from console.tui.selected import OPTIONS
-from console.tui.widgets.styled_text import QUIET, Cell, line, paragraph
+from console.tui.cluster_options import CLUSTER_OPTIONS
+from console.tui.widgets.styled_text import MUTED, Cell, line, paragraph
 
-TEXT = "TEXT"
-"""Placeholder for a reason that has not been typed yet."""
+REASON_PLACEHOLDER = "TEXT"
 
 
-def shown(command: str, width: int) -> Content:
+def draw_wrapped(command: str, width: int) -> Content:
     """A command after a shell prompt, wrapped to a width."""
-    return paragraph((Cell("  $ ", QUIET),), command, width)
+    return paragraph((Cell("  $ ", MUTED),), command, width)
 
 
-def beside(command: str, width: int) -> Content:
+def draw_truncated(command: str, width: int) -> Content:
     """A command after a shell prompt, shortened to one line."""
-    whole = clean(command, limit=len(command))
-    return line(Cell(" $ ", QUIET), f"{whole[: width - 4]}…" if shortens(command, width) else whole)
+    text = clean(command, limit=len(command))
+    return line(Cell(" $ ", MUTED), f"{text[: width - 4]}…" if is_too_long(command, width) else text)
 
 
-def shortens(command: str, width: int) -> bool:
-    """Whether `beside` does not show all of the command."""
+def is_too_long(command: str, width: int) -> bool:
+    """Whether the command does not fit on one line."""
     return len(clean(command, limit=len(command))) > width - 3
 
 
-def change(plan: Plan, reason: str, words: str | None = None, more: Sequence[str] = ()) -> str:
-    """Run exactly this plan, with other words to confirm it and more options; default values are left out."""
-    known = {parameter.name: parameter for parameter in action_named(plan.action).parameters}
-    given = {name: value for name, value in plan.parameters.items() if value != known[name].default}
-    options = [f"--{name}={known[name].written(value)}" for name, value in given.items()]
+def format_run(plan: Plan, reason: str, confirm_text: str | None = None, flags: Sequence[str] = ()) -> str:
+    """The command that runs exactly this plan; default values are left out."""
+    by_name = {parameter.name: parameter for parameter in find_action(plan.action).parameters}
+    values = {name: value for name, value in plan.parameters.items() if value != by_name[name].default}
+    options = [f"--{name}={by_name[name].format_value(value)}" for name, value in values.items()]
     target = [plan.target] if plan.target else []
-    confirmed = _confirmed(reason, words or plan.confirm_words)
-    return _line("run", plan.action, *target, *options, *confirmed, *more, "--plan", plan.hash)
+    confirmed = _list_confirm_options(reason, confirm_text or plan.confirm_text)
+    return _format_command("run", plan.action, *target, *options, *confirmed, *flags, "--plan", plan.hash)
 
 
-def planned(action: str, targets: Sequence[str], options: Sequence[str] = ()) -> str:
-    """Show the plan of an action."""
+def format_plan(action: str, targets: Sequence[str], options: Sequence[str] = ()) -> str:
     if len(targets) < 2:
-        return _line("plan", action, *targets, *options)
-    return _line("runbook", "run", action, *targets, "--dry-run")
+        return _format_command("plan", action, *targets, *options)
+    return _format_command("runbook", "run", action, *targets, "--dry-run")
 
 
-def guided(runbook: Runbook, values: Mapping[str, Value], reason: str) -> str:
-    """Start a runbook; one action for several targets is also a runbook."""
+def format_runbook_run(runbook: Runbook, values: Mapping[str, Value], reason: str) -> str:
+    """The command that starts a runbook; one action for several targets is also a runbook."""
     actions = {stage.action for stage in runbook.table.stages}
-    written = runbook.path.is_absolute()
-    whom = [runbook.name] if written else [*actions, *(stage.on for stage in runbook.table.stages)]
-    default = {parameter.name: parameter.default for parameter in runbook.table.parameters}
-    given = [f"--param={name}={value}" for name, value in values.items() if value != default.get(name)]
-    return _line("runbook", "run", *whom, *given, "--reason", reason or TEXT)
+    is_file = runbook.path.is_absolute()
+    args = [runbook.name] if is_file else [*actions, *(stage.on for stage in runbook.table.stages)]
+    defaults = {parameter.name: parameter.default for parameter in runbook.table.parameters}
+    options = [f"--param={name}={value}" for name, value in values.items() if value != defaults.get(name)]
+    return _format_command("runbook", "run", *args, *options, "--reason", reason or REASON_PLACEHOLDER)
 
 
-def gone_on(run: str) -> str:
-    """Resume a run of a runbook."""
-    return _line("runbook", "resume", run)
+def format_runbook_resume(run: str) -> str:
+    return _format_command("runbook", "resume", run)
 
 
-def approved(run: str, agrees: bool) -> str:
-    """Approve or refuse another operator's runbook."""
-    return _line("runbook", "approve", run, *([] if agrees else ["--no"]))
+def format_approval(run: str, approve: bool) -> str:
+    return _format_command("runbook", "approve", run, *([] if approve else ["--no"]))
 
 
-def interrupted(way: Literal["resume", "undo", "close"], run: str, words: str | None, reason: str) -> str:
-    """Resume, roll back or close an interrupted run."""
-    confirmed = ["--reason", reason or TEXT] if way == "close" else _confirmed(reason, words)
-    return _line("journal", way, run, *confirmed)
+def format_recovery(verb: Literal["resume", "undo", "close"], run: str, confirm_text: str | None, reason: str) -> str:
+    confirmed = (
+        ["--reason", reason or REASON_PLACEHOLDER] if verb == "close" else _list_confirm_options(reason, confirm_text)
+    )
+    return _format_command("journal", verb, run, *confirmed)
 
 
-def connections() -> str:
-    """Test all connections of the cluster file."""
-    return _line("config", "test")
+def format_connection_test() -> str:
+    return _format_command("config", "test")
 
 
-def _confirmed(reason: str, words: str | None) -> list[str]:
-    return ["--reason", reason or TEXT, *(["--yes"] if words is None else ["--confirm", words])]
+def _list_confirm_options(reason: str, confirm_text: str | None) -> list[str]:
+    return [
+        "--reason",
+        reason or REASON_PLACEHOLDER,
+        *(["--yes"] if confirm_text is None else ["--confirm", confirm_text]),
+    ]
 
 
-def _line(*words: str) -> str:
-    return shlex.join(["watchkeeper", *OPTIONS, *words])
+def _format_command(*args: str) -> str:
+    return shlex.join(["watchkeeper", *CLUSTER_OPTIONS, *args])

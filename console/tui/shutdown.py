@@ -14,80 +14,80 @@ from typing import TYPE_CHECKING, Any
 from rich.text import Text
 from textual.app import App
 
-from console.tui.terminal.app import disconnect, restore_terminal
+from console.tui.terminal.app import disconnect_terminal, restore_terminal
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run
 
-GRACE_S = 5.0
+GRACE_PERIOD_S = 5.0
 """How long a run may take to end, in addition to the timeout of its longest step."""
-WATCHDOG_S = 3.0
+WATCHDOG_TIMEOUT_S = 3.0
 """How long a shutdown may take, in addition to the time for the run, before the process is ended."""
 
-Going = Callable[[], "Run | None"]
+ActiveRunGetter = Callable[[], "Run | None"]
 """Returns the running change, if any."""
-End = Callable[[str], Awaitable[str]]
+StopCallback = Callable[[str], Awaitable[str]]
 """Ends the running change and runbook; takes the reason, and returns what the change leaves."""
 
 
-async def end_run(run: "Run", why: str) -> None:
+async def stop_run(run: "Run", reason: str) -> None:
     """Stop a run after its current step is verified or rolled back, within the timeout of its longest step."""
-    run.stop(why)
+    run.stop(reason)
     with suppress(TimeoutError):
-        async with asyncio.timeout(_patience_s(run)):
-            await run.finished()
+        async with asyncio.timeout(_get_stop_timeout_s(run)):
+            await run.wait()
 
 
-def _patience_s(run: "Run") -> float:
-    return max((step.patience_s for step in run.plan.steps), default=0.0) + GRACE_S
+def _get_stop_timeout_s(run: "Run") -> float:
+    return max((step.timeout_s for step in run.plan.steps), default=0.0) + GRACE_PERIOD_S
 
 
 class ShutdownHandler:
     """Handles SIGTERM, SIGHUP and a closed terminal in a thread, which also works when the event loop is blocked."""
 
-    def __init__(self, app: App[int], going: Going, end: End) -> None:
+    def __init__(self, app: App[int], get_run: ActiveRunGetter, stop_runs: StopCallback) -> None:
         self._app = app
-        self._going = going
-        self._end_all = end
+        self._get_run = get_run
+        self._stop_runs = stop_runs
         self._read_end, self._write_end = os.pipe()
-        self._ending: asyncio.Task[None] | None = None
+        self._shutdown_task: asyncio.Task[None] | None = None
 
-    def watch(self) -> None:
+    def install(self) -> None:
         """Start; call it in the running event loop, while the terminal still has its original settings."""
-        for number in (signal.SIGTERM, signal.SIGHUP):
+        for signum in (signal.SIGTERM, signal.SIGHUP):
             # Not the loop's own handlers: they do not run while the loop is blocked.
-            signal.signal(number, lambda number, _: os.write(self._write_end, bytes([number])))
-        sees = (asyncio.get_running_loop(), termios.tcgetattr(0))
-        threading.Thread(target=self._watch_signals, args=sees, name="shutdown", daemon=True).start()
+            signal.signal(signum, lambda signum, _: os.write(self._write_end, bytes([signum])))
+        args = (asyncio.get_running_loop(), termios.tcgetattr(0))
+        threading.Thread(target=self._watch_signals, args=args, name="shutdown", daemon=True).start()
 
-    def _watch_signals(self, loop: asyncio.AbstractEventLoop, before: list[Any]) -> None:
+    def _watch_signals(self, loop: asyncio.AbstractEventLoop, tty_settings: list[Any]) -> None:
         """Wait for a signal, ask the event loop to shut down, and end the process if that takes too long."""
         poll = select.poll()
         poll.register(self._read_end, select.POLLIN)
         poll.register(0, 0)  # a closed terminal is reported without being requested
-        leaving, ends_s = 0, 0.0
-        while not leaving or time.monotonic() < ends_s:
-            for source, _ in poll.poll(max(0.0, ends_s - time.monotonic()) * 1000 if leaving else None):
-                number = os.read(self._read_end, 1)[0] if source == self._read_end else signal.SIGHUP
-                if number == signal.SIGHUP:
-                    disconnect()
-                if not leaving:
-                    leaving, ends_s = number, time.monotonic() + self._allowed_s()
+        received, deadline_s = 0, 0.0
+        while not received or time.monotonic() < deadline_s:
+            for source, _ in poll.poll(max(0.0, deadline_s - time.monotonic()) * 1000 if received else None):
+                signum = os.read(self._read_end, 1)[0] if source == self._read_end else signal.SIGHUP
+                if signum == signal.SIGHUP:
+                    disconnect_terminal()
+                if not received:
+                    received, deadline_s = signum, time.monotonic() + self._get_timeout_s()
                     with suppress(RuntimeError):  # the loop has already ended
-                        loop.call_soon_threadsafe(self._begin, leaving)
-        if leaving == signal.SIGTERM:
-            restore_terminal(before)
-        os._exit(128 + leaving)
+                        loop.call_soon_threadsafe(self._start_shutdown, received)
+        if received == signal.SIGTERM:
+            restore_terminal(tty_settings)
+        os._exit(128 + received)
 
-    def _allowed_s(self) -> float:
-        run = self._going()
-        return WATCHDOG_S + (_patience_s(run) if run else 0.0)
+    def _get_timeout_s(self) -> float:
+        run = self._get_run()
+        return WATCHDOG_TIMEOUT_S + (_get_stop_timeout_s(run) if run else 0.0)
 
-    def _begin(self, number: int) -> None:
-        self._ending = asyncio.get_running_loop().create_task(self._end(number))
+    def _start_shutdown(self, signum: int) -> None:
+        self._shutdown_task = asyncio.get_running_loop().create_task(self._shut_down(signum))
 
-    async def _end(self, number: int) -> None:
-        remains = await self._end_all(signal.Signals(number).name)
-        if number == signal.SIGHUP:
-            os._exit(128 + number)
-        self._app.exit(128 + number, 128 + number, Text(remains))
+    async def _shut_down(self, signum: int) -> None:
+        summary = await self._stop_runs(signal.Signals(signum).name)
+        if signum == signal.SIGHUP:
+            os._exit(128 + signum)
+        self._app.exit(128 + signum, 128 + signum, Text(summary))

@@ -9,18 +9,18 @@ from textual.color import Color, ColorParseError
 from textual.theme import Theme
 
 from console.cluster.base.immutable import Immutable
-from console.cluster.text import meant
+from console.cluster.text import suggest_name
 from console.ports.system.files import read_limited
-from console.ports.toml.textfile import SIZE_LIMIT_BYTES, decode_text, parsed
+from console.ports.toml.textfile import MAX_FILE_BYTES, decode_text, parse_toml
 
-DEFAULT = "watchkeeper-dark"
-SIXTEEN = "terminal"
+DEFAULT_THEME = "watchkeeper-dark"
+ANSI_THEME = "terminal"
 """The theme for terminals with 16 colours."""
-FILE = "themes.toml"
+SAVED_THEMES_FILE = "themes.toml"
 """In the configuration directory: the saved theme of each cluster."""
-NOT_COLOURS = ("name", "dark", "ansi", "luminosity_spread", "text_alpha", "variables")
+NON_COLOUR_FIELDS = ("name", "dark", "ansi", "luminosity_spread", "text_alpha", "variables")
 
-OWN_VARIABLES = {
+VARIABLE_FALLBACKS = {
     "quiet": "foreground",
     "cursor": "surface",
     "frame": "foreground",
@@ -37,85 +37,85 @@ class ThemeLibrary(Immutable):
     """The available themes, and the errors of invalid theme files."""
 
     themes: tuple[Theme, ...]
-    failures: tuple[str, ...]
+    errors: tuple[str, ...]
 
     @classmethod
-    def of(cls, folders: Iterable[Path]) -> "ThemeLibrary":
+    def from_folders(cls, folders: Iterable[Path]) -> "ThemeLibrary":
         """Read all themes in these folders; of themes with the same name, the first is used."""
         themes: dict[str, Theme] = {}
-        failures: list[str] = []
+        errors: list[str] = []
         for path in (path for folder in folders for path in sorted(folder.glob("*.toml"))):
             try:
                 theme = read_theme(path)
             except (OSError, ValueError, TypeError, AttributeError) as error:
-                failures.append(f"theme file {path} ignored: {error}")
+                errors.append(f"theme file {path} ignored: {error}")
             else:
                 themes.setdefault(theme.name, theme)
-        return cls(tuple(themes.values()), tuple(failures))
+        return cls(tuple(themes.values()), tuple(errors))
 
     def find(self, name: str) -> Theme:
         """The theme with this name. Raises ValueError with the nearest name."""
         names = [theme.name for theme in self.themes]
         if name not in names:
-            raise ValueError(f"no theme '{name}'; {meant(name, names)}available: {', '.join(names)}")
+            raise ValueError(f"no theme '{name}'; {suggest_name(name, names)}available: {', '.join(names)}")
         return self.themes[names.index(name)]
 
-    def first(self, *names: str | None) -> tuple[str, tuple[str, ...]]:
+    def find_first(self, *names: str | None) -> tuple[str, tuple[str, ...]]:
         """The first of these names that exists, or an empty one; and the errors of the names before it."""
-        mistakes: list[str] = []
+        errors: list[str] = []
         for name in filter(None, names):
             try:
-                return self.find(name).name, tuple(mistakes)
-            except ValueError as mistake:
-                mistakes.append(str(mistake))
-        return "", tuple(mistakes)
+                return self.find(name).name, tuple(errors)
+            except ValueError as error:
+                errors.append(str(error))
+        return "", tuple(errors)
 
 
 def read_theme(path: Path) -> Theme:
     """Read one theme file. Raises ValueError with the invalid field."""
-    table = parsed(decode_text(read_limited(path, SIZE_LIMIT_BYTES)))
+    table = parse_toml(decode_text(read_limited(path, MAX_FILE_BYTES)))
     known = [field.name for field in fields(Theme)]
     for key in table:
         if key not in known:
-            raise ValueError(f"unknown field '{key}'; {meant(key, known)}available: {', '.join(known)}")
+            raise ValueError(f"unknown field '{key}'; {suggest_name(key, known)}available: {', '.join(known)}")
     if missing := [key for key in ("name", "primary") if key not in table]:
         raise ValueError(f"'{missing[0]}' is missing")
-    colours = {key: value for key, value in table.items() if key not in NOT_COLOURS}
+    colours = {key: value for key, value in table.items() if key not in NON_COLOUR_FIELDS}
     for key, value in {**colours, **table.get("variables", {})}.items():
         if not key.endswith("-style"):
             _check_colour(key, value)
     return Theme(**table)
 
 
-def remembered(config_dir: Path, cluster: str) -> str:
+def read_saved_theme(config_dir: Path, cluster: str) -> str:
     """The saved theme of a cluster; empty if there is none or the file cannot be read."""
     try:
-        kept = parsed(decode_text(read_limited(config_dir / FILE, SIZE_LIMIT_BYTES)))
+        saved = parse_toml(decode_text(read_limited(config_dir / SAVED_THEMES_FILE, MAX_FILE_BYTES)))
     except (OSError, ValueError):
         return ""
-    return str(kept.get(cluster, ""))
+    return str(saved.get(cluster, ""))
 
 
-def remember(config_dir: Path, cluster: str, name: str) -> Path:
+def save_theme(config_dir: Path, cluster: str, name: str) -> Path:
     """Save a theme for a cluster; `theme` in the cluster file has precedence. Raises OSError."""
-    path = config_dir / FILE
+    path = config_dir / SAVED_THEMES_FILE
     try:
-        kept = parsed(decode_text(read_limited(path, SIZE_LIMIT_BYTES)))
+        saved = parse_toml(decode_text(read_limited(path, MAX_FILE_BYTES)))
     except (FileNotFoundError, ValueError):
-        kept = {}
-    kept[cluster] = name
-    lines = [f"{json.dumps(str(one))} = {json.dumps(str(theme))}" for one, theme in sorted(kept.items())]
+        saved = {}
+    saved[cluster] = name
+    lines = [f"{json.dumps(str(key))} = {json.dumps(str(theme))}" for key, theme in sorted(saved.items())]
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_text("\n".join(["# The theme of each cluster. The console writes this file.", *lines, ""]), "utf-8")
     return path
 
 
-def own_variables(theme: Theme) -> dict[str, str]:
+def get_variable_defaults(theme: Theme) -> dict[str, str]:
     """Defaults for this console's variables, for a theme that does not set them all, as textual's own do not."""
-    if theme.variables.keys() >= OWN_VARIABLES.keys():
+    if theme.variables.keys() >= VARIABLE_FALLBACKS.keys():
         return {}
     generated = theme.to_color_system().generate()
-    return {name: generated[default] for name, default in OWN_VARIABLES.items()}
+    return {name: generated[default] for name, default in VARIABLE_FALLBACKS.items()}
 
 
 def _check_colour(key: str, value: object) -> None:

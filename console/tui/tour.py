@@ -6,59 +6,64 @@ from typing import TYPE_CHECKING
 from textual.content import Content
 
 from console.cluster.base.immutable import Immutable
-from console.tui.widgets.styled_text import KEY, Cell, line
+from console.tui.widgets.styled_text import KEY_STYLE, Cell, line
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run
 
-LEAST_HEIGHT = 24
+MIN_TERMINAL_HEIGHT = 24
 """Lines of the terminal; the tour is hidden on a smaller one."""
-Fault = Callable[[str], None]
+FaultCommand = Callable[[str], None]
 """Breaks or heals a node of the lab. Raises OperatorError."""
 
 
-class Situation(Immutable):
+class TourState(Immutable):
     """What the user has done so far."""
 
-    where: str
-    """The current screen."""
+    screen: str
     run: "Run | None"
     """The newest change of this session."""
-    used: Set[str]
+    used_faults: Set[str]
     """The fault commands that the user has typed."""
 
 
-class Stop(Immutable):
+class TourStep(Immutable):
     """One instruction, and the test for whether the user has followed it."""
 
     text: str
-    done: Callable[[Situation], bool]
-    ahead: bool = True
+    is_done: Callable[[TourState], bool]
+    skips_earlier_steps: bool = True
     """Whether a user who has done this needs no earlier instruction."""
 
 
-def _on(*where: str) -> Callable[[Situation], bool]:
-    return lambda now: now.where in where
+def _make_screen_test(*screens: str) -> Callable[[TourState], bool]:
+    return lambda state: state.screen in screens
 
 
-def _changed(now: Situation) -> bool:
-    return now.run is not None and now.run.outcome is not None and now.where == "dashboard"
+def _has_made_change(state: TourState) -> bool:
+    return state.run is not None and state.run.outcome is not None and state.screen == "dashboard"
 
 
-def _repaired(now: Situation) -> bool:
-    return "heal" in now.used or (_changed(now) and now.run is not None and now.run.plan.action == "start")
+def _has_repaired(state: TourState) -> bool:
+    return "heal" in state.used_faults or (
+        _has_made_change(state) and state.run is not None and state.run.plan.action == "start"
+    )
 
 
-STOPS = (
-    Stop("This is the whole cluster. Select app2, press Enter. F2: hide tour", _on("detail", "text")),
-    Stop("Press Esc to go back. This works on every screen.", _on("dashboard"), ahead=False),
-    Stop("Press a for the actions of the selected row.", _on("menu")),
-    Stop("Select an action, press Enter to see its plan. This changes nothing.", _on("plan")),
-    Stop("Read the plan. Type a reason, then press Enter twice.", lambda now: now.run is not None),
-    Stop("Each step is verified. When finished: Esc, then b to reverse it.", _changed),
-    Stop("Cause a failure: type :kill db1 and press Enter.", lambda now: bool(now.used)),
-    Stop("Repair it: press f, then Enter for the next step, or type :heal db1", _repaired, ahead=False),
-    Stop("End of the tour. r: runbooks, ?: all keys, q: quit the demo.", lambda _: False),
+TOUR_STEPS = (
+    TourStep("This is the whole cluster. Select app2, press Enter. F2: hide tour", _make_screen_test("detail", "text")),
+    TourStep(
+        "Press Esc to go back. This works on every screen.", _make_screen_test("dashboard"), skips_earlier_steps=False
+    ),
+    TourStep("Press a for the actions of the selected row.", _make_screen_test("menu")),
+    TourStep("Select an action, press Enter to see its plan. This changes nothing.", _make_screen_test("plan")),
+    TourStep("Read the plan. Type a reason, then press Enter twice.", lambda state: state.run is not None),
+    TourStep("Each step is verified. When finished: Esc, then b to reverse it.", _has_made_change),
+    TourStep("Cause a failure: type :kill db1 and press Enter.", lambda state: bool(state.used_faults)),
+    TourStep(
+        "Repair it: press f, then Enter for the next step, or type :heal db1", _has_repaired, skips_earlier_steps=False
+    ),
+    TourStep("End of the tour. r: runbooks, ?: all keys, q: quit the demo.", lambda _: False),
 )
 """Each fits on one line of 80 columns."""
 
@@ -66,26 +71,32 @@ STOPS = (
 class Tour:
     """The progress of the user on the tour."""
 
-    def __init__(self, faults: Mapping[str, Fault]) -> None:
-        self.faults = faults
+    def __init__(self, fault_commands: Mapping[str, FaultCommand]) -> None:
+        self.fault_commands = fault_commands
         """Faults for the lab, by the command that causes or heals them."""
-        self.used: set[str] = set()
+        self.used_faults: set[str] = set()
         """The fault commands that the user has typed."""
-        self.at = 0
-        self.away = False
+        self.step_index = 0
+        self.hidden = False
         """Whether the tour is hidden; its progress is still followed."""
 
-    def advance(self, where: str, run: "Run | None") -> bool:
+    def advance(self, screen: str, run: "Run | None") -> bool:
         """Go to the next instruction if the user has followed this one; returns whether that was so."""
-        now = Situation(where, run, self.used)
+        state = TourState(screen, run, self.used_faults)
         done = [
-            at for at, stop in enumerate(STOPS) if at >= self.at and (stop.ahead or at == self.at) and stop.done(now)
+            index
+            for index, step in enumerate(TOUR_STEPS)
+            if index >= self.step_index
+            and (step.skips_earlier_steps or index == self.step_index)
+            and step.is_done(state)
         ]
-        self.at = max(done, default=self.at - 1) + 1
+        self.step_index = max(done, default=self.step_index - 1) + 1
         return bool(done)
 
-    def lines(self, width: int, height: int) -> list[Content]:
+    def draw_instruction(self, width: int, height: int) -> list[Content]:
         """The current instruction as one line; no line if the tour is hidden or the terminal is too small."""
-        if self.away or height < LEAST_HEIGHT:
+        if self.hidden or height < MIN_TERMINAL_HEIGHT:
             return []
-        return [line(Cell(f" TOUR {self.at + 1}/{len(STOPS)}  ", KEY), STOPS[self.at].text)]
+        return [
+            line(Cell(f" TOUR {self.step_index + 1}/{len(TOUR_STEPS)}  ", KEY_STYLE), TOUR_STEPS[self.step_index].text)
+        ]

@@ -12,10 +12,10 @@ from console.tui.widgets.common import KeyBar, Prompt
 from console.tui.widgets.table import Table
 
 
-class Completes(Protocol):
+class CompletionSource(Protocol):
     """What the command prompt needs from the app."""
 
-    def completions(self) -> list[str]:
+    def list_completions(self) -> list[str]:
         """All valid inputs in the current state."""
         ...
 
@@ -23,7 +23,7 @@ class Completes(Protocol):
 class View(Screen[ScreenResultType]):
     """A full screen that can be opened from any other; its own keys override those of all views."""
 
-    where: ClassVar[str]
+    key_scope: ClassVar[str]
 
     class CommandEntered(Message):
         """The user entered a command."""
@@ -34,52 +34,52 @@ class View(Screen[ScreenResultType]):
 
     def __init__(self) -> None:
         super().__init__()
-        self._filtered: Table | None = None
+        self._prompt_table: Table | None = None
         """The table that had the focus when the prompt was opened."""
 
-    def foot(self) -> ComposeResult:
+    def compose_footer(self) -> ComposeResult:
         """The last lines of the screen: the prompt and the key bar."""
-        yield Prompt(self._names)
-        yield KeyBar(self.where, "view")
+        yield Prompt(self._list_completions)
+        yield KeyBar(self.key_scope, "view")
 
     @property
-    def tables(self) -> Iterator[Table]:
+    def visible_tables(self) -> Iterator[Table]:
         """The visible tables that can have the focus."""
         return (table for table in self.query(Table) if table.can_focus and table.display)
 
     @property
-    def table(self) -> Table | None:
+    def current_table(self) -> Table | None:
         """The table with the focus, or the first one; None on a page of text."""
-        return self.focused if isinstance(self.focused, Table) else next(self.tables, None)
+        return self.focused if isinstance(self.focused, Table) else next(self.visible_tables, None)
 
     @property
-    def copied(self) -> str:
+    def clipboard_text(self) -> str:
         """The text for the clipboard; by default the selected name."""
-        return (self.table.selected or "") if self.table else ""
+        return (self.current_table.selected_key or "") if self.current_table else ""
 
     def action_filter(self) -> None:
         """Open the prompt for a filter of this table."""
-        self._filtered = self.table
-        if self._filtered is not None:
-            self.query_one(Prompt).ask("/", self._filtered.words)
+        self._prompt_table = self.current_table
+        if self._prompt_table is not None:
+            self.query_one(Prompt).open("/", self._prompt_table.filter_text)
 
     def action_command(self) -> None:
         """Open the prompt for a command."""
-        self._filtered = self.table
-        self.query_one(Prompt).ask(":")
+        self._prompt_table = self.current_table
+        self.query_one(Prompt).open(":")
 
     def action_faults(self) -> None:
         """Show only rows with problems, or all rows again, in all tables, including those hidden for lack of room."""
-        here = not any(table.faults for table in self.tables)
+        enabled = not any(table.problems_only for table in self.visible_tables)
         for table in self.query(Table):
-            table.faults = here
+            table.problems_only = enabled
 
     def action_clear(self) -> bool:
         """Clear all filters and marks; returns False if there were none."""
-        narrowed = [table for table in self.query(Table) if table.words or table.marks or table.faults]
-        for table in narrowed:
-            table.words, table.marks, table.faults = "", frozenset(), False
-        return bool(narrowed)
+        filtered = [table for table in self.query(Table) if table.filter_text or table.marks or table.problems_only]
+        for table in filtered:
+            table.filter_text, table.marks, table.problems_only = "", frozenset(), False
+        return bool(filtered)
 
     def action_back(self) -> None:
         """Clear filters and marks; if there are none, close the screen."""
@@ -89,7 +89,7 @@ class View(Screen[ScreenResultType]):
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Disable filters on pages of text, marks where there are no actions, and both prompts in an input field."""
         if action in ("filter", "command"):
-            return not isinstance(self.focused, Input) and (action == "command" or self.table is not None)
+            return not isinstance(self.focused, Input) and (action == "command" or self.current_table is not None)
         return action != "mark" or hasattr(self, "action_mark")
 
     def on_descendant_focus(self) -> None:
@@ -99,26 +99,30 @@ class View(Screen[ScreenResultType]):
 
     def on_input_changed(self, event: Input.Changed) -> None:
         """Apply a filter while it is typed."""
-        if self._filtered is not None and event.input is self.query_one(Prompt) and self.query_one(Prompt).mode == "/":
-            self._filtered.words = event.value
+        if (
+            self._prompt_table is not None
+            and event.input is self.query_one(Prompt)
+            and self.query_one(Prompt).mode == "/"
+        ):
+            self._prompt_table.filter_text = event.value
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
-        """Run a command; keep a filter."""
+        """Close the prompt: a typed command is run, a typed filter stays active."""
         mode = self.query_one(Prompt).mode
-        self._leave_prompt()
+        self._close_prompt()
         if mode == ":" and event.value.strip():
             self.post_message(self.CommandEntered(event.value.strip()))
 
     def on_prompt_cancelled(self) -> None:
         """Close the prompt, and clear the filter that was typed in it."""
-        if self._filtered is not None and self.query_one(Prompt).mode == "/":
-            self._filtered.words = ""
-        self._leave_prompt()
+        if self._prompt_table is not None and self.query_one(Prompt).mode == "/":
+            self._prompt_table.filter_text = ""
+        self._close_prompt()
 
-    def _leave_prompt(self) -> None:
+    def _close_prompt(self) -> None:
         self.query_one(Prompt).close()
-        if here := self._filtered or self.table:
-            here.focus()
+        if table := self._prompt_table or self.current_table:
+            table.focus()
 
-    def _names(self) -> list[str]:
-        return cast(Completes, cast(Any, self.app)).completions()
+    def _list_completions(self) -> list[str]:
+        return cast(CompletionSource, cast(Any, self.app)).list_completions()

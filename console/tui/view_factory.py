@@ -14,11 +14,11 @@ from console.tui.themes import ThemeLibrary
 if TYPE_CHECKING:
     from console.fleet import Fleet
 
-AT_ONCE = ("topology", "timeline", "journal", "fleet", "themes")
+VIEWS_WITHOUT_SESSION = ("topology", "timeline", "journal", "fleet", "themes")
 """Views that can be opened before there is a session."""
 
 
-class NotNow(OperatorError):
+class ViewUnavailableError(OperatorError):
     """The view has nothing to show yet."""
 
 
@@ -26,19 +26,18 @@ class ViewContext(Protocol):
     """The part of the app that the views need."""
 
     feed: Feed
-    guide: RunbookDriver
+    runbook_driver: RunbookDriver
     cluster: str
     journal_folder: Path
     config_dir: Path
-    shelf: ThemeLibrary
-    fleet: "Callable[[], Fleet] | None"
+    theme_library: ThemeLibrary
+    load_fleet: "Callable[[], Fleet] | None"
 
 
 def create_view(name: str, app: ViewContext) -> Screen[Any]:  # noqa: C901 - one case for each view
-    """Create the screen of a view. Raises NotNow."""
     feed = app.feed
-    if name not in AT_ONCE and (not feed.connected or feed.snapshot is None):
-        raise NotNow("Cannot open this view yet: still connecting to the cluster")
+    if name not in VIEWS_WITHOUT_SESSION and (not feed.connected or feed.snapshot is None):
+        raise ViewUnavailableError("Cannot open this view yet: still connecting to the cluster")
     match name:
         case "topology":
             from console.tui.screens.topology.screen import TopologyScreen
@@ -52,10 +51,10 @@ def create_view(name: str, app: ViewContext) -> Screen[Any]:  # noqa: C901 - one
             from console.tui.screens.findings import FindingsScreen
 
             return FindingsScreen(feed)
-        case "runbooks" if app.guide.going:
+        case "runbooks" if app.runbook_driver.is_active:
             from console.tui.screens.runbooks.run import RunbookRunScreen
 
-            return RunbookRunScreen(feed, app.guide)
+            return RunbookRunScreen(feed, app.runbook_driver)
         case "runbooks":
             from console.tui.screens.runbooks.library import RunbooksScreen
 
@@ -65,18 +64,18 @@ def create_view(name: str, app: ViewContext) -> Screen[Any]:  # noqa: C901 - one
 
             return JournalScreen(feed, app.journal_folder, app.cluster)
         case "headroom":
-            from console.tui.screens.headroom import advice
+            from console.tui.screens.headroom import draw_headroom
             from console.tui.screens.text import TextScreen
 
-            return TextScreen("Headroom and scaling", lambda width: advice(feed, width), feed)
+            return TextScreen("Headroom and scaling", lambda width: draw_headroom(feed, width), feed)
         case "unfinished":
             from console.tui.screens.interrupted import InterruptedRunsScreen
 
             return InterruptedRunsScreen(feed)
-        case "fleet" if app.fleet is not None:
+        case "fleet" if app.load_fleet is not None:
             from console.tui.screens.fleet import FleetScreen
 
-            return FleetScreen(app.fleet(), app.cluster)
+            return FleetScreen(app.load_fleet(), app.cluster)
         case "connections":
             from console.tui.screens.connections import ConnectionsScreen
 
@@ -84,5 +83,5 @@ def create_view(name: str, app: ViewContext) -> Screen[Any]:  # noqa: C901 - one
         case "themes":
             from console.tui.screens.themes import ThemesScreen
 
-            return ThemesScreen(feed, app.shelf, app.cluster)
-    raise NotNow("No other clusters are available here")
+            return ThemesScreen(feed, app.theme_library, app.cluster)
+    raise ViewUnavailableError("No other clusters are available here")

@@ -5,7 +5,7 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta, Struct
 
-Length = Annotated[int, Meta(ge=1)]
+TerminalDimension = Annotated[int, Meta(ge=1)]
 """Columns or lines."""
 FontSize = Annotated[int, Meta(ge=6, le=60)]
 
@@ -13,8 +13,8 @@ FontSize = Annotated[int, Meta(ge=6, le=60)]
 class Size(Struct):
     """The size of the browser's terminal."""
 
-    width: Length
-    height: Length
+    width: TerminalDimension
+    height: TerminalDimension
 
 
 class Input(Struct, tag="stdin", array_like=True):
@@ -38,7 +38,7 @@ class Ping(Struct, tag="ping", array_like=True):
 _DECODER: msgspec.json.Decoder[Input | Resize | Ping] = msgspec.json.Decoder(Input | Resize | Ping)
 
 
-def decoded(message: str | bytes) -> Input | Resize | Ping | None:
+def decode_message(message: str | bytes) -> Input | Resize | Ping | None:
     """The message; None if it is invalid."""
     try:
         return _DECODER.decode(message)
@@ -46,9 +46,9 @@ def decoded(message: str | bytes) -> Input | Resize | Ping | None:
         return None
 
 
-def number(text: str, kind: object, otherwise: int) -> int:
-    """The number in a query parameter; `otherwise` if it is missing or not allowed for that kind."""
+def parse_number(text: str, kind: object, default: int) -> int:
+    """The number in a query parameter; `default` if it is missing or not allowed for that kind."""
     try:
         return int(msgspec.convert(text, kind, strict=False))
     except ValueError:
-        return otherwise
+        return default

@@ -2,7 +2,7 @@
 
 from string import Template
 
-HEADERS = {
+SECURITY_HEADERS = {
     "Cache-Control": "no-store",
     "Content-Security-Policy": (
         "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; "
@@ -16,7 +16,7 @@ HEADERS = {
 }
 """Headers of every response."""
 
-_PAGE = """<!doctype html>
+_PAGE_TEMPLATE = """<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
@@ -41,7 +41,7 @@ $body
 </html>
 """
 
-FOCUS = """addEventListener("load", () => {
+FOCUS_SCRIPT = """addEventListener("load", () => {
   const look = setInterval(() => {
     const keys = document.querySelector(".xterm-helper-textarea");
     if (keys) { keys.focus(); clearInterval(look); }
@@ -51,24 +51,25 @@ FOCUS = """addEventListener("load", () => {
 """Focuses the terminal, so that it accepts input without a click."""
 
 
-def login(says: str, *, form: bool) -> str:
-    """The login page; `says` is inserted as HTML and must never contain user input."""
+def render_login(message: str, *, form: bool) -> str:
+    """The login page; `message` is inserted as HTML and must never contain user input."""
     password = (
         '<form method="post" action="/login"><label>Password <input type="password" name="password" autofocus '
         'autocomplete="current-password"></label> <button>Log in</button></form>'
     )
-    body = f"<main><h1>Watchkeeper</h1><p>{says}</p>{password if form else ''}</main>"
-    return Template(_PAGE).substitute(head="", body=body)
+    body = f"<main><h1>Watchkeeper</h1><p>{message}</p>{password if form else ''}</main>"
+    return Template(_PAGE_TEMPLATE).substitute(head="", body=body)
 
 
-def logged_in() -> str:
+def render_login_redirect() -> str:
     """The page after a login: redirects from this site, because a SameSite=Strict cookie is not sent otherwise."""
     head = '<meta http-equiv="refresh" content="0; url=/">'
-    return Template(_PAGE).substitute(head=head, body='<main><p>Logged in. <a href="/">Continue</a></p></main>')
+    return Template(_PAGE_TEMPLATE).substitute(
+        head=head, body='<main><p>Logged in. <a href="/">Continue</a></p></main>'
+    )
 
 
-def terminal(websocket_url: str, font_size: int) -> str:
-    """The page with the console."""
+def render_terminal(websocket_url: str, font_size: int) -> str:
     head = '<link rel="stylesheet" href="/static/css/xterm.css"><script src="/static/js/textual.js"></script>'
     head += '<script src="/focus.js"></script>'
     body = (
@@ -77,4 +78,4 @@ def terminal(websocket_url: str, font_size: int) -> str:
         f'<div id="terminal" class="textual-terminal" data-session-websocket-url="{websocket_url}" '
         f'data-font-size="{font_size}"></div>'
     )
-    return Template(_PAGE).substitute(head=head, body=body)
+    return Template(_PAGE_TEMPLATE).substitute(head=head, body=body)

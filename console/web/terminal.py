@@ -10,12 +10,12 @@ from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import suppress
 
 CHUNK_BYTES = 64 * 1024
-WIDEST = 500
+MAX_DIMENSION = 500
 """Maximum number of columns or lines."""
 
 
-Add = Callable[[int, Callable[[], object]], None]
-Remove = Callable[[int], bool]
+AddFdCallback = Callable[[int, Callable[[], object]], None]
+RemoveFdCallback = Callable[[int], bool]
 
 
 class PseudoTerminal:
@@ -49,10 +49,12 @@ class PseudoTerminal:
         terminal.resize(width, height)
         return terminal
 
-    async def drawn(self) -> AsyncIterator[bytes]:
+    async def read_output(self) -> AsyncIterator[bytes]:
         """The program's output until it ends; the program blocks if the output is not read."""
         while True:
-            await self._ready(asyncio.get_running_loop().add_reader, asyncio.get_running_loop().remove_reader)
+            await self._wait_until_ready(
+                asyncio.get_running_loop().add_reader, asyncio.get_running_loop().remove_reader
+            )
             try:
                 data = os.read(self._master, CHUNK_BYTES)
             except BlockingIOError:
@@ -63,17 +65,19 @@ class PseudoTerminal:
                 return
             yield data
 
-    async def type(self, data: bytes) -> None:
+    async def send_input(self, data: bytes) -> None:
         """Send input. Raises OSError if the program has ended."""
         while data:
             try:
                 data = data[os.write(self._master, data) :]
             except BlockingIOError:
-                await self._ready(asyncio.get_running_loop().add_writer, asyncio.get_running_loop().remove_writer)
+                await self._wait_until_ready(
+                    asyncio.get_running_loop().add_writer, asyncio.get_running_loop().remove_writer
+                )
 
     def resize(self, width: int, height: int) -> None:
         """Set the size in columns and lines."""
-        size = struct.pack("HHHH", *(max(1, min(WIDEST, length)) for length in (height, width)), 0, 0)
+        size = struct.pack("HHHH", *(max(1, min(MAX_DIMENSION, length)) for length in (height, width)), 0, 0)
         with suppress(OSError):
             fcntl.ioctl(self._master, termios.TIOCSWINSZ, size)
 
@@ -85,7 +89,7 @@ class PseudoTerminal:
             os.close(self._master)
         return await self._process.wait()
 
-    async def _ready(self, add: Add, remove: Remove) -> None:
+    async def _wait_until_ready(self, add: AddFdCallback, remove: RemoveFdCallback) -> None:
         ready = asyncio.Event()
         add(self._master, ready.set)
         try:

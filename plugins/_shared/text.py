@@ -11,12 +11,11 @@ from typing import Any
 from console.api import Layout, NodeLine, RawDocument, node_at
 
 
-def json_text(value: Any) -> str:
-    """Indented JSON."""
+def format_json(value: Any) -> str:
     return json.dumps(value, indent=2, ensure_ascii=False, default=str)
 
 
-def rows_text(rows: Iterable[tuple[str, Mapping[str, str]]]) -> str:
+def format_rows(rows: Iterable[tuple[str, Mapping[str, str]]]) -> str:
     """One block per row, with its name and one column per line; empty columns are left out."""
     blocks = []
     for name, row in rows:
@@ -26,17 +25,19 @@ def rows_text(rows: Iterable[tuple[str, Mapping[str, str]]]) -> str:
     return "\n\n".join(blocks)
 
 
-async def asked(title: str, ask: Callable[[], Awaitable[str]], problems: tuple[type[Exception], ...]) -> RawDocument:
+async def fetch_document(
+    title: str, fetch: Callable[[], Awaitable[str]], problems: tuple[type[Exception], ...]
+) -> RawDocument:
     """An answer with its duration in the title, or the error if it is one of `problems`."""
-    began_s = time.monotonic()
+    started_s = time.monotonic()
     try:
-        text = await ask()
+        text = await fetch()
     except problems as problem:
         return RawDocument(title=title, problem=str(problem))
-    return RawDocument(title=f"{title}  in {1000 * (time.monotonic() - began_s):.0f} ms", text=text)
+    return RawDocument(title=f"{title}  in {1000 * (time.monotonic() - started_s):.0f} ms", text=text)
 
 
-def http_text(status: int, headers: Mapping[str, str], body: bytes, limit_bytes: int) -> str:
+def format_response(status: int, headers: Mapping[str, str], body: bytes, limit_bytes: int) -> str:
     """Status, headers and body; JSON is indented, and base64 content is also shown decoded."""
     head = [f"HTTP {status}", *(f"{name}: {value}" for name, value in headers.items()), ""]
     if len(body) > limit_bytes:
@@ -45,23 +46,23 @@ def http_text(status: int, headers: Mapping[str, str], body: bytes, limit_bytes:
         content = json.loads(body)
     except (ValueError, RecursionError):
         return "\n".join([*head, body.decode("utf-8", "replace") or "(the body is empty or was not read)"])
-    lines = [*head, json_text(content)]
+    lines = [*head, format_json(content)]
     if isinstance(content, dict) and content.get("format") == "base64" and isinstance(content.get("content"), str):
         try:
-            lines += ["", "decoded content:", json_text(json.loads(base64.b64decode(content["content"])))]
+            lines += ["", "decoded content:", format_json(json.loads(base64.b64decode(content["content"])))]
         except (ValueError, RecursionError):
             lines += ["", "the content cannot be decoded"]
     return "\n".join(lines)
 
 
-def named(lines: tuple[NodeLine, ...], addresses: Iterable[str]) -> dict[str, str]:
+def name_servers(nodes: tuple[NodeLine, ...], addresses: Iterable[str]) -> dict[str, str]:
     """Address by name for the servers of one backend; the name is the address unless exactly one node matches."""
-    layout, there = Layout(cluster="", nodes=lines), list(addresses)
-    names = [node.name if (node := node_at(layout, address, "app")) else address for address in there]
-    often = Counter(names)
-    return {name if often[name] == 1 else address: address for name, address in zip(names, there, strict=True)}
+    layout, listed = Layout(cluster="", nodes=nodes), list(addresses)
+    names = [node.name if (node := node_at(layout, address, "app")) else address for address in listed]
+    counts = Counter(names)
+    return {name if counts[name] == 1 else address: address for name, address in zip(names, listed, strict=True)}
 
 
-def rfc3339(at: datetime) -> str:
+def format_rfc3339(at: datetime) -> str:
     """A time in UTC with at most six decimals, as in RFC 3339 and RFC 5424."""
     return at.astimezone(UTC).isoformat().replace("+00:00", "Z")

@@ -7,26 +7,36 @@ import msgspec
 
 from console.api import BalancerView, Context, Health, LineChange, OldWorkers, Permission, RawDocument, Reason, Use
 from plugins._shared.host.local import LocalShell
+from plugins.haproxy.config_file import ConfigPersistence
+from plugins.haproxy.dynamic_servers import make_backend
+from plugins.haproxy.stop_detection import StopDetector
 
-from .answers import ParseError, Process, Row, States, complete, parse_info, parse_stat, parse_states, split_answers
+from .answers import (
+    ParseError,
+    ProcessInfo,
+    Row,
+    ServerStates,
+    parse_info,
+    parse_stat,
+    parse_states,
+    require_complete,
+    split_answers,
+)
 from .commands import ServerCommands
 from .config import read_config
-from .discovery import WrittenConfig
+from .discovery import ConfigReader
 from .facts import BackendFacts
-from .joining import joined
-from .persisting import Written
-from .raw import documents
-from .runtime import NotAnswered, NotReached, Runtime
-from .servers import pool_members
-from .sockets import socket_permission
-from .stopped import StopDetector
+from .raw import fetch_documents
+from .runtime import NoAnswerError, NotSentError, RuntimeApi
+from .servers import parse_pool_members
+from .sockets import make_socket_permission
 from .traffic import read_facts
 from .workers import read_old_workers
 
-CONFIG_EVERY_S = 30.0
-STATE = "show info; show servers state; show stat -1 7 -1"
+CONFIG_POLL_INTERVAL_S = 30.0
+STATE_COMMAND = "show info; show servers state; show stat -1 7 -1"
 """One connection for the whole state; of the statistics, frontends (1), backends (2) and servers (4)."""
-ONLY_READS = Reason(
+READ_ONLY_REASON = Reason(
     "the stats socket does not have admin level", fix="add `level admin` to the `stats socket` line", separator=": "
 )
 
@@ -54,53 +64,53 @@ class HAProxy(ServerCommands):
                 raise ValueError("deadline_s must be more than 0")
 
     def __init__(self, settings: Settings, context: Context) -> None:
-        super().__init__(context.name, Runtime(settings.socket, context.shells, settings.deadline_s))
+        super().__init__(context.name, RuntimeApi(settings.socket, context.shells, settings.deadline_s))
         self._settings = settings
         self._level: tuple[int, bool] | None = None
         self._config: Mapping[str, BackendFacts] = {}
         self._config_due_s = float("-inf")
-        self._written = Written(settings, context, self._runtime)
-        self._stop = StopDetector(self._runtime, settings.config, settings.deadline_s)
+        self._persistence = ConfigPersistence(settings, context, self._runtime)
+        self._stop_detector = StopDetector(self._runtime, settings.config, settings.deadline_s)
         self._host_shell = LocalShell() if self._runtime.on_this_machine else self._runtime.shell
         if self._host_shell is None and context.shells and context.name in context.hosts:
             self._host_shell = context.shells.on(context.hosts[context.name])
 
     async def look_at_configuration(self) -> BalancerView:
         """Read everything at once, and before that whether haproxy.cfg can be written."""
-        await self._written.read(self._settings.deadline_s)
+        await self._persistence.read(self._settings.deadline_s)
         return await self.look()
 
     async def look(self) -> BalancerView:
         try:
             process, rows, states = await self._read()
-            self._stop.note_answer()
+            self._stop_detector.record_answer()
             writable = self._level[1] if self._level else None
             self._version = process.version
             await self._refresh_config()
-            servers = pool_members(self._name, rows, states, self._config, process.version)
+            servers = parse_pool_members(self._name, rows, states, self._config, process.version)
             self._servers = {(server.backend, server.server): server for server in servers}
             present = tuple(dict.fromkeys(server.backend for server in servers))
-            self._pools = {name: joined(name, rows, self._config, process.version) for name in present}
-            wanted = tuple(self._settings.backends) or present
+            self._pools = {name: make_backend(name, rows, self._config, process.version) for name in present}
+            managed = tuple(self._settings.backends) or present
             return BalancerView(
                 balancer=self._name,
                 health=Health.UP,
-                reason=_missing([name for name in wanted if name not in present], present),
+                reason=_describe_missing([name for name in managed if name not in present], present),
                 version=process.version,
                 uptime_s=process.uptime_s,
                 process_id=process.process_id,
                 writable=writable,
-                writable_reason="" if writable is not False else ONLY_READS,
-                facts=read_facts(rows, wanted, self._config, process.free_connections),
+                writable_reason="" if writable is not False else READ_ONLY_REASON,
+                facts=read_facts(rows, managed, self._config, process.free_connections),
                 endpoint=self._settings.socket,
-                backends=tuple(name for name in wanted if name in present),
-                pools=tuple(self._written.with_lines(self._pools[name]) for name in wanted if name in present),
-                servers=tuple(server for server in servers if server.backend in wanted),
+                backends=tuple(name for name in managed if name in present),
+                pools=tuple(self._persistence.with_lines(self._pools[name]) for name in managed if name in present),
+                servers=tuple(server for server in servers if server.backend in managed),
             )
-        except NotReached as problem:
-            cause = await self._stop.explain(problem)
+        except NotSentError as problem:
+            cause = await self._stop_detector.explain(problem)
             return BalancerView(balancer=self._name, health=cause.health, reason=str(cause))
-        except NotAnswered as problem:
+        except NoAnswerError as problem:
             return BalancerView(balancer=self._name, health=problem.health, reason=str(problem))
         except ParseError as problem:
             reason = f"cannot read the answer of HAProxy: {problem}"
@@ -108,55 +118,55 @@ class HAProxy(ServerCommands):
 
     async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
         try:
-            current = parse_info(await self._runtime.ask("show info", self._runtime.deadline()))
-        except (NotReached, NotAnswered, ParseError) as problem:
+            current = parse_info(await self._runtime.send("show info", self._runtime.make_deadline()))
+        except (NotSentError, NoAnswerError, ParseError) as problem:
             return OldWorkers(problem=str(problem))
         return await read_old_workers(self._host_shell, current, addresses, self._settings.deadline_s)
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        return await documents(self._runtime)
+        return await fetch_documents(self._runtime)
 
     async def write_lines(self, changes: Sequence[LineChange]) -> None:
         try:
-            await self._written.file.write(changes)
+            await self._persistence.file.write(changes)
         finally:
             self._config_due_s = float("-inf")
-            self._written.outdated = True
+            self._persistence.outdated = True
 
     def write_lines_command(self, changes: Sequence[LineChange]) -> str:
-        return self._written.file.command(changes)
+        return self._persistence.file.describe_changes(changes)
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
         """The level of the stats socket; and sudo for `persist`, if it is configured."""
-        written = () if use is Use.READ_ONLY else await self._written.permissions()
-        return (socket_permission(self._name, self._runtime, use), *written)
+        sudo_rules = () if use is Use.READ_ONLY else await self._persistence.list_permissions()
+        return (make_socket_permission(self._name, self._runtime, use), *sudo_rules)
 
     async def close(self) -> None:
         """Nothing to close: every command has its own connection."""
 
-    async def _read(self) -> tuple[Process, list[Row], States]:
-        until = self._runtime.deadline()
+    async def _read(self) -> tuple[ProcessInfo, list[Row], ServerStates]:
+        deadline = self._runtime.make_deadline()
         # An empty line ends each answer; only the last one can also contain some, in the results of health checks.
-        info, states, stat = split_answers(await self._runtime.ask(STATE, until), 3)
+        info, states, stat = split_answers(await self._runtime.send(STATE_COMMAND, deadline), 3)
         process = parse_info(info)
         if self._level is None or self._level[0] != process.process_id:
-            level = complete(await self._runtime.ask("show cli level", until))
+            level = require_complete(await self._runtime.send("show cli level", deadline))
             self._level = process.process_id, level.strip() == "admin"
-        return process, parse_stat(complete(stat)), parse_states(states)
+        return process, parse_stat(require_complete(stat)), parse_states(states)
 
     async def _refresh_config(self) -> None:
         if self._settings.config and time.monotonic() >= self._config_due_s:
-            found = await read_config(self._settings.config, self._runtime, self._settings.deadline_s)
+            config = await read_config(self._settings.config, self._runtime, self._settings.deadline_s)
             # Outdated settings are better than none.
-            self._config = self._config if found is None else found
-            self._config_due_s = time.monotonic() + CONFIG_EVERY_S
-        if self._written.outdated:
-            await self._written.read(self._settings.deadline_s)
+            self._config = self._config if config is None else config
+            self._config_due_s = time.monotonic() + CONFIG_POLL_INTERVAL_S
+        if self._persistence.outdated:
+            await self._persistence.read(self._settings.deadline_s)
 
 
-def _missing(backends: Sequence[str], present: Sequence[str]) -> str:
-    there = f"; there are: {', '.join(present)}" if present else ""
-    return f"no backend {', '.join(backends)} with servers{there}" if backends else ""
+def _describe_missing(backends: Sequence[str], present: Sequence[str]) -> str:
+    hint = f"; there are: {', '.join(present)}" if present else ""
+    return f"no backend {', '.join(backends)} with servers{hint}" if backends else ""
 
 
-PROVIDES = {"balancer": HAProxy, "config": WrittenConfig}
+PROVIDES = {"balancer": HAProxy, "config": ConfigReader}

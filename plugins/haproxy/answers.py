@@ -8,13 +8,12 @@ from console.api import Immutable, parse_digits
 
 Row = Mapping[str, str]
 """One line of `show stat`, by column."""
-States = Mapping[tuple[str, str], "ServerState"]
+ServerStates = Mapping[tuple[str, str], "ServerState"]
 """By backend and server."""
 
-FRONTEND, BACKEND, SERVER, LISTENER = "0", "1", "2", "3"
-"""The `type` of a row."""
-TYPES = frozenset({FRONTEND, BACKEND, SERVER, LISTENER})
-CHECK_CONFIGURED, CHECK_ENABLED = 0x02, 0x04
+FRONTEND_TYPE, BACKEND_TYPE, SERVER_TYPE, LISTENER_TYPE = "0", "1", "2", "3"
+ROW_TYPES = frozenset({FRONTEND_TYPE, BACKEND_TYPE, SERVER_TYPE, LISTENER_TYPE})
+CHECK_CONFIGURED_BIT, CHECK_ENABLED_BIT = 0x02, 0x04
 """Bits of srv_check_state and srv_agent_state: the check is configured and enabled."""
 
 
@@ -22,7 +21,7 @@ class ParseError(Exception):
     """An invalid or incomplete answer."""
 
 
-class Process(Immutable):
+class ProcessInfo(Immutable):
     """The process, from `show info`."""
 
     version: str
@@ -37,20 +36,20 @@ class ServerState(Immutable):
 
     admin_bits: int
     check_enabled: bool
-    agent: bool | None = None
+    agent_enabled: bool | None = None
     """Whether the agent check is enabled; None: there is none."""
     address: str = ""
     """The IP address that HAProxy connects to; empty for a Unix socket or an unresolved name."""
-    name: str = ""
+    hostname: str = ""
     """The host name that the address was resolved from."""
     port: int = 0
     """The port; 0: the client's destination port."""
 
 
-def complete(answer: str) -> str:
+def require_complete(answer: str) -> str:
     """The answer itself. Raises ParseError if the empty line at its end is missing."""
     if not answer.endswith("\n\n"):
-        raise ParseError(f"it is incomplete or not valid: {_shortened(answer)!r}")
+        raise ParseError(f"it is incomplete or not valid: {_shorten(answer)!r}")
     return answer
 
 
@@ -58,36 +57,34 @@ def split_answers(text: str, count: int) -> list[str]:
     """The answers to several commands in one line. Raises ParseError if one is missing."""
     answers = text.split("\n\n", count - 1)
     if len(answers) < count:
-        raise ParseError(f"it is incomplete or not valid: {_shortened(text)!r}")
+        raise ParseError(f"it is incomplete or not valid: {_shorten(text)!r}")
     return answers
 
 
-def number(row: Row, column: str) -> int | None:
+def get_int(row: Row, column: str) -> int | None:
     """The number in a column; None if it is empty or missing. Raises ParseError."""
     text = row.get(column, "")
     if not text:
         return None
-    found = parse_digits(text.removeprefix("-"))
-    if found is None:
-        raise ParseError(f"{column} is {_shortened(text)!r}, not a number")
-    return -found if text.startswith("-") else found
+    value = parse_digits(text.removeprefix("-"))
+    if value is None:
+        raise ParseError(f"{column} is {_shorten(text)!r}, not a number")
+    return -value if text.startswith("-") else value
 
 
-def parse_info(answer: str) -> Process:
-    """The process in the answer to `show info`. Raises ParseError."""
+def parse_info(answer: str) -> ProcessInfo:
     fields = {key: value.strip() for key, _, value in (line.partition(":") for line in answer.splitlines())}
-    process_id, uptime_s = number(fields, "Pid"), number(fields, "Uptime_sec")
+    process_id, uptime_s = get_int(fields, "Pid"), get_int(fields, "Uptime_sec")
     if process_id is None or uptime_s is None:
-        raise ParseError(f"show info has no Pid: {_shortened(answer)!r}")
-    limit, used = number(fields, "Maxconn"), number(fields, "CurrConns")
+        raise ParseError(f"show info has no Pid: {_shorten(answer)!r}")
+    limit, used = get_int(fields, "Maxconn"), get_int(fields, "CurrConns")
     free_connections = max(0, limit - used) if limit and used is not None else None
-    return Process(fields.get("Version", ""), process_id, uptime_s, free_connections)
+    return ProcessInfo(fields.get("Version", ""), process_id, uptime_s, free_connections)
 
 
 def parse_stat(answer: str) -> list[Row]:
-    """Every row. Raises ParseError."""
     if not answer.startswith("# "):
-        raise ParseError(f"show stat has no header: {_shortened(answer)!r}")
+        raise ParseError(f"show stat has no header: {_shorten(answer)!r}")
     try:
         lines = [line for line in csv.reader(io.StringIO(answer[2:], newline=""), strict=True) if line]
     except csv.Error as error:
@@ -101,38 +98,38 @@ def parse_stat(answer: str) -> list[Row]:
             raise ParseError(f"show stat has {len(line)} columns instead of {len(header)} in {','.join(line[:2])!r}")
     rows: list[Row] = [dict(zip(header, line, strict=True)) for line in lines]
     for row in rows:
-        if row["type"] not in TYPES:
-            has = f"the type {_shortened(row['type'])!r}" if row["type"] else "no type"
-            raise ParseError(f"the row {row['pxname']}/{row['svname']} has {has}")
+        if row["type"] not in ROW_TYPES:
+            detail = f"the type {_shorten(row['type'])!r}" if row["type"] else "no type"
+            raise ParseError(f"the row {row['pxname']}/{row['svname']} has {detail}")
     return rows
 
 
-def parse_states(answer: str) -> States:
+def parse_states(answer: str) -> ServerStates:
     """The states by backend and server; none from HAProxy 1.5 and older. Raises ParseError."""
     if answer.startswith("Unknown command"):
         return {}
     version, _, rest = answer.strip("\n").partition("\n")
     header, *lines = rest.splitlines() or [""]
     if version != "1" or not header.startswith("# "):
-        raise ParseError(f"show servers state has an unknown format: {_shortened(answer)!r}")
+        raise ParseError(f"show servers state has an unknown format: {_shorten(answer)!r}")
     columns = header[2:].split()
     states = {}
     for line in lines:
         row = dict(zip(columns, line.split(), strict=False))
-        bits = number(row, "srv_admin_state")
+        bits = get_int(row, "srv_admin_state")
         if bits is None or "be_name" not in row or "srv_name" not in row:
-            raise ParseError(f"show servers state cannot be read: {_shortened(line)!r}")
-        check, agent = number(row, "srv_check_state") or 0, number(row, "srv_agent_state") or 0
+            raise ParseError(f"show servers state cannot be read: {_shorten(line)!r}")
+        check, agent = get_int(row, "srv_check_state") or 0, get_int(row, "srv_agent_state") or 0
         states[row["be_name"], row["srv_name"]] = ServerState(
             admin_bits=bits,
-            check_enabled=bool(check & CHECK_ENABLED),
-            agent=bool(agent & CHECK_ENABLED) if agent & CHECK_CONFIGURED else None,
+            check_enabled=bool(check & CHECK_ENABLED_BIT),
+            agent_enabled=bool(agent & CHECK_ENABLED_BIT) if agent & CHECK_CONFIGURED_BIT else None,
             address=row.get("srv_addr", "-").removeprefix("-"),
-            name=row.get("srv_fqdn", "-").removeprefix("-"),
-            port=number(row, "srv_port") or 0,
+            hostname=row.get("srv_fqdn", "-").removeprefix("-"),
+            port=get_int(row, "srv_port") or 0,
         )
     return states
 
 
-def _shortened(text: str) -> str:
+def _shorten(text: str) -> str:
     return text if len(text) <= 60 else f"{text[:60]}…"

@@ -5,19 +5,19 @@ import time
 from collections.abc import Mapping
 
 from console.api import Admin, Backend, PoolMember, Refused, Unclear
+from plugins.haproxy.dynamic_servers import needs_experimental_mode
 
-from .joining import experimental
-from .runtime import NotAnswered, NotReached, Runtime, safe_address, safe_name, safe_words
+from .runtime import NoAnswerError, NotSentError, RuntimeApi, check_address, check_name, split_options
 
-DELETE_PATIENCE_S = 20.0
+DELETE_TIMEOUT_S = 20.0
 """Seconds to wait for the last connection of a server before deleting it."""
-DELETE_EVERY_S = 0.25
+DELETE_RETRY_INTERVAL_S = 0.25
 
 
 class ServerCommands:
     """Sends changes to the stats socket, and returns the commands for plans."""
 
-    def __init__(self, name: str, runtime: Runtime) -> None:
+    def __init__(self, name: str, runtime: RuntimeApi) -> None:
         self._name = name
         self._runtime = runtime
         self._version = ""
@@ -29,79 +29,79 @@ class ServerCommands:
         await self._change(self.admin_command(backend, server, admin))
 
     def admin_command(self, backend: str, server: str, admin: Admin) -> str:
-        place = f"{safe_name(backend)}/{safe_name(server)}"
-        change = f"set server {place} state {admin.value}"
+        entry = f"{check_name(backend)}/{check_name(server)}"
+        change = f"set server {entry} state {admin.value}"
         if not self._has_agent(backend, server):
             return change
         # An agent that answers `ready` would end a drain or maintenance within its interval.
-        return f"{change}; enable agent {place}" if admin is Admin.READY else f"disable agent {place}; {change}"
+        return f"{change}; enable agent {entry}" if admin is Admin.READY else f"disable agent {entry}; {change}"
 
     async def end_sessions(self, backend: str, server: str) -> None:
         await self._change(self.end_sessions_command(backend, server))
 
     def end_sessions_command(self, backend: str, server: str) -> str:
-        return f"shutdown sessions server {safe_name(backend)}/{safe_name(server)}"
+        return f"shutdown sessions server {check_name(backend)}/{check_name(server)}"
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
         command = self.add_server_command(backend, server, address=address, weight=weight, options=options)
         await self._change(command, "New server registered.")
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        place = f"{safe_name(backend)}/{safe_name(server)}"
-        words = ["add server", place, safe_address(address), *safe_words(options), f"weight {weight}"]
-        return self._allowed(" ".join(words))
+        entry = f"{check_name(backend)}/{check_name(server)}"
+        words = ["add server", entry, check_address(address), *split_options(options), f"weight {weight}"]
+        return self._with_experimental_mode(" ".join(words))
 
     async def enable_check(self, backend: str, server: str) -> None:
         await self._change(self.enable_check_command(backend, server))
 
     def enable_check_command(self, backend: str, server: str) -> str:
-        return f"enable health {safe_name(backend)}/{safe_name(server)}"
+        return f"enable health {check_name(backend)}/{check_name(server)}"
 
     async def delete_server(self, backend: str, server: str) -> None:
-        """Delete a server; retried for DELETE_PATIENCE_S while it has connections. Raises Refused or Unclear."""
+        """Delete a server; retried for DELETE_TIMEOUT_S while it has connections. Raises Refused or Unclear."""
         command = self.delete_server_command(backend, server)
-        until_s = time.monotonic() + DELETE_PATIENCE_S
+        deadline_s = time.monotonic() + DELETE_TIMEOUT_S
         while True:
-            answer = await self._ask(command)
+            answer = await self._send(command)
             if answer in ("Server deleted.", "No such server."):
                 return
-            if "still has connections" not in answer or time.monotonic() >= until_s:
+            if "still has connections" not in answer or time.monotonic() >= deadline_s:
                 raise Refused(f"{self._name}: {answer}")
-            await asyncio.sleep(DELETE_EVERY_S)
+            await asyncio.sleep(DELETE_RETRY_INTERVAL_S)
 
     def delete_server_command(self, backend: str, server: str) -> str:
-        return self._allowed(f"del server {safe_name(backend)}/{safe_name(server)}")
+        return self._with_experimental_mode(f"del server {check_name(backend)}/{check_name(server)}")
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
         await self._change(self.weight_command(backend, server, weight))
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
         # Never in percent: that silently rounds a small weight down to 0.
-        return f"set server {safe_name(backend)}/{safe_name(server)} weight {weight}"
+        return f"set server {check_name(backend)}/{check_name(server)} weight {weight}"
 
     def _has_agent(self, backend: str, server: str) -> bool:
         """Whether the server has an agent check, or will have one when it is added."""
-        found, pool = self._servers.get((backend, server)), self._pools.get(backend)
-        return found.agent is not None if found else pool is not None and pool.agents
+        entry, pool = self._servers.get((backend, server)), self._pools.get(backend)
+        return entry.agent is not None if entry else pool is not None and pool.agents
 
-    def _allowed(self, command: str) -> str:
-        return f"experimental-mode on; {command}" if experimental(self._version) else command
+    def _with_experimental_mode(self, command: str) -> str:
+        return f"experimental-mode on; {command}" if needs_experimental_mode(self._version) else command
 
     async def _change(self, command: str, success: str = "") -> None:
-        answer = await self._ask(command)
+        answer = await self._send(command)
         # An empty answer means success, except for commands with a success message, which may follow a warning.
         if not answer.endswith(success) if success else answer:
             raise Refused(f"{self._name}: {answer or 'empty answer'}")
 
-    async def _ask(self, command: str) -> str:
+    async def _send(self, command: str) -> str:
         try:
-            said = await self._runtime.ask(command, self._runtime.deadline())
-        except NotReached as problem:
+            output = await self._runtime.send(command, self._runtime.make_deadline())
+        except NotSentError as problem:
             raise Refused(f"cannot send the command to {self._name}: {problem}") from None
-        except NotAnswered as problem:
+        except NoAnswerError as problem:
             raise Unclear(f"'{command}' was sent to {self._name}: {problem}") from None
         # Two commands on one line may fail for the same reason.
-        answer = "\n".join(dict.fromkeys(filter(None, map(str.strip, said.splitlines()))))
+        answer = "\n".join(dict.fromkeys(filter(None, map(str.strip, output.splitlines()))))
         if answer == "Permission denied":
             raise Refused(
                 f"{self._name}: Permission denied; add `level admin` to the `stats socket` line in haproxy.cfg"

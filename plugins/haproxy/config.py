@@ -5,49 +5,48 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from console.api import CONFIG_LIMIT_BYTES, ShellError, decode_text, read_limited
-from plugins._shared.host.output import TRUNCATED, allow_output
+from plugins._shared.host.output import TRUNCATION_MARK, raise_output_limit
 
 from .facts import BackendFacts
 from .proxies import Proxy
-from .runtime import Runtime
-from .sections import SECTIONS, Line, lines_of
+from .runtime import RuntimeApi
+from .sections import SECTION_KEYWORDS, Line, parse_lines
 
 
-async def read_config(path: str, runtime: Runtime, deadline_s: float) -> Mapping[str, BackendFacts] | None:
+async def read_config(path: str, runtime: RuntimeApi, deadline_s: float) -> Mapping[str, BackendFacts] | None:
     """The settings by backend; None if the file cannot be read, which is not a fault of the load balancer."""
     try:
         async with asyncio.timeout(deadline_s):
             if runtime.shell:
-                with allow_output(CONFIG_LIMIT_BYTES):
-                    done = await runtime.shell.run(["cat", "--", path], timeout_s=deadline_s)
-                complete = done.status == 0 and TRUNCATED not in done.stdout
-                return parse_config(done.stdout) if complete else None
-            return parse_config(await asyncio.to_thread(_read, Path(path))) if runtime.local else None
+                with raise_output_limit(CONFIG_LIMIT_BYTES):
+                    result = await runtime.shell.run(["cat", "--", path], timeout_s=deadline_s)
+                complete = result.status == 0 and TRUNCATION_MARK not in result.stdout
+                return parse_config(result.stdout) if complete else None
+            return parse_config(await asyncio.to_thread(_read, Path(path))) if runtime.is_local_file else None
     except (OSError, ValueError, ShellError, TimeoutError):
         return None
 
 
 def parse_config(text: str) -> dict[str, BackendFacts]:
-    """The settings by backend."""
-    return backends_of(lines_of(text))
+    return parse_backends(parse_lines(text))
 
 
-def backends_of(lines: Iterable[Line]) -> dict[str, BackendFacts]:
+def parse_backends(lines: Iterable[Line]) -> dict[str, BackendFacts]:
     """The settings by backend, from the lines of all files."""
     backends: dict[str, Proxy] = {}
     frontends: dict[str, Proxy] = {}
-    named: dict[str, Proxy] = {}
+    named_defaults: dict[str, Proxy] = {}
     healthchecks: dict[str, Proxy] = {}
     defaults = section = Proxy()
     for line in lines:
         words = line.words
-        if words[0] not in SECTIONS:
-            section.directive(words)
+        if words[0] not in SECTION_KEYWORDS:
+            section.apply_directive(words)
             continue
         name = words[1] if len(words) > 1 else ""
-        section = Proxy(base=named.get(words[words.index("from") + 1]) if "from" in words[1:-1] else None)
+        section = Proxy(base=named_defaults.get(words[words.index("from") + 1]) if "from" in words[1:-1] else None)
         if words[0] == "defaults":
-            defaults = named[name] = section
+            defaults = named_defaults[name] = section
         elif words[0] == "healthcheck":
             healthchecks[name] = section
         elif words[0] in ("frontend", "backend", "listen") and name:
@@ -56,9 +55,11 @@ def backends_of(lines: Iterable[Line]) -> dict[str, BackendFacts]:
                 backends[name] = section
             if words[0] != "backend":
                 frontends[name] = section
-    reading = {name: check.reads_body() for name, check in healthchecks.items()}
+    reads_body = {name: check.reads_body() for name, check in healthchecks.items()}
     return {
-        name: backend.facts(reading, frozenset(key for key, frontend in frontends.items() if frontend.leads_to(name)))
+        name: backend.to_facts(
+            reads_body, frozenset(key for key, frontend in frontends.items() if frontend.can_route_to(name))
+        )
         for name, backend in backends.items()
     }
 

@@ -9,52 +9,60 @@ from msgspec.structs import replace
 
 from console import api
 
-from .checks import check_of, split
-from .config import backends_of
+from .checks import parse_check, split_address
+from .config import parse_backends
 from .facts import BackendFacts
-from .sections import SECTIONS, Line, lines_of
-from .sockets import Socket, best_socket
+from .sections import SECTION_KEYWORDS, Line, parse_lines
+from .sockets import Socket, choose_socket
 from .tokenizer import Variables
 
-VARIABLE = re.compile(r"\$\{?\.?\w+(?:\[\*\])?\}?")
-UNIX = ("unix@", "abns@", "abnsz@", "/")
-"""Prefixes of the address of a Unix socket."""
-ANYWHERE = frozenset({"", "*", "0.0.0.0", "::"})
+VARIABLE_PATTERN = re.compile(r"\$\{?\.?\w+(?:\[\*\])?\}?")
+UNIX_PREFIXES = ("unix@", "abns@", "abnsz@", "/")
+WILDCARD_HOSTS = frozenset({"", "*", "0.0.0.0", "::"})
 """Addresses that mean the one to which the client connected."""
-RELEVANT = ("server", "default-server", "stats socket", "option httpchk", "http-check", "backend", "listen", "defaults")
+RELEVANT_DIRECTIVES = (
+    "server",
+    "default-server",
+    "stats socket",
+    "option httpchk",
+    "http-check",
+    "backend",
+    "listen",
+    "defaults",
+)
 """The beginnings of lines that are reported if they are skipped."""
-Key = tuple[str, int | None]
-FORWARDING = frozenset({"default_backend", "use_backend", "server", "server-template"})
+HostPort = tuple[str, int | None]
+FORWARDING_DIRECTIVES = frozenset({"default_backend", "use_backend", "server", "server-template"})
 """A section without any of these only redirects, or shows statistics."""
-TCP = ("ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@")
+TCP_PREFIXES = ("ipv4@", "ipv6@", "tcp@", "tcp4@", "tcp6@")
 WEB_PORTS = (80, 443)
 """Ports that are taken for HTTP in `mode tcp`, too."""
 Section = list[list[str]]
 
 
-class Found(msgspec.Struct):
+class Discovery(msgspec.Struct):
     """The values found in a configuration so far."""
 
     facts: Mapping[str, BackendFacts]
     sockets: list[Socket] = msgspec.field(default_factory=list)
-    servers: dict[Key, api.WrittenServer] = msgspec.field(default_factory=dict)
-    pools: dict[Key, list[str]] = msgspec.field(default_factory=dict)
-    checked_in: dict[Key, str] = msgspec.field(default_factory=dict)
+    servers: dict[HostPort, api.WrittenServer] = msgspec.field(default_factory=dict)
+    pools: dict[HostPort, list[str]] = msgspec.field(default_factory=dict)
+    checked_in: dict[HostPort, str] = msgspec.field(default_factory=dict)
     """The backend whose health check a server has."""
     backends: dict[str, None] = msgspec.field(default_factory=dict)
     notes: dict[str, None] = msgspec.field(default_factory=dict)
 
-    def note(self, text: str) -> None:
+    def add_note(self, text: str) -> None:
         """Add a note unless it exists."""
         self.notes[text] = None
 
 
-class WrittenConfig:
+class ConfigReader:
     """Reads files and directories in the order in which `haproxy -f` does."""
 
     @staticmethod
     async def read(path: str, files: api.Files) -> api.WrittenBalancer:
-        return await WrittenConfig.read_all((path,), files)
+        return await ConfigReader.read_all((path,), files)
 
     @staticmethod
     async def read_all(paths: Sequence[str], files: api.Files) -> api.WrittenBalancer:
@@ -68,127 +76,130 @@ class WrittenConfig:
                     raise ValueError(
                         f"the files in {path} are larger than {api.CONFIG_LIMIT_BYTES // 1024} KiB together"
                     )
-                lines += _accepted(part, lines_of(text, variables))
-        if not any(line.words[0] in SECTIONS for line in lines):
-            where = api.join_names(paths)
-            raise ValueError(f"{where} is not a haproxy.cfg: it has no global, defaults, frontend or backend section")
-        return _written(lines, parts, files)
+                lines += _validate_lines(part, parse_lines(text, variables))
+        if not any(line.words[0] in SECTION_KEYWORDS for line in lines):
+            names = api.join_names(paths)
+            raise ValueError(f"{names} is not a haproxy.cfg: it has no global, defaults, frontend or backend section")
+        return _parse_balancer(lines, parts, files)
 
 
-def _accepted(path: str, lines: Iterable[Line]) -> Iterator[Line]:
+def _validate_lines(path: str, lines: Iterable[Line]) -> Iterator[Line]:
     """Raises ValueError for a line that HAProxy refuses and that would be misread."""
     for line in lines:
-        if line.unclosed:
+        if line.has_open_quote:
             raise ValueError(f"{path}: line {line.number}: the quote is not closed")
         checked = line.words[:3] if line.words[0] in ("server", "stats", "backend", "listen") else line.words[:1]
-        if wrong := next((word for word in checked if not word.isascii()), ""):
-            fix = api.suggest_replacement(wrong) or "use ASCII letters"
-            raise ValueError(f"{path}: line {line.number}: HAProxy does not accept {wrong!r}: {fix}")
+        if invalid := next((word for word in checked if not word.isascii()), ""):
+            fix = api.suggest_replacement(invalid) or "use ASCII letters"
+            raise ValueError(f"{path}: line {line.number}: HAProxy does not accept {invalid!r}: {fix}")
         yield line
 
 
-def _written(lines: Sequence[Line], parts: Sequence[str], files: api.Files) -> api.WrittenBalancer:
-    found = Found(backends_of(line for line in lines if not line.condition))
+def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.Files) -> api.WrittenBalancer:
+    found = Discovery(parse_backends(line for line in lines if not line.condition))
     section, name = "", ""
     for line in lines:
         if line.condition:
-            if " ".join(line.words).startswith(RELEVANT):
-                what = " ".join(line.words[:3])
-                found.note(f"skipped `{what}`, which depends on `{line.condition}`: add it by hand if it applies")
-        elif line.words[0] in SECTIONS:
+            if " ".join(line.words).startswith(RELEVANT_DIRECTIVES):
+                directive = " ".join(line.words[:3])
+                found.add_note(
+                    f"skipped `{directive}`, which depends on `{line.condition}`: add it by hand if it applies"
+                )
+        elif line.words[0] in SECTION_KEYWORDS:
             section, name = line.words[0], line.words[1] if len(line.words) > 1 else ""
         elif section == "global":
-            _global(found, line, files)
+            _parse_global_line(found, line, files)
         elif section in ("backend", "listen"):
-            _backend(found, line, name)
-    socket, notes = best_socket(found.sockets, files)
+            _parse_backend_line(found, line, name)
+    socket, notes = choose_socket(found.sockets, files)
     return api.WrittenBalancer(
-        settings={"socket": socket, **_config(socket, parts), "backends": tuple(found.backends)},
+        settings={"socket": socket, **_make_config_setting(socket, parts), "backends": tuple(found.backends)},
         servers=tuple(replace(server, backends=tuple(found.pools[key])) for key, server in found.servers.items()),
         frontends=tuple(find_frontends(line for line in lines if not line.condition)),
-        notes=(*notes, *found.notes, *_needs([server.check for server in found.servers.values()])),
+        notes=(*notes, *found.notes, *_list_tls_notes([server.check for server in found.servers.values()])),
     )
 
 
-def _config(socket: str, parts: Sequence[str]) -> dict[str, str]:
+def _make_config_setting(socket: str, parts: Sequence[str]) -> dict[str, str]:
     """The setting for `persist`, which needs a Unix socket and a configuration in one file."""
     return {"config": str(Path(parts[0]).absolute())} if len(parts) == 1 and not socket.startswith("tcp:") else {}
 
 
-def _global(found: Found, line: Line, files: api.Files) -> None:
+def _parse_global_line(found: Discovery, line: Line, files: api.Files) -> None:
     match line.words:
-        case ["stats", "socket", where, *rest]:
-            found.sockets += Socket.all_of(where, rest, files)
-            _assumed(found, line)
+        case ["stats", "socket", address, *rest]:
+            found.sockets += Socket.parse_all(address, rest, files)
+            _note_defaults(found, line)
         case ["nbproc", count, *_] if count != "1":
-            found.note(
+            found.add_note(
                 f"HAProxy runs {count} processes with separate server states, and a change reaches only one of them: "
                 "use `nbthread` instead of `nbproc`"
             )
 
 
-def _assumed(found: Found, line: Line) -> None:
-    for name, value in line.assumed:
-        found.note(f"${{{name}}} was read as {value}, its default value: check that HAProxy does not set another one")
+def _note_defaults(found: Discovery, line: Line) -> None:
+    for name, value in line.assumed_defaults:
+        found.add_note(
+            f"${{{name}}} was read as {value}, its default value: check that HAProxy does not set another one"
+        )
 
 
-def _needs(checks: Iterable[api.WrittenCheck]) -> Iterator[str]:
-    """What the health checks need that is not in the configuration."""
+def _list_tls_notes(checks: Iterable[api.WrittenCheck]) -> Iterator[str]:
     if any(check.tls for check in checks):
         yield "health checks use TLS: add `ca_file` to [health] if the certificate is not signed by a public authority"
 
 
-def _backend(found: Found, line: Line, backend: str) -> None:
+def _parse_backend_line(found: Discovery, line: Line, backend: str) -> None:
     kind = line.words[0]
     if kind not in ("server", "server-template", "dispatch") or len(line.words) < 2 or backend not in found.facts:
         return
     if found.facts[backend].disabled:
-        found.note(f"skipped backend {backend}, which is disabled")
+        found.add_note(f"skipped backend {backend}, which is disabled")
     elif kind == "dispatch":
-        found.note(f"skipped {line.words[1]} in {backend}: an address of `dispatch` cannot be managed")
+        found.add_note(f"skipped {line.words[1]} in {backend}: an address of `dispatch` cannot be managed")
     elif kind == "server-template":
         found.backends[backend] = None
-        found.note(f"the servers of {backend} come from `server-template`: add a [[nodes]] table for each")
+        found.add_note(f"the servers of {backend} come from `server-template`: add a [[nodes]] table for each")
     elif len(line.words) > 2:
         found.backends[backend] = None
-        _server(found, line, backend)
+        _parse_server_line(found, line, backend)
 
 
-def _server(found: Found, line: Line, backend: str) -> None:
-    _, name, where, *_ = line.words
-    host, port = split(where)
-    if variables := VARIABLE.findall(where):
-        found.note(
+def _parse_server_line(found: Discovery, line: Line, backend: str) -> None:
+    _, name, address, *_ = line.words
+    host, port = split_address(address)
+    if variables := VARIABLE_PATTERN.findall(address):
+        found.add_note(
             f"the address of {name} in {backend} depends on {api.join_names(variables)}: add a [[nodes]] table with it"
         )
-    elif where.startswith(UNIX):
-        found.note(f"{name} in {backend} uses a Unix socket, {where}: add a [[nodes]] table for it")
-    elif "@" in where and not where.startswith(TCP):
-        found.note(f"skipped {name} in {backend}: {where} is not the address of a host")
-    elif host in ANYWHERE:
-        found.note(f"skipped {name} in {backend}: it forwards to the address to which the client connected")
+    elif address.startswith(UNIX_PREFIXES):
+        found.add_note(f"{name} in {backend} uses a Unix socket, {address}: add a [[nodes]] table for it")
+    elif "@" in address and not address.startswith(TCP_PREFIXES):
+        found.add_note(f"skipped {name} in {backend}: {address} is not the address of a host")
+    elif host in WILDCARD_HOSTS:
+        found.add_note(f"skipped {name} in {backend}: it forwards to the address to which the client connected")
     else:
-        _assumed(found, line)
-        _add(found, name, host, port, backend)
+        _note_defaults(found, line)
+        _add_server(found, name, host, port, backend)
 
 
-def _add(found: Found, name: str, host: str, port: int | None, backend: str) -> None:
-    check = check_of(found.facts, backend, name)
+def _add_server(found: Discovery, name: str, host: str, port: int | None, backend: str) -> None:
+    check = parse_check(found.facts, backend, name)
     key = host, port
     found.pools.setdefault(key, []).append(backend)
     server = api.WrittenServer(name=name, address=host, port=port, check=check.found)
     if port is None and check.found.port is None:
-        found.note(f"{name} in {backend} has no port of its own: add `port` to its node")
+        found.add_note(f"{name} in {backend} has no port of its own: add `port` to its node")
     if not check.used:
         found.servers.setdefault(key, server)
         return
     for phrase in check.more:
-        found.note(f"HAProxy {phrase} to check {backend}, which Watchkeeper does not: adapt `health`")
+        found.add_note(f"HAProxy {phrase} to check {backend}, which Watchkeeper does not: adapt `health`")
     first = found.checked_in.setdefault(key, backend)
     if first == backend:
         found.servers[key] = server
     elif found.servers[key].check != check.found:
-        found.note(f"{first} and {backend} check the same servers differently: this file has the check of {first}")
+        found.add_note(f"{first} and {backend} check the same servers differently: this file has the check of {first}")
 
 
 def find_frontends(lines: Iterable[Line]) -> Iterator[api.WrittenFrontend]:
@@ -201,7 +212,7 @@ def find_frontends(lines: Iterable[Line]) -> Iterator[api.WrittenFrontend]:
         keywords = {words[0] for words in body}
         if header[0] == "defaults":
             default_modes |= dict.fromkeys(("", *header[1:2]), mode)
-        elif header[0] in ("frontend", "listen") and keywords & FORWARDING and "disabled" not in keywords:
+        elif header[0] in ("frontend", "listen") and keywords & FORWARDING_DIRECTIVES and "disabled" not in keywords:
             for words in body:
                 if words[0] == "bind" and len(words) > 1 and "accept-proxy" not in words:
                     yield from _read_bind(words[1], ssl="ssl" in words, http=mode == "http")
@@ -210,7 +221,7 @@ def find_frontends(lines: Iterable[Line]) -> Iterator[api.WrittenFrontend]:
 def _split_sections(lines: Iterable[Line]) -> list[Section]:
     sections: list[Section] = []
     for line in lines:
-        if line.words[0] in SECTIONS:
+        if line.words[0] in SECTION_KEYWORDS:
             sections.append([])
         if sections:
             sections[-1].append(line.words)
@@ -219,7 +230,7 @@ def _split_sections(lines: Iterable[Line]) -> list[Section]:
 
 def _read_bind(addresses: str, *, ssl: bool, http: bool) -> Iterator[api.WrittenFrontend]:
     for address in addresses.split(","):
-        host, port = split(address)
-        is_tcp = "@" not in address or address.startswith(TCP)
+        host, port = split_address(address)
+        is_tcp = "@" not in address or address.startswith(TCP_PREFIXES)
         if port and is_tcp and "$" not in host and (http or port in WEB_PORTS):
             yield api.WrittenFrontend(address=host, port=port, tls=ssl or (not http and port == 443))

@@ -6,25 +6,23 @@ from msgspec import field
 
 from console.api import Immutable, parse_digits
 
-from .options import values_of
+from .options import parse_options
 
-Rule = tuple[str, ...]
+CheckRule = tuple[str, ...]
 
 
 class BackendFacts(Immutable):
     """The settings in the section of a backend, including those of its defaults."""
 
     check_reads_body: bool | None = None
-    sticks: bool = False
-    """Clients stick to a server through a stick table."""
-    consistent: bool = False
-    """The hash for balancing, if any, is consistent."""
-    all_backups: bool = False
+    has_stick_table: bool = False
+    has_consistent_hash: bool = False
+    uses_all_backups: bool = False
     """All backup servers take over when no regular server is usable, not only the first one."""
     disabled: bool = False
     default_server: tuple[str, ...] = ()
     """The parameters of `default-server`, which apply to every server line after it."""
-    earlier: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    earlier_defaults: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The parameters of `default-server` for servers that have a line before the last `default-server`."""
     servers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The parameters after the address, by server."""
@@ -32,24 +30,24 @@ class BackendFacts(Immutable):
     """The addresses as written, by server."""
     healthchecks: Mapping[str, bool | None] = field(default_factory=dict)
     """Whether each `healthcheck` section of the file reads the body."""
-    check: str = ""
+    check_type: str = ""
     """The kind of health check, such as `httpchk` or `mysql-check`; empty: it only connects."""
-    rules: tuple[Rule, ...] = ()
+    check_rules: tuple[CheckRule, ...] = ()
     """The lines of an HTTP or TCP health check, each without `option`."""
     frontends: frozenset[str] = frozenset()
     """The frontends that can send requests to it."""
 
-    def parameters(self, server: str) -> tuple[str, ...]:
+    def get_parameters(self, server: str) -> tuple[str, ...]:
         """All parameters that apply to a server; own ones are last."""
-        return (*self.earlier.get(server, self.default_server), *self.servers.get(server, ()))
+        return (*self.earlier_defaults.get(server, self.default_server), *self.servers.get(server, ()))
 
     def reads_body(self, server: str) -> bool | None:
         """Whether the health check of a server checks more than the status code; None: unknown."""
-        own = values_of(self.parameters(server)).get("healthcheck")
-        return self.healthchecks.get(own) if own else self.check_reads_body
+        section = parse_options(self.get_parameters(server)).get("healthcheck")
+        return self.healthchecks.get(section) if section else self.check_reads_body
 
-    def written_weight(self, server: str) -> int | None:
+    def get_configured_weight(self, server: str) -> int | None:
         """The weight of a server after a start; None if it has no line in the section."""
         if server not in self.servers:
             return None
-        return parse_digits(values_of(self.parameters(server)).get("weight", "1"))
+        return parse_digits(parse_options(self.get_parameters(server)).get("weight", "1"))

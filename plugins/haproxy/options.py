@@ -8,13 +8,22 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from console.api import Immutable
 
-OWN = {"id": 1, "guid": 1, "weight": 1, "backup": 0, "disabled": 0, "enabled": 0, "cookie": 1, "redir": 1}
+PER_SERVER_OPTIONS = {
+    "id": 1,
+    "guid": 1,
+    "weight": 1,
+    "backup": 0,
+    "disabled": 0,
+    "enabled": 0,
+    "cookie": 1,
+    "redir": 1,
+}
 """Parameters that are not copied to another server, with the number of their values."""
-TRACK = {"track": 1}
+TRACK_OPTION = {"track": 1}
 """The parameter for using the health check of another server."""
-WITH_NAMES = {"init-addr": 1, "resolvers": 1, "resolve-opts": 1, "resolve-prefer": 1, "resolve-net": 1}
+DNS_OPTIONS = {"init-addr": 1, "resolvers": 1, "resolve-opts": 1, "resolve-prefer": 1, "resolve-net": 1}
 """Parameters for resolving a host name; a server added at run time has an IP address."""
-CANCELLING = {
+NEGATING_OPTIONS = {
     "no-agent-check": "agent-check",
     "no-check": "check",
     "no-check-reuse-pool": "check-reuse-pool",
@@ -29,12 +38,12 @@ CANCELLING = {
     "stick": "non-stick",
 }
 """Accepted in the configuration only: each disables another parameter, which is then not sent."""
-LEFT_OUT = {"cc": 1, "log-bufsize": 1, "log-proto": 1, "max-reuse": 1, "non-stick": 0, "tcp-ut": 1}
+DEFERRED_OPTIONS = {"cc": 1, "log-bufsize": 1, "log-proto": 1, "max-reuse": 1, "non-stick": 0, "tcp-ut": 1}
 """Not accepted at run time; the server works without them."""
-REFUSED = {"namespace": 1, "socks4": 1, "tcp-md5sig": 1}
+UNSUPPORTED_OPTIONS = {"namespace": 1, "socks4": 1, "tcp-md5sig": 1}
 """Not accepted at run time; the server cannot be used without them."""
 
-WITH_VALUE = frozenset(
+OPTIONS_WITH_VALUE = frozenset(
     {"addr", "agent-addr", "agent-inter", "agent-port", "agent-send", "alpn", "ca-file", "cc", "check-alpn"}
     | {"check-pool-conn-name", "check-proto", "check-sni", "ciphers", "ciphersuites", "client-sigalgs", "cookie"}
     | {"crl-file", "crt", "curves", "downinter", "error-limit", "fall", "fastinter", "guid", "hash-key", "healthcheck"}
@@ -53,61 +62,65 @@ Version = tuple[int, int, int]
 class RuntimeOptions(Immutable):
     """The parameters for a server that is added at run time."""
 
-    words: tuple[str, ...]
-    left_out: tuple[str, ...] = ()
+    arguments: tuple[str, ...]
+    deferred: tuple[str, ...] = ()
     """Parameters that take effect only after the next reload."""
-    refused: tuple[str, ...] = ()
+    unsupported: tuple[str, ...] = ()
     """Required parameters that HAProxy does not accept at run time."""
 
 
-def version_of(text: str) -> Version:
+def parse_version(text: str) -> Version:
     """The numbers of a version such as `2.8.25-5cf5d06`; zeros if there are none."""
     numbers = re.match(r"(\d+)\.(\d+)(?:\.(\d+))?", text)
     return (int(numbers[1]), int(numbers[2]), int(numbers[3] or 0)) if numbers else (0, 0, 0)
 
 
-def takes_cookie(version: str) -> bool:
+def supports_cookie(version: str) -> bool:
     """Whether an added server may have a cookie: since 3.0, and in older branches since a later release."""
-    known = version_of(version)
-    return known >= (3, 0, 0) or (2, 8, 10) <= known < (2, 9, 0) or (2, 6, 18) <= known < (2, 7, 0)
+    parsed = parse_version(version)
+    return parsed >= (3, 0, 0) or (2, 8, 10) <= parsed < (2, 9, 0) or (2, 6, 18) <= parsed < (2, 7, 0)
 
 
-def values_of(words: Iterable[str]) -> dict[str, str]:
+def parse_options(words: Iterable[str]) -> dict[str, str]:
     """The parameters with their values, which are empty for those without one; the last one applies."""
-    found: dict[str, str] = {}
+    options: dict[str, str] = {}
     rest = iter(words)
     for word in rest:
         if word.startswith("no-"):
-            found.pop(word.removeprefix("no-"), None)
-        found[word] = next(rest, "") if word in WITH_VALUE else ""
-    return found
+            options.pop(word.removeprefix("no-"), None)
+        options[word] = next(rest, "") if word in OPTIONS_WITH_VALUE else ""
+    return options
 
 
-def shared(words: Iterable[str]) -> tuple[str, ...]:
+def select_shared(words: Iterable[str]) -> tuple[str, ...]:
     """The parameters to copy to the configuration line of another server in the same backend."""
-    return tuple(word for found in _parameters(words, OWN | TRACK | WITH_NAMES) for word in found)
+    return tuple(
+        word for option in _group_options(words, PER_SERVER_OPTIONS | TRACK_OPTION | DNS_OPTIONS) for word in option
+    )
 
 
-def at_run_time(words: Iterable[str]) -> RuntimeOptions:
+def to_runtime_options(words: Iterable[str]) -> RuntimeOptions:
     """The parameters as `add server` accepts them."""
     kept: list[Sequence[str]] = []
-    left_out: dict[str, None] = {}
-    refused: dict[str, None] = {}
-    for found in _parameters(words, OWN | TRACK | WITH_NAMES, LEFT_OUT | REFUSED):
-        name = found[0]
-        if name in CANCELLING:
-            kept = [other for other in kept if other[0] != CANCELLING[name]]
-            left_out.pop(CANCELLING[name], None)
-        elif name in LEFT_OUT:
-            left_out[" ".join(found)] = None
-        elif name in REFUSED:
-            refused[" ".join(found)] = None
+    deferred: dict[str, None] = {}
+    unsupported: dict[str, None] = {}
+    for option in _group_options(
+        words, PER_SERVER_OPTIONS | TRACK_OPTION | DNS_OPTIONS, DEFERRED_OPTIONS | UNSUPPORTED_OPTIONS
+    ):
+        name = option[0]
+        if name in NEGATING_OPTIONS:
+            kept = [other for other in kept if other[0] != NEGATING_OPTIONS[name]]
+            deferred.pop(NEGATING_OPTIONS[name], None)
+        elif name in DEFERRED_OPTIONS:
+            deferred[" ".join(option)] = None
+        elif name in UNSUPPORTED_OPTIONS:
+            unsupported[" ".join(option)] = None
         else:
-            kept.append(found)
-    return RuntimeOptions(tuple(word for found in kept for word in found), tuple(left_out), tuple(refused))
+            kept.append(option)
+    return RuntimeOptions(tuple(word for option in kept for word in option), tuple(deferred), tuple(unsupported))
 
 
-def _parameters(
+def _group_options(
     words: Iterable[str], dropped: Mapping[str, int], with_values: Mapping[str, int] | None = None
 ) -> Iterable[Sequence[str]]:
     """The parameters without those to drop, each with its values if their number is known, otherwise word by word."""

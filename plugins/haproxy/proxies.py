@@ -6,11 +6,11 @@ import msgspec
 
 from console.api import parse_digits
 
-from .facts import BackendFacts, Rule
+from .facts import BackendFacts, CheckRule
 
-TEMPLATE_LIMIT = 10_000
-BODY_MATCHES = frozenset({"string", "rstring", "string-lf"})
-NOT_RULES = frozenset({"disable-on-404", "send-state"})
+MAX_TEMPLATE_SERVERS = 10_000
+BODY_MATCH_TYPES = frozenset({"string", "rstring", "string-lf"})
+NON_RULE_KEYWORDS = frozenset({"disable-on-404", "send-state"})
 """Keywords of `http-check` that do not override the rules of the defaults."""
 EXPECT_OPTIONS = frozenset(
     {"min-recv", "comment", "ok-status", "error-status", "tout-status", "on-success", "on-error", "status-code"}
@@ -24,7 +24,7 @@ class Proxy(msgspec.Struct):
     base: "Proxy | None" = None
     """The `defaults` section that it inherits from."""
     check: str | None = None
-    rules: list[Rule] | None = None
+    rules: list[CheckRule] | None = None
     sticks: bool = False
     consistent: bool | None = None
     all_backups: bool | None = None
@@ -37,60 +37,65 @@ class Proxy(msgspec.Struct):
     default_backend: str | None = None
     used_backends: list[str] = msgspec.field(default_factory=list)
 
-    def leads_to(self, backend: str) -> bool:
+    def can_route_to(self, backend: str) -> bool:
         """Whether this frontend can use a backend; a name with `%[…]` is computed, and may be any."""
         used = any(name == backend or "%[" in name for name in self.used_backends)
-        return used or self._inherited("default_backend") == backend
+        return used or self._get_setting("default_backend") == backend
 
-    def facts(self, healthchecks: Mapping[str, bool | None], frontends: frozenset[str]) -> BackendFacts:
+    def to_facts(self, healthchecks: Mapping[str, bool | None], frontends: frozenset[str]) -> BackendFacts:
         """All settings, including inherited ones."""
-        given = tuple(word for section in reversed(self._bases()) for word in section.default_server)
-        own = len(self.default_server)
+        words = tuple(word for section in reversed(self._list_bases()) for word in section.default_server)
+        own_count = len(self.default_server)
         return BackendFacts(
             check_reads_body=self.reads_body(),
-            sticks=self.sticks,
-            consistent=bool(self._inherited("consistent")),
-            all_backups=bool(self._inherited("all_backups")),
-            disabled=bool(self._inherited("disabled")),
-            default_server=given,
-            earlier={name: given[: len(given) - own + count] for name, count in self.changes.items() if count < own},
+            has_stick_table=self.sticks,
+            has_consistent_hash=bool(self._get_setting("consistent")),
+            uses_all_backups=bool(self._get_setting("all_backups")),
+            disabled=bool(self._get_setting("disabled")),
+            default_server=words,
+            earlier_defaults={
+                name: words[: len(words) - own_count + count]
+                for name, count in self.changes.items()
+                if count < own_count
+            },
             servers=self.servers,
             addresses=self.addresses,
             healthchecks=healthchecks,
-            check=str(self._inherited("check") or ""),
-            rules=self._rules(),
+            check_type=str(self._get_setting("check") or ""),
+            check_rules=self._get_rules(),
             frontends=frontends,
         )
 
     def reads_body(self) -> bool | None:
         """Whether the health check reads the body; None: it is neither HTTP nor a connection alone."""
-        check = self._inherited("check")
+        check = self._get_setting("check")
         if check != "httpchk":
             return None if check else False
-        return any(rule[1:2] == ("expect",) and match_of(rule[2:])[1] in BODY_MATCHES for rule in self._rules())
+        return any(
+            rule[1:2] == ("expect",) and parse_expect(rule[2:])[1] in BODY_MATCH_TYPES for rule in self._get_rules()
+        )
 
-    def directive(self, words: list[str]) -> None:
-        """Apply one line of the section."""
+    def apply_directive(self, words: list[str]) -> None:
         match words:
             case ["server", name, address, *rest]:
-                self._server(name, address, tuple(rest))
+                self._add_server(name, address, tuple(rest))
             case ["server-template", prefix, numbers, address, *rest]:
-                for name in _template(prefix, numbers):
-                    self._server(name, address, tuple(rest))
+                for name in _expand_template(prefix, numbers):
+                    self._add_server(name, address, tuple(rest))
             case ["default_backend", name]:
                 self.default_backend = name
             case ["use_backend", name, *_]:
                 self.used_backends.append(name)
             case _:
-                self._setting(words)
+                self._apply_setting(words)
 
-    def _setting(self, words: list[str]) -> None:
+    def _apply_setting(self, words: list[str]) -> None:
         match words:
             case ["option" | "type", name, *rest]:  # `type` in a `healthcheck` section
-                self._option(name, rest, on=True)
+                self._set_option(name, rest, on=True)
             case ["no", "option", name, *rest]:
-                self._option(name, rest, on=False)
-            case ["http-check" | "tcp-check", rule, *_] if rule not in NOT_RULES:
+                self._set_option(name, rest, on=False)
+            case ["http-check" | "tcp-check", rule, *_] if rule not in NON_RULE_KEYWORDS:
                 self.rules = [*(self.rules or ()), tuple(words)]
             case ["stick", "on" | "match", *_]:
                 self.sticks = True
@@ -101,11 +106,11 @@ class Proxy(msgspec.Struct):
             case ["default-server", *rest]:
                 self.default_server += rest
 
-    def _server(self, name: str, address: str, parameters: tuple[str, ...]) -> None:
+    def _add_server(self, name: str, address: str, parameters: tuple[str, ...]) -> None:
         self.servers[name], self.addresses[name] = parameters, address
         self.changes[name] = len(self.default_server)
 
-    def _option(self, name: str, rest: Sequence[str], *, on: bool) -> None:
+    def _set_option(self, name: str, rest: Sequence[str], *, on: bool) -> None:
         if name == "allbackups":
             self.all_backups = on
         elif on and name.endswith(("check", "chk")):  # of HTTP, TCP, MySQL, LDAP …
@@ -113,24 +118,24 @@ class Proxy(msgspec.Struct):
             if name == "httpchk":
                 self.rules = [*(self.rules or ()), (name, *rest)]
 
-    def _rules(self) -> tuple[Rule, ...]:
+    def _get_rules(self) -> tuple[CheckRule, ...]:
         """A section with any rule inherits none."""
-        return next((tuple(section.rules) for section in self._bases() if section.rules is not None), ())
+        return next((tuple(section.rules) for section in self._list_bases() if section.rules is not None), ())
 
-    def _inherited(self, name: str) -> bool | str | None:
+    def _get_setting(self, name: str) -> bool | str | None:
         """The value of a setting from the section or its defaults; None if it is not set."""
-        values = (getattr(section, name) for section in self._bases())
+        values = (getattr(section, name) for section in self._list_bases())
         return next((value for value in values if value is not None), None)
 
-    def _bases(self) -> list["Proxy"]:
+    def _list_bases(self) -> list["Proxy"]:
         """The section itself, then its defaults, nearest first."""
-        found = [self]
-        while found[-1].base:
-            found.append(found[-1].base)
-        return found
+        chain = [self]
+        while chain[-1].base:
+            chain.append(chain[-1].base)
+        return chain
 
 
-def match_of(words: Sequence[str]) -> tuple[bool, str, tuple[str, ...]]:
+def parse_expect(words: Sequence[str]) -> tuple[bool, str, tuple[str, ...]]:
     """Of an `http-check expect`: whether its match is negated, the kind of match, and its values."""
     rest, negated = iter(words), False
     for word in rest:
@@ -143,10 +148,10 @@ def match_of(words: Sequence[str]) -> tuple[bool, str, tuple[str, ...]]:
     return negated, "", ()
 
 
-def _template(prefix: str, numbers: str) -> list[str]:
+def _expand_template(prefix: str, numbers: str) -> list[str]:
     """The server names that a `server-template` creates from `3` or `1-3`."""
     before, _, after = numbers.rpartition("-")
     first, last = parse_digits(before or "1"), parse_digits(after)
     if first is None or last is None:
         return []
-    return [f"{prefix}{number}" for number in range(first, min(last, TEMPLATE_LIMIT) + 1)]
+    return [f"{prefix}{number}" for number in range(first, min(last, MAX_TEMPLATE_SERVERS) + 1)]

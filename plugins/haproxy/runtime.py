@@ -20,13 +20,13 @@ from console.api import (
     parse_digits,
 )
 
-ANSWER_LIMIT_BYTES = 8 * 1024 * 1024
+MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 CHUNK_BYTES = 65536
-SAFE_NAME = re.compile(r"[A-Za-z0-9_.:-]+")
-SAFE_WORD = re.compile(r"[A-Za-z0-9_.:/@,=%()*+\[\]-]+")
+SAFE_NAME_PATTERN = re.compile(r"[A-Za-z0-9_.:-]+")
+SAFE_WORD_PATTERN = re.compile(r"[A-Za-z0-9_.:/@,=%()*+\[\]-]+")
 
 
-class NotReached(Exception):
+class NotSentError(Exception):
     """The command was not sent; the message has the reason."""
 
     def __init__(self, reason: str, health: Health = Health.UNKNOWN, *, may_be_stopped: bool = False) -> None:
@@ -36,34 +36,34 @@ class NotReached(Exception):
         """A stopped HAProxy would cause this failure."""
 
 
-class NotAnswered(Exception):
+class NoAnswerError(Exception):
     """The command was sent, but there was no complete answer."""
 
     health = Health.UNKNOWN
 
 
-def safe_name(name: str) -> str:
+def check_name(name: str) -> str:
     """The name itself. Raises Refused for one that could contain another command."""
-    if not SAFE_NAME.fullmatch(name):
+    if not SAFE_NAME_PATTERN.fullmatch(name):
         raise Refused(f"{name!r} is not a valid name in HAProxy: use letters, digits, '_', '.', ':' and '-'")
     return name
 
 
-def safe_words(options: str) -> list[str]:
+def split_options(options: str) -> list[str]:
     """The separate parameters. Raises Refused for one that could contain another command."""
     words = options.split()
     for word in words:
-        if not SAFE_WORD.fullmatch(word):
+        if not SAFE_WORD_PATTERN.fullmatch(word):
             raise Refused(f"the parameter {word!r} contains characters that cannot be sent to HAProxy")
     return words
 
 
-def safe_address(address: str) -> str:
+def check_address(address: str) -> str:
     """The address itself. Raises Refused for one that HAProxy does not accept."""
     host, _, port = address.rpartition(":")
     try:
         # The zone of an IPv6 address can be any text, and a digit can be of any script.
-        if not SAFE_WORD.fullmatch(address):
+        if not SAFE_WORD_PATTERN.fullmatch(address):
             raise ValueError
         ip_address(host.strip("[]"))
     except ValueError:
@@ -76,22 +76,22 @@ def safe_address(address: str) -> str:
     return address
 
 
-class Runtime:
+class RuntimeApi:
     """The Runtime API of one process, over a local, TCP or SSH connection."""
 
     def __init__(self, address: str, shells: Shells | None, deadline_s: float) -> None:
         parts = urlsplit(address)
-        self.local = parts.scheme == "unix"
-        self.where = parts.path if parts.scheme != "tcp" else parts.netloc
+        self.is_local_file = parts.scheme == "unix"
+        self.address = parts.path if parts.scheme != "tcp" else parts.netloc
         self.shell: Shell | None = None
         self._deadline_s = deadline_s
         self._host, self._port = parts.hostname or "", parts.port or 0
-        known = {
+        valid = {
             "unix": not parts.netloc and len(parts.path) > 1,
             "tcp": bool(parts.hostname and parts.port),
             "ssh": bool(parts.netloc and len(parts.path) > 1),
         }
-        if not known.get(parts.scheme):
+        if not valid.get(parts.scheme):
             raise ValueError(f"socket {address!r}: expected unix:///path, tcp://host:port or ssh://node/path")
         if parts.scheme == "ssh":
             if shells is None:
@@ -101,62 +101,62 @@ class Runtime:
     @property
     def on_this_machine(self) -> bool:
         """The socket is a local file or a loopback port."""
-        return self.local or (
+        return self.is_local_file or (
             self.shell is None and (self._host in ("localhost", "::1") or self._host.startswith("127."))
         )
 
-    def deadline(self) -> float:
+    def make_deadline(self) -> float:
         """The deadline, by the event loop's clock, for an operation that starts now."""
         return asyncio.get_running_loop().time() + self._deadline_s
 
-    async def ask(self, command: str, until: float) -> str:
-        """The complete answer to one command. Raises NotReached before the command was sent, NotAnswered after."""
+    async def send(self, command: str, deadline: float) -> str:
+        """The complete answer to one command. Raises NotSentError before the command was sent, NoAnswerError after."""
         line = f"{command}\n".encode("ascii")
         writer: StreamWriter | None = None
         sent = False
         try:
-            async with asyncio.timeout_at(until):
+            async with asyncio.timeout_at(deadline):
                 reader, writer = await self._open()
                 writer.write(line)
                 sent = True
                 await writer.drain()
                 return await _read_all(reader)
         except TimeoutError:
-            late = describe_timeout(self._deadline_s)
-            raise (NotAnswered(late) if sent else NotReached(late)) from None
-        except (NotReached, NotAnswered):
+            reason = describe_timeout(self._deadline_s)
+            raise (NoAnswerError(reason) if sent else NotSentError(reason)) from None
+        except (NotSentError, NoAnswerError):
             raise
         except Exception as error:  # noqa: BLE001 - a stream over SSH raises errors of its library
             if sent:
-                raise NotAnswered(f"the connection was lost: {error or type(error).__name__}") from None
-            raise self._not_reached(error) from None
+                raise NoAnswerError(f"the connection was lost: {error or type(error).__name__}") from None
+            raise self._convert_error(error) from None
         finally:
             if writer is not None:
                 writer.close()  # without waiting: the other side may hang
 
     async def _open(self) -> tuple[StreamReader, StreamWriter]:
         if self.shell:
-            return await self.shell.open_unix(self.where)
-        if self.local:
-            return await asyncio.open_unix_connection(self.where)
+            return await self.shell.open_unix(self.address)
+        if self.is_local_file:
+            return await asyncio.open_unix_connection(self.address)
         return await open_connection(self._host, self._port)
 
-    def _not_reached(self, error: Exception) -> NotReached:
+    def _convert_error(self, error: Exception) -> NotSentError:
         match error:
             case ShellError():
-                return NotReached(str(error), may_be_stopped=True)
+                return NotSentError(str(error), may_be_stopped=True)
             case FileNotFoundError():
-                message = f"no such socket {self.where}: compare `socket` with the `stats socket` line in haproxy.cfg"
-                return NotReached(Reason(message, ReasonCode.NO_SUCH_FILE), may_be_stopped=True)
+                message = f"no such socket {self.address}: compare `socket` with the `stats socket` line in haproxy.cfg"
+                return NotSentError(Reason(message, ReasonCode.NO_SUCH_FILE), may_be_stopped=True)
             case PermissionError():
                 fix = "add this user to the group of the socket, or set `mode` on the `stats socket` line"
-                return NotReached(Reason(f"permission denied on {self.where}: {fix}", ReasonCode.PERMISSION_DENIED))
+                return NotSentError(Reason(f"permission denied on {self.address}: {fix}", ReasonCode.PERMISSION_DENIED))
             case ConnectionRefusedError():
-                reason = Reason(f"connection refused on {self.where}", ReasonCode.CONNECTION_REFUSED)
-                return NotReached(reason, Health.DOWN, may_be_stopped=True)
+                reason = Reason(f"connection refused on {self.address}", ReasonCode.CONNECTION_REFUSED)
+                return NotSentError(reason, Health.DOWN, may_be_stopped=True)
             case socket.gaierror():
-                return NotReached(Reason(f"host name {self._host} cannot be resolved", ReasonCode.UNRESOLVED_NAME))
-        return NotReached(f"cannot open {self.where}: {getattr(error, 'strerror', None) or error}")
+                return NotSentError(Reason(f"host name {self._host} cannot be resolved", ReasonCode.UNRESOLVED_NAME))
+        return NotSentError(f"cannot open {self.address}: {getattr(error, 'strerror', None) or error}")
 
 
 async def _read_all(reader: StreamReader) -> str:
@@ -164,9 +164,9 @@ async def _read_all(reader: StreamReader) -> str:
     size_bytes = 0
     while chunk := await reader.read(CHUNK_BYTES):
         size_bytes += len(chunk)
-        if size_bytes > ANSWER_LIMIT_BYTES:
-            raise NotAnswered(f"the answer is larger than {ANSWER_LIMIT_BYTES // 1024**2} MiB")
+        if size_bytes > MAX_RESPONSE_BYTES:
+            raise NoAnswerError(f"the answer is larger than {MAX_RESPONSE_BYTES // 1024**2} MiB")
         chunks.append(chunk)
     if not chunks:
-        raise NotAnswered(Reason("HAProxy closed the connection without an answer", ReasonCode.CONNECTION_CLOSED))
+        raise NoAnswerError(Reason("HAProxy closed the connection without an answer", ReasonCode.CONNECTION_CLOSED))
     return b"".join(chunks).decode("utf-8", "replace")

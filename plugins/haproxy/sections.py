@@ -7,16 +7,16 @@ import msgspec
 
 from console.api import Immutable
 
-from .tokenizer import Variables, split
+from .tokenizer import Variables, split_words
 
-SECTIONS = frozenset(
+SECTION_KEYWORDS = frozenset(
     {"global", "defaults", "frontend", "backend", "listen", "resolvers", "peers", "userlist", "cache", "program"}
     | {"ring", "mailers", "http-errors", "fcgi-app", "log-forward", "log-profile", "crt-store", "traces"}
     | {"acme", "healthcheck", "namespace_list"}
 )
 """The keywords that start a section, up to HAProxy 3.4."""
-CONDITIONS = frozenset({".if", ".elif", ".else", ".endif"})
-CONSTANT = re.compile(r"\d*")
+CONDITION_KEYWORDS = frozenset({".if", ".elif", ".else", ".endif"})
+CONSTANT_CONDITION = re.compile(r"\d*")
 """A condition that does not depend on the version or the environment of HAProxy."""
 
 
@@ -27,34 +27,40 @@ class Line(Immutable):
     words: list[str]
     condition: str = ""
     """The `.if` or `.elif` line on which it or its section depends; empty: it always applies."""
-    assumed: tuple[tuple[str, str], ...] = ()
-    """The variables in it whose default values were used, with these."""
-    unclosed: bool = False
+    assumed_defaults: tuple[tuple[str, str], ...] = ()
+    """Name and value of each variable for which the default was used."""
+    has_open_quote: bool = False
     """A quote is not closed: HAProxy refuses the file."""
 
 
-def lines_of(text: str, variables: Variables | None = None) -> Iterator[Line]:
+def parse_lines(text: str, variables: Variables | None = None) -> Iterator[Line]:
     """The lines in order, without those of conditions that are always false."""
     variables = variables or Variables()
     conditions: list[_Condition] = []
-    section = depends = ""
+    section = section_condition = ""
     for number, line in enumerate(text.split("\n"), 1):
         variables.assumed = {}
-        found = split(line, variables)
-        words = line.split() if found is None else found
+        tokens = split_words(line, variables)
+        words = line.split() if tokens is None else tokens
         if not words:
             continue
-        if words[0] in CONDITIONS:
-            _branch(conditions, words)
+        if words[0] in CONDITION_KEYWORDS:
+            _apply_branch(conditions, words)
             continue
-        if any(one.holds is False for one in conditions):
+        if any(block.holds is False for block in conditions):
             continue
-        condition = next((one.text for one in reversed(conditions) if one.holds is None), "")
-        if words[0] in SECTIONS:
-            section, depends = words[0], condition
+        condition = next((block.text for block in reversed(conditions) if block.holds is None), "")
+        if words[0] in SECTION_KEYWORDS:
+            section, section_condition = words[0], condition
         elif section == "global" and not condition:
-            variables.directive(words)
-        yield Line(number, words, condition or depends, tuple(variables.assumed.items()), unclosed=found is None)
+            variables.apply_directive(words)
+        yield Line(
+            number,
+            words,
+            condition or section_condition,
+            tuple(variables.assumed.items()),
+            has_open_quote=tokens is None,
+        )
 
 
 class _Condition(msgspec.Struct):
@@ -65,21 +71,23 @@ class _Condition(msgspec.Struct):
     """Whether a branch before applied."""
 
 
-def _branch(conditions: list[_Condition], words: list[str]) -> None:
+def _apply_branch(conditions: list[_Condition], words: list[str]) -> None:
     if words[0] == ".if":
-        holds = _holds(words)
+        holds = _evaluate(words)
         conditions.append(_Condition(" ".join(words), holds, holds))
     elif words[0] == ".endif" and conditions:
         conditions.pop()
     elif conditions:
-        here = conditions[-1]
-        applies = True if words[0] == ".else" else _holds(words)
+        current = conditions[-1]
+        applies = True if words[0] == ".else" else _evaluate(words)
         if words[0] == ".elif":
-            here.text = " ".join(words)
-        here.holds = False if here.done or applies is False else (applies if here.done is False else None)
-        here.done = True if here.done or here.holds else (None if None in (here.done, here.holds) else False)
+            current.text = " ".join(words)
+        current.holds = False if current.done or applies is False else (applies if current.done is False else None)
+        current.done = (
+            True if current.done or current.holds else (None if None in (current.done, current.holds) else False)
+        )
 
 
-def _holds(words: list[str]) -> bool | None:
+def _evaluate(words: list[str]) -> bool | None:
     text = " ".join(words[1:])
-    return bool(text.strip("0")) if CONSTANT.fullmatch(text) else None
+    return bool(text.strip("0")) if CONSTANT_CONDITION.fullmatch(text) else None

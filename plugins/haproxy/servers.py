@@ -3,10 +3,10 @@
 from collections.abc import Mapping
 
 from console.api import Admin, Health, PoolMember
+from plugins.haproxy.dynamic_servers import find_template_server, format_options
 
-from .answers import SERVER, Row, ServerState, States, number
+from .answers import SERVER_TYPE, Row, ServerState, ServerStates, get_int
 from .facts import BackendFacts
-from .joining import model, options_of
 from .traffic import read_counters
 
 # srv_admin_state: forced, inherited, by DNS; drain forced, drain inherited. 0x04 means only that the server is disabled
@@ -16,67 +16,67 @@ DRAIN_BITS = 0x08 | 0x10
 MAX_PORT = 65535
 
 
-def pool_members(
-    balancer: str, rows: list[Row], states: States, config: Mapping[str, BackendFacts], version: str
+def parse_pool_members(
+    balancer: str, rows: list[Row], states: ServerStates, config: Mapping[str, BackendFacts], version: str
 ) -> tuple[PoolMember, ...]:
     """Every server of every backend, in HAProxy's order. Raises ParseError."""
     with_cookie = {row["pxname"] for row in rows if row["svname"] == "BACKEND" and row.get("cookie")}
     unknown = BackendFacts()
     by_backend: dict[str, list[Row]] = {}
     for row in rows:
-        if row["type"] == SERVER:
+        if row["type"] == SERVER_TYPE:
             by_backend.setdefault(row["pxname"], []).append(row)
     trackers = {row["tracked"]: f"{row['pxname']}/{row['svname']}" for row in rows if row.get("tracked")}
-    likes = {backend: model(servers, config.get(backend)) for backend, servers in by_backend.items()}
+    templates = {backend: find_template_server(servers, config.get(backend)) for backend, servers in by_backend.items()}
 
-    def member(position: int, row: Row) -> PoolMember:
+    def make_member(position: int, row: Row) -> PoolMember:
         backend, server = row["pxname"], row["svname"]
         state, facts, tracker = states.get((backend, server)), config.get(backend), trackers.get(f"{backend}/{server}")
         check_backend, _, check_server = (row.get("tracked") or f"{backend}/{server}").partition("/")
         # Clients do not stick to a server without a cookie value, whatever the backend sets.
         by_cookie = backend in with_cookie and bool(row.get("cookie"))
         status = row["status"].upper()
-        admin = admin_of(state.admin_bits) if state else _admin_by_status(status)
+        admin = parse_admin_bits(state.admin_bits) if state else _parse_admin_status(status)
         checked = _is_checked(row, state, status)
         return PoolMember(
             balancer=balancer,
             backend=backend,
             server=server,
             admin=admin,
-            check=check_of(status, row.get("check_status", ""), checked=checked),
-            check_says=_check_says(row),
+            check=parse_health(status, row.get("check_status", ""), checked=checked),
+            check_says=_describe_check(row),
             # The configured weight, because slow start lowers the effective one.
-            weight=number(row, "uweight" if row.get("uweight") else "weight") or 0,
-            sessions=number(row, "scur") or 0,
-            queue=number(row, "qcur") or 0,
-            address=address_of(row, state, facts.addresses.get(server, "") if facts else ""),
-            sticky=by_cookie or config.get(backend, unknown).sticks,
+            weight=get_int(row, "uweight" if row.get("uweight") else "weight") or 0,
+            sessions=get_int(row, "scur") or 0,
+            queue=get_int(row, "qcur") or 0,
+            address=format_address(row, state, facts.addresses.get(server, "") if facts else ""),
+            sticky=by_cookie or config.get(backend, unknown).has_stick_table,
             checked=checked,
             check_reads_body=config.get(check_backend, unknown).reads_body(check_server) if checked else None,
-            limit=number(row, "slim"),
+            limit=get_int(row, "slim"),
             **read_counters(row),
             dynamic=server not in facts.servers if facts else None,
-            written_weight=facts.written_weight(server) if facts else None,
-            options=options_of(row, facts, likes[backend], version),
+            written_weight=facts.get_configured_weight(server) if facts else None,
+            options=format_options(row, facts, templates[backend], version),
             refuses_deletion=f"{tracker} tracks its health check (`track`)" if tracker else "",
-            backup=(number(row, "bck") or 0) > 0,
+            backup=(get_int(row, "bck") or 0) > 0,
             position=position,
             stopping=status.startswith("NOLB"),
-            agent=state.agent if state else bool(row.get("agent_status")) or None,
-            changed_s=number(row, "lastchg"),
+            agent=state.agent_enabled if state else bool(row.get("agent_status")) or None,
+            changed_s=get_int(row, "lastchg"),
         )
 
-    return tuple(member(n, row) for servers in by_backend.values() for n, row in enumerate(servers))
+    return tuple(make_member(n, row) for servers in by_backend.values() for n, row in enumerate(servers))
 
 
-def admin_of(bits: int) -> Admin:
+def parse_admin_bits(bits: int) -> Admin:
     """The administrative state, which the status hides: a drained server with a failed check is just DOWN."""
     if bits & MAINT_BITS:
         return Admin.MAINT
     return Admin.DRAIN if bits & DRAIN_BITS else Admin.READY
 
 
-def check_of(status: str, check_status: str, *, checked: bool = True) -> Health:
+def parse_health(status: str, check_status: str, *, checked: bool = True) -> Health:
     """The result of the health check; an agent can mark a server without a health check as down."""
     if status.startswith("DOWN"):
         return Health.DOWN
@@ -85,7 +85,7 @@ def check_of(status: str, check_status: str, *, checked: bool = True) -> Health:
     return Health.UP if status.startswith(("UP", "NOLB", "DRAIN")) else Health.UNKNOWN
 
 
-def _admin_by_status(status: str) -> Admin:
+def _parse_admin_status(status: str) -> Admin:
     if status.startswith("MAINT"):
         return Admin.MAINT
     return Admin.DRAIN if status.startswith("DRAIN") else Admin.READY
@@ -97,28 +97,28 @@ def _is_checked(row: Row, state: ServerState | None, status: str) -> bool:
     return state.check_enabled if state else status != "NO CHECK"
 
 
-def _check_says(row: Row) -> str:
+def _describe_check(row: Row) -> str:
     """The last check result with details from the status: `UP 1/3`, `DOWN (agent)`, `MAINT (via app/app1)`."""
-    found = row.get("check_status", "").removeprefix("* ")
-    if found:
-        found += f"/{row['check_code']}" if row.get("check_code") else ""
-        found += f" in {row['check_duration']} ms" if row.get("check_duration") else ""
+    text = row.get("check_status", "").removeprefix("* ")
+    if text:
+        text += f"/{row['check_code']}" if row.get("check_code") else ""
+        text += f" in {row['check_duration']} ms" if row.get("check_duration") else ""
     elif row.get("tracked"):
-        found = f"as {row['tracked']}"
+        text = f"as {row['tracked']}"
     status = row["status"] if " " in row["status"] and row["status"].lower() != "no check" else ""
-    return ", ".join(filter(None, (found, status)))
+    return ", ".join(filter(None, (text, status)))
 
 
-def address_of(row: Row, state: ServerState | None, written: str) -> str:
-    """`host:port`, IPv6 in brackets, as HAProxy uses it now; `written` is the address in haproxy.cfg, if known.
+def format_address(row: Row, state: ServerState | None, configured: str) -> str:
+    """`host:port`, IPv6 in brackets, as HAProxy uses it now; `configured` is the address in haproxy.cfg, if known.
 
     There is no port if HAProxy uses the client's destination port, or one relative to it (`:+10`). An unresolved host
     name is returned as it is. A Unix socket is returned as written, `unix@/path` or `abns@name`, or empty if unknown.
     """
-    host = (state.address or state.name) if state else ""
+    host = (state.address or state.hostname) if state else ""
     if not host:
-        found = row.get("addr", "")
-        return written if found in ("", "unix") else found.removesuffix(":0")
-    port = 0 if written.rpartition(":")[2][:1] in ("+", "-") else state.port if state else 0
+        address = row.get("addr", "")
+        return configured if address in ("", "unix") else address.removesuffix(":0")
+    port = 0 if configured.rpartition(":")[2][:1] in ("+", "-") else state.port if state else 0
     host = f"[{host}]" if ":" in host else host
     return f"{host}:{port}" if 0 < port <= MAX_PORT else host

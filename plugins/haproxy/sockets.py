@@ -6,20 +6,19 @@ from itertools import pairwise
 
 from console.api import Files, Immutable, Permission, Use, join_names
 
-from .runtime import Runtime
+from .runtime import RuntimeApi
 
-SOCKET = "/run/haproxy/admin.sock"
+DEFAULT_SOCKET = "/run/haproxy/admin.sock"
 """The path in Debian's package."""
-LOOPBACK = ("127.0.0.1", "localhost", "[::1]", "::1")
-EVERYWHERE = ("*", "", "0.0.0.0", "[::]", "::")
-"""Addresses that mean all interfaces."""
-UNUSABLE = ("abns@", "abnsz@", "fd@", "sockpair@")
-VARIABLE = re.compile(r"\$\{?\w+\}?")
-LEVELS = {Use.READ_ONLY: "user", Use.OPERATOR: "admin", Use.ADMINISTRATOR: "admin"}
-WHY_ADMIN = "HAProxy changes servers only at level admin; level operator does not allow it."
-SEVERAL = "If others need level admin, add this as a second line with another path or port."
-NO_LOGIN = "This address has no login: allow only this machine to connect, with a firewall."
-OPENS = "The user who connects must be able to open the socket, usually as a member of the group haproxy."
+LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "[::1]", "::1")
+WILDCARD_HOSTS = ("*", "", "0.0.0.0", "[::]", "::")
+UNUSABLE_PREFIXES = ("abns@", "abnsz@", "fd@", "sockpair@")
+VARIABLE_PATTERN = re.compile(r"\$\{?\w+\}?")
+SOCKET_LEVELS = {Use.READ_ONLY: "user", Use.OPERATOR: "admin", Use.ADMINISTRATOR: "admin"}
+ADMIN_LEVEL_NOTE = "HAProxy changes servers only at level admin; level operator does not allow it."
+SECOND_SOCKET_NOTE = "If others need level admin, add this as a second line with another path or port."
+FIREWALL_NOTE = "This address has no login: allow only this machine to connect, with a firewall."
+FILE_ACCESS_NOTE = "The user who connects must be able to open the socket, usually as a member of the group haproxy."
 
 
 class Socket(Immutable):
@@ -27,71 +26,83 @@ class Socket(Immutable):
 
     address: str
     """`unix:///path`, `ssh://host/path` for a socket on another host, or `tcp://host:port`."""
-    admin: bool
-    written: str = ""
+    is_admin: bool
+    raw_address: str = ""
 
     usable: bool = True
     """Whether other programs can connect to it; not to an abstract or inherited socket."""
 
     @classmethod
-    def all_of(cls, where: str, options: Sequence[str], files: Files) -> "list[Socket]":
+    def parse_all(cls, text: str, options: Sequence[str], files: Files) -> "list[Socket]":
         """Every address of a line."""
-        admin = [value for word, value in pairwise(options) if word == "level"][-1:] == ["admin"]
-        return [cls._of(one, files, admin=admin) for one in where.split(",") if one]
+        is_admin = [value for word, value in pairwise(options) if word == "level"][-1:] == ["admin"]
+        return [cls._parse(part, files, is_admin=is_admin) for part in text.split(",") if part]
 
     @classmethod
-    def _of(cls, where: str, files: Files, *, admin: bool) -> "Socket":
+    def _parse(cls, text: str, files: Files, *, is_admin: bool) -> "Socket":
         # The values of variables are set in the environment of HAProxy's service.
-        usable = not where.startswith(UNUSABLE)
-        return cls(_address(where if usable and not VARIABLE.search(where) else SOCKET, files), admin, where, usable)
+        usable = not text.startswith(UNUSABLE_PREFIXES)
+        return cls(
+            _to_url(text if usable and not VARIABLE_PATTERN.search(text) else DEFAULT_SOCKET, files),
+            is_admin,
+            text,
+            usable,
+        )
 
     @property
-    def local(self) -> bool:
-        """It is reachable only on its own host."""
+    def is_loopback(self) -> bool:
         return self.address.startswith("tcp://127.0.0.1:")
 
 
-def best_socket(sockets: Iterable[Socket], files: Files) -> tuple[str, tuple[str, ...]]:
+def choose_socket(sockets: Iterable[Socket], files: Files) -> tuple[str, tuple[str, ...]]:
     """The reachable socket with the highest level, and notes on what to change first."""
-    ranked = sorted(sockets, key=lambda one: (not one.usable, not one.admin, one.address.startswith("tcp"), one.local))
+    ranked = sorted(sockets, key=lambda s: (not s.usable, not s.is_admin, s.address.startswith("tcp"), s.is_loopback))
     best = ranked[0] if ranked else None
-    return (best.address if best else _address(SOCKET, files)), tuple(_notes(best, files))
+    return (best.address if best else _to_url(DEFAULT_SOCKET, files)), tuple(_list_notes(best, files))
 
 
-def _notes(socket: Socket | None, files: Files) -> Iterator[str]:
+def _list_notes(socket: Socket | None, files: Files) -> Iterator[str]:
     if socket is None or not socket.usable:
         missing = (
-            f"the stats socket {socket.written} cannot be used" if socket else "no `stats socket` in the global section"
+            f"the stats socket {socket.raw_address} cannot be used"
+            if socket
+            else "no `stats socket` in the global section"
         )
-        yield f"{missing}: add `stats socket {SOCKET} mode 660 level admin`"
+        yield f"{missing}: add `stats socket {DEFAULT_SOCKET} mode 660 level admin`"
         return
-    if not socket.admin:
+    if not socket.is_admin:
         yield "no stats socket has `level admin`: this load balancer is read-only"
-    if files.host and socket.local:
+    if files.host and socket.is_loopback:
         yield f"{socket.address} is reachable only on {files.host}: add a unix socket, which is reached through SSH"
-    if variables := VARIABLE.findall(socket.written):
-        yield f"the stats socket {socket.written} depends on {join_names(variables)}: set `socket` to its real address"
+    if variables := VARIABLE_PATTERN.findall(socket.raw_address):
+        yield (
+            f"the stats socket {socket.raw_address} depends on {join_names(variables)}: "
+            "set `socket` to its real address"
+        )
 
 
-def _address(where: str, files: Files) -> str:
-    kind, _, rest = where.partition("@")
-    if where.startswith("/") or kind == "unix":
-        return f"ssh://{files.host}{rest or where}" if files.host else f"unix://{rest or where}"
-    host, _, port = (rest or where).rpartition(":")
+def _to_url(text: str, files: Files) -> str:
+    kind, _, rest = text.partition("@")
+    if text.startswith("/") or kind == "unix":
+        return f"ssh://{files.host}{rest or text}" if files.host else f"unix://{rest or text}"
+    host, _, port = (rest or text).rpartition(":")
     port = port.partition("-")[0]  # of a range, each process has one
-    if host in EVERYWHERE:
+    if host in WILDCARD_HOSTS:
         return f"tcp://{f'[{files.address}]' if ':' in files.address else files.address}:{port}"
-    return f"tcp://{'127.0.0.1' if host in LOOPBACK else host}:{port}"
+    return f"tcp://{'127.0.0.1' if host in LOOPBACK_HOSTS else host}:{port}"
 
 
-def socket_permission(name: str, runtime: Runtime, use: Use) -> Permission:
+def make_socket_permission(name: str, runtime: RuntimeApi, use: Use) -> Permission:
     """The `stats socket` line."""
-    level = LEVELS[use]
-    file = runtime.local or runtime.shell is not None
-    mode = " mode 660" if file else ""
-    notes = [OPENS if file else NO_LOGIN, WHY_ADMIN if level == "admin" else SEVERAL]
+    level = SOCKET_LEVELS[use]
+    is_file = runtime.is_local_file or runtime.shell is not None
+    mode = " mode 660" if is_file else ""
+    notes = [
+        FILE_ACCESS_NOTE if is_file else FIREWALL_NOTE,
+        ADMIN_LEVEL_NOTE if level == "admin" else SECOND_SOCKET_NOTE,
+    ]
     return Permission(
         where=f"haproxy.cfg of {name}, section global",
-        text=f"stats socket {runtime.where}{mode} level {level}",
+        text=f"stats socket {runtime.address}{mode} level {level}",
         note=" ".join(notes),
     )

@@ -5,17 +5,17 @@ from collections.abc import Iterator, Mapping
 
 import msgspec
 
-PLAIN = re.compile(r"[^ \t\r\v\f]+")
-PIECE = re.compile(
+PLAIN_WORD_PATTERN = re.compile(r"[^ \t\r\v\f]+")
+TOKEN_PATTERN = re.compile(
     r"""(?P<space>[ \t\r\v\f]+)|(?P<comment>\#.*)|'(?P<strong>[^']*)'|"(?P<weak>(?:\\.|[^"\\])*)"
     |(?P<bare>(?:\\.|[^ \t\r\v\f\#'"\\])+|\\$)""",
     re.VERBOSE,
 )
-ESCAPE = r"""\\(?P<escaped>x[0-9A-Fa-f]{2}|[ \\#'"rnt])"""
-ESCAPED = re.compile(ESCAPE)
-VARIABLE = r"\$(?:\{(?P<name>\.?\w+)(?P<expand>\[\*\])?(?:-(?P<default>[^}]*))?\}|(?P<short>[A-Za-z_]\w*))"
-IN_WEAK_QUOTES = re.compile(rf"{ESCAPE}|\\(?P<dollar>\$)|{VARIABLE}")
-LETTERS = {"r": "\r", "n": "\n", "t": "\t"}
+ESCAPE_SYNTAX = r"""\\(?P<escaped>x[0-9A-Fa-f]{2}|[ \\#'"rnt])"""
+ESCAPE_PATTERN = re.compile(ESCAPE_SYNTAX)
+VARIABLE_SYNTAX = r"\$(?:\{(?P<name>\.?\w+)(?P<expand>\[\*\])?(?:-(?P<default>[^}]*))?\}|(?P<short>[A-Za-z_]\w*))"
+SUBSTITUTION_PATTERN = re.compile(rf"{ESCAPE_SYNTAX}|\\(?P<dollar>\$)|{VARIABLE_SYNTAX}")
+CONTROL_ESCAPES = {"r": "\r", "n": "\n", "t": "\t"}
 
 
 class Variables(msgspec.Struct):
@@ -23,11 +23,11 @@ class Variables(msgspec.Struct):
 
     values: dict[str, str] = msgspec.field(default_factory=dict)
     defaults: dict[str, str] = msgspec.field(default_factory=dict)
-    """Those that have another value if the environment of HAProxy sets one."""
+    """Values that the environment of HAProxy can override."""
     assumed: dict[str, str] = msgspec.field(default_factory=dict)
     """The default values that were used since this was last emptied."""
 
-    def directive(self, words: list[str]) -> None:
+    def apply_directive(self, words: list[str]) -> None:
         """Apply a line of the section `global`."""
         match words:
             case ["setenv", name, value]:
@@ -39,70 +39,70 @@ class Variables(msgspec.Struct):
                 for name in names:
                     self.values.pop(name, None)
 
-    def value(self, found: Mapping[str, str | None]) -> str | None:
-        """Of a variable in the text; None: only the environment of HAProxy has it."""
-        name = found["name"] or found["short"] or ""
-        if found["expand"]:
+    def resolve(self, groups: Mapping[str, str | None]) -> str | None:
+        """The value of a matched variable; None if only the environment of HAProxy has it."""
+        name = groups["name"] or groups["short"] or ""
+        if groups["expand"]:
             return None
-        if name not in self.values and name not in self.defaults and found["default"] is not None:
-            self.assumed[name] = found["default"]
-            return found["default"]
+        if name not in self.values and name not in self.defaults and groups["default"] is not None:
+            self.assumed[name] = groups["default"]
+            return groups["default"]
         if name not in self.values and name in self.defaults:
             self.assumed[name] = self.defaults[name]
         return self.values.get(name, self.defaults.get(name))
 
 
-def split(line: str, variables: Variables) -> list[str] | None:
+def split_words(line: str, variables: Variables) -> list[str] | None:
     """The words before the comment; a variable without a value stays as it is written. None: a quote is not closed."""
     if not any(mark in line for mark in "\"'\\$"):
-        return PLAIN.findall(line.partition("#")[0])
+        return PLAIN_WORD_PATTERN.findall(line.partition("#")[0])
     words: list[str] = []
-    inside = False
-    for kind, text in _pieces(line):
+    in_word = False
+    for kind, text in _tokenize(line):
         if kind == "unclosed":
             return None
         if kind == "comment":
             break
         if kind == "space":
-            inside = False
+            in_word = False
             continue
-        if not inside:
+        if not in_word:
             words.append("")
-            inside = True
-        words[-1] += _value(kind, text, variables)
+            in_word = True
+        words[-1] += _expand_token(kind, text, variables)
     return words
 
 
-def _pieces(line: str) -> Iterator[tuple[str, str]]:
-    at = 0
-    while at < len(line):
-        found = PIECE.match(line, at)
-        if found is None:
-            yield "unclosed", line[at:]
+def _tokenize(line: str) -> Iterator[tuple[str, str]]:
+    offset = 0
+    while offset < len(line):
+        match = TOKEN_PATTERN.match(line, offset)
+        if match is None:
+            yield "unclosed", line[offset:]
             return
-        kind = found.lastgroup or ""
-        yield kind, found[kind]
-        at = found.end()
+        kind = match.lastgroup or ""
+        yield kind, match[kind]
+        offset = match.end()
 
 
-def _value(kind: str, text: str, variables: Variables) -> str:
+def _expand_token(kind: str, text: str, variables: Variables) -> str:
     """HAProxy replaces variables in weak quotes, and in addresses also without quotes."""
     if kind == "strong":
         return text
     if kind == "bare" and "$" not in text:
-        return ESCAPED.sub(_unescaped, text)
+        return ESCAPE_PATTERN.sub(_unescape, text)
 
-    def replaced(found: re.Match[str]) -> str:
-        if found["escaped"]:
-            return _unescaped(found)
-        if found["dollar"]:
+    def substitute(match: re.Match[str]) -> str:
+        if match["escaped"]:
+            return _unescape(match)
+        if match["dollar"]:
             return "$"
-        value = variables.value(found.groupdict())
-        return found[0] if value is None else value
+        value = variables.resolve(match.groupdict())
+        return match[0] if value is None else value
 
-    return IN_WEAK_QUOTES.sub(replaced, text)
+    return SUBSTITUTION_PATTERN.sub(substitute, text)
 
 
-def _unescaped(found: re.Match[str]) -> str:
-    letter = found["escaped"]
-    return chr(int(letter[1:], 16)) if letter[0] == "x" else LETTERS.get(letter, letter)
+def _unescape(match: re.Match[str]) -> str:
+    letter = match["escaped"]
+    return chr(int(letter[1:], 16)) if letter[0] == "x" else CONTROL_ESCAPES.get(letter, letter)

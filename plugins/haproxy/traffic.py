@@ -5,11 +5,11 @@ from typing import TypedDict
 
 from console.api import BalancerFacts, BalancerRoute
 
-from .answers import BACKEND, FRONTEND, SERVER, Row, number
+from .answers import BACKEND_TYPE, FRONTEND_TYPE, SERVER_TYPE, Row, get_int
 from .facts import BackendFacts
 
-ANSWERS = ("hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "hrsp_other")
-CLOSED = ("STOP", "PAUSED")
+RESPONSE_COLUMNS = ("hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "hrsp_other")
+CLOSED_STATUSES = ("STOP", "PAUSED")
 
 
 class Counters(TypedDict, total=False):
@@ -24,39 +24,39 @@ def read_counters(row: Row) -> Counters:
     """Requests in HTTP mode, connections in TCP mode. Raises ParseError."""
 
     def add(*columns: str) -> int:
-        return sum(number(row, column) or 0 for column in columns)
+        return sum(get_int(row, column) or 0 for column in columns)
 
-    is_server = row["type"] == SERVER
+    is_server = row["type"] == SERVER_TYPE
     # A server counts each new attempt to connect as a session.
     arrivals = add("stot") - (add("wretr", "wredis") if is_server else 0)
     if not _counts_answers(row):
         return {"requests": add("stot"), "errors": add("econ", "eresp")}
-    if row["type"] == FRONTEND:
-        return {"requests": add(*ANSWERS), "errors": add("hrsp_5xx")}
+    if row["type"] == FRONTEND_TYPE:
+        return {"requests": add(*RESPONSE_COLUMNS), "errors": add("hrsp_5xx")}
     # An answer that breaks off has been counted by its status already.
     truncated = min(add("srv_abrt"), add("eresp"))
     # A backend counts the 502, 503 or 504 that HAProxy sends for these; a server counts no answer.
     unanswered = add("econ", "eresp") - truncated if is_server else 0
     errors = add("hrsp_5xx") + unanswered + truncated
-    return {"requests": add(*ANSWERS) + unanswered, "errors": errors, "arrivals": arrivals}
+    return {"requests": add(*RESPONSE_COLUMNS) + unanswered, "errors": errors, "arrivals": arrivals}
 
 
 def read_facts(
     rows: Sequence[Row], managed: Collection[str], config: Mapping[str, BackendFacts], free_connections: int | None
 ) -> BalancerFacts:
     """The managed backends, and the frontends that lead to them. Raises ParseError."""
-    backends = {row["pxname"]: row for row in rows if row["type"] == BACKEND}
-    foreign = {row["pxname"] for row in rows if row["type"] == SERVER} - set(managed)
+    backends = {row["pxname"]: row for row in rows if row["type"] == BACKEND_TYPE}
+    unmanaged = {row["pxname"] for row in rows if row["type"] == SERVER_TYPE} - set(managed)
     frontends, uncertain = [], []
-    for row in (row for row in rows if row["type"] == FRONTEND):
+    for row in (row for row in rows if row["type"] == FRONTEND_TYPE):
         name = row["pxname"]
         targets = {backend for backend, facts in config.items() if name in facts.frontends} | ({name} & set(backends))
         if targets.intersection(managed):
-            frontends.append(_read_frontend(row, free_connections, shared=bool(targets & foreign)))
+            frontends.append(_read_frontend(row, free_connections, shared=bool(targets & unmanaged)))
         elif not targets and not any(facts.frontends for facts in config.values()):
-            uncertain.append(_read_frontend(row, free_connections, shared=bool(foreign)))
+            uncertain.append(_read_frontend(row, free_connections, shared=bool(unmanaged)))
     # Without haproxy.cfg, a frontend may belong to another application; that does not matter if none takes clients.
-    if not foreign or (not frontends and (len(uncertain) == 1 or all(map(_is_blocked, uncertain)))):
+    if not unmanaged or (not frontends and (len(uncertain) == 1 or all(map(_is_blocked, uncertain)))):
         frontends += uncertain
     return BalancerFacts(
         frontends=tuple(frontends),
@@ -66,13 +66,13 @@ def read_facts(
 
 def _read_frontend(row: Row, free_connections: int | None, *, shared: bool) -> BalancerRoute:
     """The errors of a shared frontend may be those of another application, so they are not counted."""
-    sessions, limit = number(row, "scur") or 0, number(row, "slim") or None
+    sessions, limit = get_int(row, "scur") or 0, get_int(row, "slim") or None
     if limit and free_connections is not None:
         limit = min(limit, sessions + free_connections)
     counters: Counters = {} if shared else read_counters(row)
     return BalancerRoute(
         name=row["pxname"],
-        closed=row["status"] in CLOSED,
+        closed=row["status"] in CLOSED_STATUSES,
         counts_answers=_counts_answers(row),
         sessions=sessions,
         limit=limit,
@@ -84,8 +84,8 @@ def _read_backend(row: Row) -> BalancerRoute:
     return BalancerRoute(
         name=row["pxname"],
         counts_answers=_counts_answers(row),
-        sessions=number(row, "scur"),
-        queue=number(row, "qcur") or 0,
+        sessions=get_int(row, "scur"),
+        queue=get_int(row, "qcur") or 0,
         **read_counters(row),
     )
 

@@ -11,14 +11,14 @@ __all__ = ["WORLDS", "MemoryBalancer", "World", "cluster_file", "world"]
 
 def cluster_file(world: str = "default") -> str:
     """The text of a cluster file for a world; all tables use this plugin."""
-    ours = f'plugin = "memory"\nworld = "{world}"'
-    tables = [f"[{table}]\n{ours}" for table in ("replica_set", "health", "shell", "facts")]
-    tables += [f'[[balancers]]\nname = "{name}"\n{ours}' for name in BALANCERS]
+    settings = f'plugin = "memory"\nworld = "{world}"'
+    tables = [f"[{table}]\n{settings}" for table in ("replica_set", "health", "shell", "facts")]
+    tables += [f'[[balancers]]\nname = "{name}"\n{settings}' for name in BALANCERS]
     for role, names in (("app", SERVERS), ("balancer", BALANCERS), ("member", MEMBERS)):
         for name, rack in zip(names, "abc", strict=False):
             node = f'name = "{name}"\naddress = "{name}"\ndomain = "rack-{rack}"\nroles = ["{role}"]'
-            driven = f'{{ plugin = "memory", world = "{world}" }}'
-            node += f"\nservice = {driven}\nsize = {driven}"
+            inline_table = f'{{ plugin = "memory", world = "{world}" }}'
+            node += f"\nservice = {inline_table}\nsize = {inline_table}"
             tables.append(f"[[nodes]]\n{node}")
     for name in SPARE_SERVERS:
         tables.append(f'[[nodes]]\nname = "{name}"\naddress = "{name}"\nroles = ["app"]\nspare = true')

@@ -1,42 +1,42 @@
-"""The load balancers of the world, and the health checks of its servers."""
+"""Simulated load balancers and health checks."""
 
 import re
 from collections.abc import Callable, Sequence
 
 from console.api import Admin, BalancerView, HealthView, LineChange, RawDocument, Refused, Unclear
 
-from .views import NO_DRAIN, balancer_view, health_view
-from .world import BACKENDS, Balancer, Port
+from .views import NO_DRAIN_REASON, make_balancer_view, make_health_view
+from .world import BACKENDS, Balancer, MemoryPort
 
-NAME = re.compile(r"[A-Za-z0-9_.:-]+")
+NAME_PATTERN = re.compile(r"[A-Za-z0-9_.:-]+")
 
 
-class MemoryHealth(Port):
+class MemoryHealth(MemoryPort):
     """The health check of the application servers."""
 
     async def look(self, server: str, address: str, port: int | None) -> HealthView:
-        return health_view(self.world, server)
+        return make_health_view(self.world, server)
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        return self.document(health_view(self.world, node))
+        return self.to_documents(make_health_view(self.world, node))
 
 
-class MemoryBalancer(Port):
-    """One load balancer of the world."""
+class MemoryBalancer(MemoryPort):
+    """One simulated load balancer."""
 
     async def look(self) -> BalancerView:
-        return balancer_view(self.world, self.name)
+        return make_balancer_view(self.world, self.name)
 
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
-        return self.document(balancer_view(self.world, self.name))
+        return self.to_documents(make_balancer_view(self.world, self.name))
 
     async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
         command = self.admin_command(backend, server, admin)
-        self._change(command, backend, server, lambda state: state.admins.update({(backend, server): admin}))
+        self._change(command, backend, server, lambda state: state.admin_states.update({(backend, server): admin}))
 
     def admin_command(self, backend: str, server: str, admin: Admin) -> str:
-        if admin is Admin.DRAIN and self.world.balancers[self.name].bare:
-            raise Refused(f"{self.name}: {NO_DRAIN}")
+        if admin is Admin.DRAIN and self.world.balancers[self.name].maint_only:
+            raise Refused(f"{self.name}: {NO_DRAIN_REASON}")
         return f"set server {backend}/{server} state {admin}"
 
     async def end_sessions(self, backend: str, server: str) -> None:
@@ -49,32 +49,34 @@ class MemoryBalancer(Port):
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
         balancer = self.world.balancers[self.name]
         exists = (
-            "Already exists a server with the same name in backend." if (backend, server) in balancer.admins else ""
+            "Already exists a server with the same name in backend."
+            if (backend, server) in balancer.admin_states
+            else ""
         )
-        why = "No such backend." if backend not in BACKENDS else balancer.refuses_in.get(backend, exists)
+        refusal = "No such backend." if backend not in BACKENDS else balancer.backend_refusals.get(backend, exists)
         command = self.add_server_command(backend, server, address=address, weight=weight, options=options)
-        self._tell(command, why, lambda state: state.add((backend, server), address, weight))
+        self._send(command, refusal, lambda state: state.add((backend, server), address, weight))
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        if not NAME.fullmatch(server):
+        if not NAME_PATTERN.fullmatch(server):
             raise Refused(f"{server!r} is not a valid name")
         return f"add server {backend}/{server} {address} {options} weight {weight}"
 
     async def enable_check(self, backend: str, server: str) -> None:
         command = self.enable_check_command(backend, server)
-        self._change(command, backend, server, lambda state: state.checking.add((backend, server)))
+        self._change(command, backend, server, lambda state: state.checked_entries.add((backend, server)))
 
     def enable_check_command(self, backend: str, server: str) -> str:
         return f"enable health {backend}/{server}"
 
     async def delete_server(self, backend: str, server: str) -> None:
-        balancer, place = self.world.balancers[self.name], (backend, server)
-        why = ""
-        if balancer.admins.get(place, Admin.MAINT) is not Admin.MAINT:
-            why = "Only servers in maintenance mode can be deleted."
-        elif balancer.sessions.get(place):
-            why = "Server still has connections attached to it, cannot remove it."
-        self._tell(self.delete_server_command(backend, server), why, lambda state: state.delete((backend, server)))
+        balancer, entry = self.world.balancers[self.name], (backend, server)
+        refusal = ""
+        if balancer.admin_states.get(entry, Admin.MAINT) is not Admin.MAINT:
+            refusal = "Only servers in maintenance mode can be deleted."
+        elif balancer.sessions.get(entry):
+            refusal = "Server still has connections attached to it, cannot remove it."
+        self._send(self.delete_server_command(backend, server), refusal, lambda state: state.delete((backend, server)))
 
     def delete_server_command(self, backend: str, server: str) -> str:
         return f"del server {backend}/{server}"
@@ -89,35 +91,37 @@ class MemoryBalancer(Port):
         return f"set server {backend}/{server} weight {weight}"
 
     async def write_lines(self, changes: Sequence[LineChange]) -> None:
-        lines = self.world.balancers[self.name].lines
-        reads = [lines.get((one.backend, one.server)) for one in changes]
-        moved = [now for now, one in zip(reads, changes, strict=True) if now not in (one.before, one.after)]
+        lines = self.world.balancers[self.name].config_lines
+        current = [lines.get((change.backend, change.server)) for change in changes]
+        conflicts = [
+            line for line, change in zip(current, changes, strict=True) if line not in (change.before, change.after)
+        ]
 
         def apply(balancer: Balancer) -> None:
-            for one in changes:
-                balancer.lines.pop((one.backend, one.server), None)
-                if one.after is not None:
-                    balancer.lines[one.backend, one.server] = one.after
+            for change in changes:
+                balancer.config_lines.pop((change.backend, change.server), None)
+                if change.after is not None:
+                    balancer.config_lines[change.backend, change.server] = change.after
 
-        why = f"the line was changed in the meantime: it is now {moved[0] or 'missing'}" if moved else ""
-        self._tell(self.write_lines_command(changes), why or self.world.balancers[self.name].refuses_lines, apply)
+        refusal = f"the line was changed in the meantime: it is now {conflicts[0] or 'missing'}" if conflicts else ""
+        self._send(self.write_lines_command(changes), refusal or self.world.balancers[self.name].config_refusal, apply)
 
     def write_lines_command(self, changes: Sequence[LineChange]) -> str:
-        return "\n".join(f"write {one.backend}/{one.server}: {one.after or 'no line'}" for one in changes)
+        return "\n".join(f"write {change.backend}/{change.server}: {change.after or 'no line'}" for change in changes)
 
     def _change(self, command: str, backend: str, server: str, apply: Callable[[Balancer], None]) -> None:
-        known = (backend, server) in self.world.balancers[self.name].admins
-        self._tell(command, "" if known else "No such server.", apply)
+        known = (backend, server) in self.world.balancers[self.name].admin_states
+        self._send(command, "" if known else "No such server.", apply)
 
-    def _tell(self, command: str, refuses: str, apply: Callable[[Balancer], None]) -> None:
+    def _send(self, command: str, refusal: str, apply: Callable[[Balancer], None]) -> None:
         balancer = self.world.balancers[self.name]
         self.world.commands.append(f"{self.name}: {command}")
-        balancer.before(command)
-        if not self.world.up(self.name):
-            raise Refused(f"cannot send the command to {self.name}: {health_view(self.world, self.name).reason}")
-        if says := balancer.refuses or refuses:
-            raise Refused(f"{self.name}: {says}")
-        if balancer.applies:
+        balancer.before_command(command)
+        if not self.world.is_up(self.name):
+            raise Refused(f"cannot send the command to {self.name}: {make_health_view(self.world, self.name).reason}")
+        if message := balancer.refusal_reason or refusal:
+            raise Refused(f"{self.name}: {message}")
+        if balancer.applies_changes:
             apply(balancer)
         if balancer.loses_answers:
             raise Unclear(f"'{command}' was sent to {self.name}: the connection was lost")

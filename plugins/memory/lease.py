@@ -1,4 +1,4 @@
-"""The lease and the holds of a world, as a replica set keeps them."""
+"""The lease and the holds of a simulated cluster."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -10,136 +10,136 @@ from console import api
 
 
 @dataclass(slots=True)
-class Kept:
+class LeaseStore:
     """The stored lease, holds, freezes and approvals, shared by all consoles."""
 
     state: api.LeaseState = field(default_factory=lambda: api.LeaseState(fence=0, rid="", holder=None, left_s=0.0))
-    expires: datetime = field(default_factory=lambda: datetime.now(UTC))
+    expires_at: datetime = field(default_factory=lambda: datetime.now(UTC))
     holds: dict[str, api.Hold] = field(default_factory=dict)
-    bars: dict[str, datetime] = field(default_factory=dict)
+    freezes: dict[str, datetime] = field(default_factory=dict)
     approvals: dict[str, api.Approval] = field(default_factory=dict)
-    refuses: str = ""
+    refusal_reason: str = ""
     """The error for all requests, although there is a Primary; empty: none."""
     loses_answers: bool = False
-    applies: bool = True
+    applies_changes: bool = True
     """Whether a request is carried out although its answer is lost; it cannot be read back."""
 
-    def pass_time(self, seconds: float) -> None:
+    def advance_time(self, seconds: float) -> None:
         """Move the end of the lease closer by some seconds."""
-        self.expires -= timedelta(seconds=seconds)
+        self.expires_at -= timedelta(seconds=seconds)
 
-    def take_away(self, owner: str) -> None:
+    def grant_to(self, owner: str) -> None:
         """Grant the lease to another operator."""
         holder = api.Holder(owner=owner, run="ffff0000", says="Drain app1", reason="kernel", since=datetime.now(UTC))
         self.state = replace(self.state, fence=self.state.fence + 1, rid="another", holder=holder, activity=None)
-        self.expires = datetime.now(UTC) + timedelta(seconds=60)
+        self.expires_at = datetime.now(UTC) + timedelta(seconds=60)
 
 
 class MemoryLease:
-    """The access of one console; `leads` returns whether the world has a Primary."""
+    """One console's access to the simulated lease."""
 
-    def __init__(self, kept: Kept, leads: Callable[[], bool]) -> None:
-        self._kept = kept
-        self._leads = leads
+    def __init__(self, store: LeaseStore, has_primary: Callable[[], bool]) -> None:
+        self._store = store
+        self._has_primary = has_primary
         self._own_rid = ""
 
     async def look(self) -> api.LeaseView:
         try:
-            state = self._now()
+            state = self._read_state()
         except api.Refused as problem:
             return api.LeaseView(health=api.Health.UNKNOWN, reason=str(problem))
-        lease, holds = None, tuple(self._kept.holds[name] for name in sorted(self._kept.holds))
-        if holder := self._kept.state.holder:
-            about = {"owner": holder.owner, "run": holder.run, "says": holder.says, "reason": holder.reason}
+        lease, holds = None, tuple(self._store.holds[name] for name in sorted(self._store.holds))
+        if holder := self._store.state.holder:
+            fields = {"owner": holder.owner, "run": holder.run, "says": holder.says, "reason": holder.reason}
             ours = state.rid == self._own_rid
-            lease = api.Lease(**about, activity=state.activity, fence=state.fence, ours=ours, left_s=state.left_s)
-        bars = tuple(api.Bar(address=address, until=until) for address, until in sorted(self._kept.bars.items()))
+            lease = api.Lease(**fields, activity=state.activity, fence=state.fence, ours=ours, left_s=state.left_s)
+        freezes = tuple(api.Bar(address=address, until=until) for address, until in sorted(self._store.freezes.items()))
         return api.LeaseView(
             health=api.Health.UP,
             lease=lease if state.holder else None,
             expired=None if state.holder else lease,
             holds=holds,
-            bars=bars,
-            approvals=tuple(self._kept.approvals.values()),
+            bars=freezes,
+            approvals=tuple(self._store.approvals.values()),
             set_change=state.set_change,
         )
 
     async def acquire(self, claim: api.Claim) -> api.LeaseState:
-        state, stood = self._now(), self._kept.state.holder
+        state, previous = self._read_state(), self._store.state.holder
         if state.holder is None or state.holder.run in claim.takes_over:
             now = datetime.now(UTC)
             holder = api.Holder(owner=claim.owner, run=claim.run, says=claim.says, reason=claim.reason, since=now)
             granted = replace(
-                state, fence=state.fence + 1, rid=claim.rid, holder=holder, before=stood, activity=claim.activity
+                state, fence=state.fence + 1, rid=claim.rid, holder=holder, before=previous, activity=claim.activity
             )
             self._write(granted, claim.ttl_s)
             self._own_rid = claim.rid
-        return self._now()
+        return self._read_state()
 
     async def renew(self, rid: str, *, ttl_s: float, says: str, changes_set: str = "") -> api.LeaseState:
-        state, stood = self._now(), self._kept.state.holder
-        if state.rid == rid and stood:
-            renewed = replace(state, holder=replace(stood, says=says))
+        state, previous = self._read_state(), self._store.state.holder
+        if state.rid == rid and previous:
+            renewed = replace(state, holder=replace(previous, says=says))
             if changes_set:
                 now = datetime.now(UTC)
                 change = api.SetChange(
-                    what=changes_set, by=stood.owner, run=stood.run, at=now, finished=False, ago_s=0.0
+                    what=changes_set, by=previous.owner, run=previous.run, at=now, finished=False, ago_s=0.0
                 )
                 renewed = replace(renewed, set_change=change)
             self._write(renewed, ttl_s)
-        return self._now()
+        return self._read_state()
 
     async def release(self, rid: str) -> None:
-        state, stood = self._now(), self._kept.state.holder
-        if state.rid != rid or stood is None:
+        state, previous = self._read_state(), self._store.state.holder
+        if state.rid != rid or previous is None:
             return
         change = state.set_change
-        if change and change.run == stood.run:
+        if change and change.run == previous.run:
             change = replace(change, finished=True, at=datetime.now(UTC))
-        self._write(replace(state, rid="", holder=None, last=stood, set_change=change), 0.0)
+        self._write(replace(state, rid="", holder=None, last=previous, set_change=change), 0.0)
 
     async def hold(self, hold: api.Hold) -> None:
-        self._now()
-        self._kept.holds[hold.target] = hold
+        self._read_state()
+        self._store.holds[hold.target] = hold
 
     async def bar(self, address: str, until: datetime | None) -> None:
-        self._now()
-        self._kept.bars.pop(address, None)
+        self._read_state()
+        self._store.freezes.pop(address, None)
         if until is not None:
-            self._kept.bars[address] = until
+            self._store.freezes[address] = until
 
     async def ask(self, approval: api.Approval) -> None:
-        self._now()
-        self._kept.approvals[approval.id] = approval
+        self._read_state()
+        self._store.approvals[approval.id] = approval
 
     async def agree(self, id: str, by: str, *, agreed: bool) -> None:
-        self._now()
-        if asked := self._kept.approvals.get(id):
-            self._kept.approvals[id] = replace(asked, by=by, agreed=agreed)
+        self._read_state()
+        if approval := self._store.approvals.get(id):
+            self._store.approvals[id] = replace(approval, by=by, agreed=agreed)
 
     async def forget(self, id: str) -> None:
-        self._now()
-        self._kept.approvals.pop(id, None)
+        self._read_state()
+        self._store.approvals.pop(id, None)
 
     async def let_go(self, target: str) -> None:
-        self._now()
-        self._kept.holds.pop(target, None)
+        self._read_state()
+        self._store.holds.pop(target, None)
 
-    def _now(self) -> api.LeaseState:
+    def _read_state(self) -> api.LeaseState:
         """The current state. Raises Refused without a Primary."""
-        if not self._leads():
+        if not self._has_primary():
             raise api.Refused("the replica set has no Primary")
-        if self._kept.refuses:
-            raise api.Refused(self._kept.refuses)
-        now, state = datetime.now(UTC), self._kept.state
-        left_s = (self._kept.expires - now).total_seconds()
+        if self._store.refusal_reason:
+            raise api.Refused(self._store.refusal_reason)
+        now, state = datetime.now(UTC), self._store.state
+        left_s = (self._store.expires_at - now).total_seconds()
         if change := state.set_change:
             change = replace(change, ago_s=(now - change.at).total_seconds())
         return replace(state, left_s=left_s, holder=state.holder if left_s > 0 else None, set_change=change)
 
     def _write(self, state: api.LeaseState, ttl_s: float) -> None:
-        if self._kept.applies:
-            self._kept.state = state
-            self._kept.expires = datetime.now(UTC) + timedelta(seconds=ttl_s)
-        if self._kept.loses_answers:
+        if self._store.applies_changes:
+            self._store.state = state
+            self._store.expires_at = datetime.now(UTC) + timedelta(seconds=ttl_s)
+        if self._store.loses_answers:
             raise api.Unclear("the Primary did not acknowledge the write: timed out")

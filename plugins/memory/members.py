@@ -1,4 +1,4 @@
-"""The replica set of a world: its members, its Primary, and the faults that tests cause."""
+"""The state of a simulated replica set: its members, its Primary, and the faults that tests cause."""
 
 import asyncio
 from collections.abc import Iterable
@@ -13,21 +13,20 @@ MEMBERS = ("db1", "db2", "db3")
 SPARES = ("db4",)
 
 
-def address_of(member: str) -> str:
+def to_address(member: str) -> str:
     """The address of a member in the replica set configuration."""
     return f"{member}:27017"
 
 
-def name_of(address: str) -> str:
-    """The member at an address."""
+def to_name(address: str) -> str:
     return address.partition(":")[0]
 
 
-def empty_spare(name: str) -> SpareMember:
+def make_empty_spare(name: str) -> SpareMember:
     """A spare member without problems: empty, of the right version, and reachable from all members."""
     return SpareMember(
         name=name,
-        address=address_of(name),
+        address=to_address(name),
         health=Health.UP,
         awaits_config=True,
         version="memory",
@@ -41,7 +40,7 @@ def empty_spare(name: str) -> SpareMember:
 
 
 @dataclass(slots=True)
-class Members:
+class ReplicaSetState:
     """Three members and a spare one; tests may change all fields."""
 
     health: dict[str, Health] = field(default_factory=dict)
@@ -49,10 +48,10 @@ class Members:
     boot_ids: dict[str, str] = field(default_factory=dict)
     """The boot IDs of hosts that were rebooted."""
     lag_s: dict[str, float] = field(default_factory=dict)
-    config: tuple[MemberConfig, ...] = tuple(MemberConfig(address=address_of(name)) for name in MEMBERS)
+    config: tuple[MemberConfig, ...] = tuple(MemberConfig(address=to_address(name)) for name in MEMBERS)
     config_version: int = 1
-    spares: dict[str, SpareMember] = field(default_factory=lambda: {name: empty_spare(name) for name in SPARES})
-    sync_s: float = 0.05
+    spares: dict[str, SpareMember] = field(default_factory=lambda: {name: make_empty_spare(name) for name in SPARES})
+    sync_duration_s: float = 0.05
     """Duration of an initial sync in seconds; if infinite, it never ends."""
     syncing: set[str] = field(default_factory=set)
     stale: set[str] = field(default_factory=set)
@@ -67,156 +66,160 @@ class Members:
     """The default write concern set by an administrator; empty: MongoDB derives it from the configuration."""
     frozen: dict[str, int] = field(default_factory=dict)
     """The seconds for which each member was frozen."""
-    set_refuses: str = ""
+    reconfig_refusal: str = ""
     """The error for every reconfiguration; empty: none."""
-    set_loses_answers: bool = False
-    set_applies: bool = True
+    loses_reconfig_answers: bool = False
+    applies_reconfig: bool = True
     """Whether a reconfiguration is carried out although its answer is lost."""
     primary: str | None = "db1"
     term: int = 1
     elected_at: datetime = field(default_factory=lambda: datetime.now(UTC))
-    election_s: float = 0.02
-    takeover_s: float = 10.0
+    election_duration_s: float = 0.02
+    takeover_delay_s: float = 10.0
     """Seconds after which a member of higher priority than the Primary takes over."""
-    step_down_applies: bool = True
-    step_down_answers: bool = True
-    _followers: set[asyncio.Event] = field(default_factory=set)
+    applies_step_down: bool = True
+    answers_step_down: bool = True
+    _subscribers: set[asyncio.Event] = field(default_factory=set)
 
     def kill(self, name: str) -> None:
-        """Stop it: connections are refused."""
-        self._become(name, Health.DOWN)
+        """Stop a node: connections are refused."""
+        self._set_health(name, Health.DOWN)
 
     def pause(self, name: str) -> None:
-        """Pause it: it accepts connections but does not answer."""
-        self._become(name, Health.UNKNOWN)
+        """Pause a node: it accepts connections but does not answer."""
+        self._set_health(name, Health.UNKNOWN)
 
     def revive(self, name: str) -> None:
-        """Let it answer again; a member returns as a secondary."""
-        self._become(name, Health.UP)
+        """Let a node answer again; a member returns as a secondary."""
+        self._set_health(name, Health.UP)
 
-    def lag(self, member: str, seconds: float) -> None:
-        """Set its replication lag in seconds."""
+    def set_lag(self, member: str, seconds: float) -> None:
         self.lag_s[member] = seconds
-        self._tell()
+        self._notify()
 
-    def leave_behind(self, member: str) -> None:
-        """Make it stale: it was away for longer than any oplog window."""
+    def make_stale(self, member: str) -> None:
+        """Simulate a member that was down for longer than any oplog window."""
         self.stale.add(member)
-        self._tell()
+        self._notify()
 
     def lose_step_down_answer(self, *, applied: bool) -> None:
         """Lose all answers to step-downs from now on, whether they are carried out or not."""
-        self.step_down_answers = False
-        self.step_down_applies = applied
+        self.answers_step_down = False
+        self.applies_step_down = applied
 
     @property
     def members(self) -> tuple[str, ...]:
         """The members in the configuration."""
-        return tuple(name_of(line.address) for line in self.config)
+        return tuple(to_name(member.address) for member in self.config)
 
-    def line(self, name: str) -> MemberConfig | None:
-        """The configuration line of a member."""
-        return next((line for line in self.config if line.address == address_of(name)), None)
+    def find_config(self, name: str) -> MemberConfig | None:
+        return next((member for member in self.config if member.address == to_address(name)), None)
 
-    def configure(self, lines: Iterable[MemberConfig]) -> None:
+    def configure(self, members: Iterable[MemberConfig]) -> None:
         """Install this configuration; new members count only after their initial sync."""
-        was = self.members
-        self.config = tuple(replace(line, newly_added=line.newly_added or self._joins(line, was)) for line in lines)
+        previous = self.members
+        self.config = tuple(
+            replace(member, newly_added=member.newly_added or self._is_new_voter(member, previous))
+            for member in members
+        )
         self.config_version += 1
         for name in self.members:
-            if name not in was:
+            if name not in previous:
                 self.syncing.add(name)
-                if self.sync_s != float("inf"):
-                    asyncio.get_running_loop().call_later(self.sync_s, self._synced, name)
-        for name in self.spares.keys() & set(was) - set(self.members):
+                if self.sync_duration_s != float("inf"):
+                    asyncio.get_running_loop().call_later(self.sync_duration_s, self._finish_sync, name)
+        for name in self.spares.keys() & set(previous) - set(self.members):
             self.spares[name] = replace(self.spares[name], empty=False, former=True)
-        leads = self.line(self.primary) if self.primary else None
-        if leads is None or any(line.priority > leads.priority for line in self.config if self._able(line)):
-            after_s = self.takeover_s if leads else self.election_s
+        primary = self.find_config(self.primary) if self.primary else None
+        if primary is None or any(
+            member.priority > primary.priority for member in self.config if self._is_electable(member)
+        ):
+            after_s = self.takeover_delay_s if primary else self.election_duration_s
             asyncio.get_running_loop().call_later(after_s, self._elect_by_priority)
-        self._tell()
+        self._notify()
 
-    def lose_set_answers(self, *, applied: bool) -> None:
+    def lose_reconfig_answers(self, *, applied: bool) -> None:
         """Lose all answers to reconfigurations and freezes from now on, whether they are carried out or not."""
-        self.set_loses_answers, self.set_applies = True, applied
+        self.loses_reconfig_answers, self.applies_reconfig = True, applied
 
     @property
     def has_majority(self) -> bool:
         """Whether enough voting members are up for an election."""
-        voters = [line for line in self.config if line.votes and not line.newly_added]
-        return 2 * sum(self.up(name_of(line.address)) for line in voters) > len(voters)
+        voters = [member for member in self.config if member.votes and not member.newly_added]
+        return 2 * sum(self.is_up(to_name(member.address)) for member in voters) > len(voters)
 
-    def up(self, name: str) -> bool:
-        """Whether it answers."""
+    def is_up(self, name: str) -> bool:
         return self.health.get(name, Health.UP) is Health.UP
 
-    def successor(self, old: str | None, catch_up_s: float) -> str | None:
+    def find_successor(self, old: str | None, catch_up_s: float) -> str | None:
         """The member that MongoDB would elect after `old`; None if there is no candidate.
 
         Of the most up-to-date members: the one with the highest priority, then the first in the configuration.
         """
         if not self.has_majority:
             return None
-        able = {name_of(line.address): line.priority for line in self.config if self._able(line)}
-        near = [m for m in able if m != old and self.lag_s.get(m, 0.0) <= catch_up_s]
-        return min(near, key=lambda m: (self.lag_s.get(m, 0.0), -able[m]), default=None)
+        priorities = {to_name(member.address): member.priority for member in self.config if self._is_electable(member)}
+        caught_up = [m for m in priorities if m != old and self.lag_s.get(m, 0.0) <= catch_up_s]
+        return min(caught_up, key=lambda m: (self.lag_s.get(m, 0.0), -priorities[m]), default=None)
 
     async def hand_over(self, successor: str) -> None:
         """Elect: there is no Primary for the duration of the election, then one in the next term."""
         self.primary = None
-        self._tell()
-        await asyncio.sleep(self.election_s)
+        self._notify()
+        await asyncio.sleep(self.election_duration_s)
         self._elect(successor)
 
-    def follow(self) -> asyncio.Event:
-        """Return an event that is set at every change, until `unfollow`."""
+    def subscribe(self) -> asyncio.Event:
+        """Return an event that is set at every change, until `unsubscribe`."""
         event = asyncio.Event()
-        self._followers.add(event)
+        self._subscribers.add(event)
         return event
 
-    def unfollow(self, event: asyncio.Event) -> None:
-        """Stop setting that event."""
-        self._followers.discard(event)
+    def unsubscribe(self, event: asyncio.Event) -> None:
+        self._subscribers.discard(event)
 
-    def _become(self, name: str, health: Health) -> None:
+    def _set_health(self, name: str, health: Health) -> None:
         self.health[name] = health
         if name == self.primary and health is not Health.UP:
             self.primary = None
         if name in self.members and self.primary is None:
-            asyncio.get_running_loop().call_later(self.election_s, self._elect_any)
-        self._tell()
+            asyncio.get_running_loop().call_later(self.election_duration_s, self._elect_any)
+        self._notify()
 
     def _elect_any(self) -> None:
-        successor = self.successor(None, float("inf"))
+        successor = self.find_successor(None, float("inf"))
         if self.primary is None and successor is not None:
             self._elect(successor)
 
-    def _able(self, line: MemberConfig) -> bool:
-        name = name_of(line.address)
-        free = name not in self.syncing | self.stale | self.frozen.keys() and not line.newly_added
-        return line.votes > 0 and line.priority > 0 and free and self.up(name)
+    def _is_electable(self, member: MemberConfig) -> bool:
+        name = to_name(member.address)
+        ready = name not in self.syncing | self.stale | self.frozen.keys() and not member.newly_added
+        return member.votes > 0 and member.priority > 0 and ready and self.is_up(name)
 
-    def _joins(self, line: MemberConfig, was: tuple[str, ...]) -> bool:
-        return line.votes > 0 and name_of(line.address) not in was
+    def _is_new_voter(self, member: MemberConfig, previous: tuple[str, ...]) -> bool:
+        return member.votes > 0 and to_name(member.address) not in previous
 
-    def _synced(self, name: str) -> None:
+    def _finish_sync(self, name: str) -> None:
         self.syncing.discard(name)
         self.config = tuple(
-            replace(line, newly_added=False) if name_of(line.address) == name else line for line in self.config
+            replace(member, newly_added=False) if to_name(member.address) == name else member for member in self.config
         )
         self.config_version += 1
-        self._tell()
+        self._notify()
 
     def _elect_by_priority(self) -> None:
-        best, leads = self.successor(None, float("inf")), self.line(self.primary) if self.primary else None
-        ahead = self.line(best) if best else None
-        if best and ahead and (leads is None or ahead.priority > leads.priority):
+        best, primary = (
+            self.find_successor(None, float("inf")),
+            self.find_config(self.primary) if self.primary else None,
+        )
+        candidate = self.find_config(best) if best else None
+        if best and candidate and (primary is None or candidate.priority > primary.priority):
             self._elect(best)
 
     def _elect(self, name: str) -> None:
         self.primary, self.term, self.elected_at = name, self.term + 1, datetime.now(UTC)
-        self._tell()
+        self._notify()
 
-    def _tell(self) -> None:
-        for event in self._followers:
+    def _notify(self) -> None:
+        for event in self._subscribers:
             event.set()

@@ -1,4 +1,4 @@
-"""The hosts, services and sizes of the world's nodes."""
+"""Simulated hosts, services and sizes."""
 
 import asyncio
 from asyncio import StreamReader, StreamWriter
@@ -8,13 +8,13 @@ from msgspec.structs import replace
 
 from console import api
 
-from .views import host_view
-from .world import Port
+from .views import make_host_view
+from .world import MemoryPort
 
 GIB = 2**30
 
 
-class MemoryService(Port):
+class MemoryService(MemoryPort):
     """The service of one node; a stopped node refuses connections."""
 
     async def look(self) -> api.ServiceView:
@@ -23,8 +23,8 @@ class MemoryService(Port):
 
     async def turn(self, verb: api.Verb) -> None:
         self.world.commands.append(f"{self.name}: {self.command(verb)}")
-        await asyncio.sleep(self.world.turns_in_s)
-        if verb == "start" and self.name in self.world.will_not_start:
+        await asyncio.sleep(self.world.service_delay_s)
+        if verb == "start" and self.name in self.world.unstartable_nodes:
             raise api.Refused(f"{self.name}: job failed, see its log")
         if verb == "stop" and self.name not in self.world.stopped:
             self.world.stopped.add(self.name)
@@ -44,7 +44,7 @@ class MemoryService(Port):
         return f"systemctl {verb} {self.name}"
 
 
-class MemorySize(Port):
+class MemorySize(MemoryPort):
     """The size of one node."""
 
     async def look(self) -> api.SizeView:
@@ -52,7 +52,7 @@ class MemorySize(Port):
 
     async def resize(self, size: api.Size) -> None:
         self.world.commands.append(f"{self.name}: {self.resize_command(size)}")
-        if self.name in self.world.ignores_sizes:
+        if self.name in self.world.nodes_ignoring_resize:
             return
         self.world.sizes[self.name] = replace(self._size, **size.known)
 
@@ -61,8 +61,8 @@ class MemorySize(Port):
 
     @property
     def _size(self) -> api.Size:
-        more = api.Size(cache_bytes=GIB) if self.name.startswith("db") else api.Size(workers=8)
-        return self.world.sizes.get(self.name, replace(more, cpus=2.0, memory_bytes=4 * GIB))
+        base = api.Size(cache_bytes=GIB) if self.name.startswith("db") else api.Size(workers=8)
+        return self.world.sizes.get(self.name, replace(base, cpus=2.0, memory_bytes=4 * GIB))
 
 
 class MemoryShell:
@@ -75,18 +75,18 @@ class MemoryShell:
         raise api.ShellError(f"there is no socket {path} in memory")
 
 
-class MemoryShells(Port):
-    """The world's hosts."""
+class MemoryShells(MemoryPort):
+    """Provides a simulated shell for every host."""
 
     def on(self, host: str) -> api.Shell:
         return MemoryShell()
 
 
-class MemoryFacts(Port):
-    """Reads CPUs, memory and load of the world's hosts."""
+class MemoryFacts(MemoryPort):
+    """Reports CPUs, memory and load of simulated hosts."""
 
     async def look(self, node: str, shell: api.Shell) -> api.HostView:
-        return host_view(node, self.world.boot_ids.get(node, "first"))
+        return make_host_view(node, self.world.boot_ids.get(node, "first"))
 
     async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
-        return self.document(await self.look(node, MemoryShell()))
+        return self.to_documents(await self.look(node, MemoryShell()))

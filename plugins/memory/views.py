@@ -1,25 +1,28 @@
-"""The observations of a world, of the same types as for a real cluster."""
+"""The observations of a simulated cluster, of the same types as for a real one."""
 
 from msgspec.structs import replace
 
 from console import api
 
-from .members import address_of
-from .world import BACKENDS, OPTIONS, Balancer, Place, World, weight_in
+from .members import to_address
+from .world import BACKENDS, SERVER_OPTIONS, Balancer, EntryKey, World, parse_weight
 
 GIB = 2**30
-NO_DRAIN = "drain is not supported"
-REASONS = {
+NO_DRAIN_REASON = "drain is not supported"
+HEALTH_REASONS = {
     api.Health.UP: "",
     api.Health.DOWN: api.Reason("connection refused", api.ReasonCode.CONNECTION_REFUSED),
     api.Health.UNKNOWN: api.describe_timeout(2),
 }
-CHECKS = {api.Health.UP: "L7OK/200 in 3 ms", api.Health.DOWN: "L4CON in 0 ms", api.Health.UNKNOWN: "L4TOUT in 2001 ms"}
+CHECK_RESULTS = {
+    api.Health.UP: "L7OK/200 in 3 ms",
+    api.Health.DOWN: "L4CON in 0 ms",
+    api.Health.UNKNOWN: "L4TOUT in 2001 ms",
+}
 
 
-def health_view(world: World, server: str) -> api.HealthView:
-    """The health answer of an application server."""
-    health, reason = _seen(world, server)
+def make_health_view(world: World, server: str) -> api.HealthView:
+    health, reason = _get_health(world, server)
     latency_ms = world.latency_ms.get(server, 3.0)
     return api.HealthView(
         server=server,
@@ -30,9 +33,8 @@ def health_view(world: World, server: str) -> api.HealthView:
     )
 
 
-def balancer_view(world: World, name: str) -> api.BalancerView:
-    """The observation of one load balancer."""
-    health, reason = _seen(world, name)
+def make_balancer_view(world: World, name: str) -> api.BalancerView:
+    health, reason = _get_health(world, name)
     if health is not api.Health.UP:
         return api.BalancerView(balancer=name, health=health, reason=reason)
     balancer = world.balancers[name]
@@ -43,31 +45,31 @@ def balancer_view(world: World, name: str) -> api.BalancerView:
         process_id=balancer.process_id,
         writable=True,
         backends=tuple(BACKENDS),
-        pools=tuple(_pool(balancer, backend) for backend in BACKENDS),
-        servers=tuple(_pool_member(world, name, balancer, place) for place in balancer.admins),
+        pools=tuple(_make_backend(balancer, backend) for backend in BACKENDS),
+        servers=tuple(_make_pool_member(world, name, balancer, entry) for entry in balancer.admin_states),
     )
 
 
-def member_view(world: World, name: str) -> api.MemberView:
+def make_member_view(world: World, name: str) -> api.MemberView:
     """How one member sees itself and the others."""
-    address = address_of(name)
-    health, reason = _seen(world, name)
+    address = to_address(name)
+    health, reason = _get_health(world, name)
     if health is not api.Health.UP:
         return api.MemberView(
             address=address, itself=api.Member(name="", address=address, health=health, reason=reason)
         )
     if name not in world.members:
-        outside = api.Member(name="", address=address, health=health, state=api.MemberState.REMOVED, process_id=name)
-        return api.MemberView(address=address, itself=outside)
-    leads, primary = name == world.primary, address_of(world.primary) if world.primary else None
+        removed = api.Member(name="", address=address, health=health, state=api.MemberState.REMOVED, process_id=name)
+        return api.MemberView(address=address, itself=removed)
+    is_primary, primary = name == world.primary, to_address(world.primary) if world.primary else None
     return api.MemberView(
         address=address,
         itself=api.Member(
             name="",
             address=address,
-            state=_state(world, name),
+            state=_get_state(world, name),
             health=api.Health.UP,
-            writable=leads,
+            writable=is_primary,
             believes_primary=primary,
             term=world.term,
             version="memory",
@@ -77,27 +79,26 @@ def member_view(world: World, name: str) -> api.MemberView:
             oplog_window_s=86_400.0,
             oplog_full_s=86_400.0,
             data_bytes=2 * GIB,
-            lag_s=_lag_s(world, name),
-            sync_source=None if leads else primary,
-            election_at=world.elected_at if leads else None,
+            lag_s=_get_lag_s(world, name),
+            sync_source=None if is_primary else primary,
+            election_at=world.elected_at if is_primary else None,
             process_id=name,
             too_stale=name in world.stale,
             backup_lock=name in world.locked,
             index_builds=world.index_builds,
         ),
         set_name="rs0",
-        peers=tuple(_peer(world, peer) for peer in world.members),
+        peers=tuple(_make_peer_view(world, peer) for peer in world.members),
         config=world.config,
         config_version=world.config_version,
         operable=True,
         access_control=True,
-        facts=api.SetFacts(commit_wait_s=world.commit_wait_s if leads else None),
+        facts=api.SetFacts(commit_wait_s=world.commit_wait_s if is_primary else None),
         write_concern=api.WriteConcern(w=world.write_concern or "majority", explicit=bool(world.write_concern)),
     )
 
 
-def host_view(node: str, boot_id: str) -> api.HostView:
-    """CPUs, memory and load of a host."""
+def make_host_view(node: str, boot_id: str) -> api.HostView:
     return api.HostView(
         node=node,
         health=api.Health.UP,
@@ -111,9 +112,9 @@ def host_view(node: str, boot_id: str) -> api.HostView:
     )
 
 
-def spare_view(world: World, name: str) -> api.SpareView:
+def make_spare_view(world: World, name: str) -> api.SpareView:
     """The observation of a spare member; a removed member is a former one."""
-    health, reason = _seen(world, name)
+    health, reason = _get_health(world, name)
     spare = world.spares[name]
     if name in world.members:
         return api.SpareView(
@@ -122,88 +123,94 @@ def spare_view(world: World, name: str) -> api.SpareView:
     return api.SpareView(itself=replace(spare, health=health, reason=reason))
 
 
-def _seen(world: World, name: str) -> tuple[api.Health, str]:
+def _get_health(world: World, name: str) -> tuple[api.Health, str]:
     health = world.health.get(name, api.Health.UP)
-    return health, REASONS[health]
+    return health, HEALTH_REASONS[health]
 
 
-def _pool(balancer: Balancer, backend: str) -> api.Backend:
+def _make_backend(balancer: Balancer, backend: str) -> api.Backend:
     return api.Backend(
         name=backend,
-        refuses_servers=balancer.refuses_in.get(backend, ""),
-        refuses_weights=balancer.refuses_in.get(backend, ""),
-        refuses_drain=NO_DRAIN if balancer.bare else "",
-        checks=not balancer.bare,
-        lasts=balancer.bare,
-        options=OPTIONS,
-        line=f"server {{server}} {{address}} {OPTIONS} weight {{weight}}",
-        refuses_lines="changes are always written to the configuration" if balancer.bare else balancer.refuses_lines,
-        written=tuple(_written(server, line) for (name, server), line in balancer.lines.items() if name == backend),
+        refuses_servers=balancer.backend_refusals.get(backend, ""),
+        refuses_weights=balancer.backend_refusals.get(backend, ""),
+        refuses_drain=NO_DRAIN_REASON if balancer.maint_only else "",
+        checks=not balancer.maint_only,
+        lasts=balancer.maint_only,
+        options=SERVER_OPTIONS,
+        line=f"server {{server}} {{address}} {SERVER_OPTIONS} weight {{weight}}",
+        refuses_lines="changes are always written to the configuration"
+        if balancer.maint_only
+        else balancer.config_refusal,
+        written=tuple(
+            _make_variants(server, line) for (name, server), line in balancer.config_lines.items() if name == backend
+        ),
         missing=tuple(
-            s for b, s in balancer.lines if b == backend and (b, s) not in balancer.admins and not balancer.bare
+            s
+            for b, s in balancer.config_lines
+            if b == backend and (b, s) not in balancer.admin_states and not balancer.maint_only
         ),
     )
 
 
-def _written(server: str, line: str) -> api.WrittenLine:
+def _make_variants(server: str, line: str) -> api.WrittenLine:
     ready = line.removesuffix(" disabled")
-    weighed = line.replace(f" weight {weight_in(line)}", " weight {weight}")
-    return api.WrittenLine(server=server, line=line, ready=ready, maint=f"{ready} disabled", weighed=weighed)
+    template = line.replace(f" weight {parse_weight(line)}", " weight {weight}")
+    return api.WrittenLine(server=server, line=line, ready=ready, maint=f"{ready} disabled", weighed=template)
 
 
-def _pool_member(world: World, name: str, balancer: Balancer, place: Place) -> api.PoolMember:
-    backend, server = place
-    health, admin = world.health.get(server, api.Health.UP), balancer.admins[place]
+def _make_pool_member(world: World, name: str, balancer: Balancer, entry: EntryKey) -> api.PoolMember:
+    backend, server = entry
+    health, admin = world.health.get(server, api.Health.UP), balancer.admin_states[entry]
     # A server in maintenance is not checked, and a check has no third result.
-    line = balancer.lines.get(place)
-    bare, checked = balancer.bare, place in balancer.checking and not balancer.bare
+    line = balancer.config_lines.get(entry)
+    maint_only, checked = balancer.maint_only, entry in balancer.checked_entries and not balancer.maint_only
     check = api.Health.UP if health is api.Health.UP else api.Health.DOWN
-    failed = 7 if server in balancer.failing and admin is api.Admin.READY else 0
+    failed = 7 if server in balancer.failing_servers and admin is api.Admin.READY else 0
     return api.PoolMember(
         balancer=name,
         backend=backend,
         server=server,
         admin=admin,
         check=api.Health.UNKNOWN if admin is api.Admin.MAINT or not checked else check,
-        check_says=CHECKS[health],
-        weight=balancer.weights[place],
-        sessions=None if bare else balancer.sessions[place],
+        check_says=CHECK_RESULTS[health],
+        weight=balancer.weights[entry],
+        sessions=None if maint_only else balancer.sessions[entry],
         queue=0,
-        requests=None if bare else 120 + balancer.requests[place],
-        errors=None if bare else balancer.errors[place] + failed,
-        address=balancer.addresses[place],
+        requests=None if maint_only else 120 + balancer.requests[entry],
+        errors=None if maint_only else balancer.errors[entry] + failed,
+        address=balancer.addresses[entry],
         sticky=BACKENDS[backend],
         checked=checked,
         check_reads_body=True,
-        dynamic=place not in balancer.lines and not bare,
-        written_weight=balancer.weights[place] if bare else weight_in(line) if line else None,
-        options=OPTIONS,
+        dynamic=entry not in balancer.config_lines and not maint_only,
+        written_weight=balancer.weights[entry] if maint_only else parse_weight(line) if line else None,
+        options=SERVER_OPTIONS,
     )
 
 
-def _peer(world: World, name: str) -> api.PeerView:
-    up = world.up(name)
+def _make_peer_view(world: World, name: str) -> api.PeerView:
+    up = world.is_up(name)
     return api.PeerView(
-        address=address_of(name),
-        state=_state(world, name),
+        address=to_address(name),
+        state=_get_state(world, name),
         health=api.Health.UP if up else api.Health.DOWN,
         heartbeat_age_s=0.5,
-        lag_s=_lag_s(world, name) if up else None,
+        lag_s=_get_lag_s(world, name) if up else None,
     )
 
 
-def _state(world: World, name: str) -> api.MemberState:
-    if not world.up(name):
+def _get_state(world: World, name: str) -> api.MemberState:
+    if not world.is_up(name):
         return api.MemberState.DOWN
     if name in world.syncing:
         return api.MemberState.STARTUP2
     if name in world.stale:
         return api.MemberState.RECOVERING
-    line = world.line(name)
-    if line and line.arbiter:
+    config = world.find_config(name)
+    if config and config.arbiter:
         return api.MemberState.ARBITER
     return api.MemberState.PRIMARY if name == world.primary else api.MemberState.SECONDARY
 
 
-def _lag_s(world: World, name: str) -> float:
+def _get_lag_s(world: World, name: str) -> float:
     return 0.0 if name == world.primary else world.lag_s.get(name, 0.0)

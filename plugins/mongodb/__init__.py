@@ -6,65 +6,67 @@ from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
 from functools import lru_cache, partial
 
 from console import api
+from plugins.mongodb.journal_copy import MongoJournalCopy
 
 from . import driver  # noqa: F401 - before pymongo
 from . import uri as uris
 from .client import Client, Login
-from .copy import MongoCopy
-from .discovery import WrittenAddress
-from .handover import Follower, commands, line_up, require_primary, step_down
-from .lease import DEADLINE_S as LEASE_DEADLINE_S
+from .discovery import ReplicaSetDiscovery
+from .handover import Follower, format_step_down, prepare_sync_sources, require_primary, step_down
+from .lease import CALL_TIMEOUT_S as LEASE_TIMEOUT_S
 from .lease import MongoLease
-from .log import log_record
+from .log import parse_log_line
 from .member import MemberWatch
-from .raw import documents
-from .reconfigure import Reconfiguring
-from .rights import Allowed
-from .roles import permissions, writing_grant
-from .settings import SetSettings
-from .spare import Spares, address_of
-from .uri import SetUri
+from .raw import read_raw_documents
+from .reconfigure import ReconfigureMixin
+from .rights import AllowedChanges
+from .roles import format_write_grant, make_set_permission
+from .settings import ReplicaSetSettings
+from .spare import SpareReader, get_node_address
+from .uri import MongoUri
 from .users import Users
 from .write_probe import SOCKET_TIMEOUT_S, WriteProber
 
-OPERABLE_EVERY_S = 30.0
+RIGHTS_POLL_INTERVAL_S = 30.0
 
 
-class MongoDB(Reconfiguring):
+class MongoDB(ReconfigureMixin):
     """One replica set, with one direct client per member."""
 
-    Settings = SetSettings
+    Settings = ReplicaSetSettings
 
-    def __init__(self, settings: SetSettings, context: api.Context) -> None:
+    def __init__(self, settings: ReplicaSetSettings, context: api.Context) -> None:
         self._settings = settings
         layout = api.Layout(cluster="", nodes=context.lines)
         self._find_node = lru_cache(partial(api.node_at, layout, role="member"))
         nodes = [node for node in layout.role("member") if not node.spare]
-        self._uri = _resolved(settings.uri, required=not nodes)
-        self._addresses = list(dict.fromkeys([*self._uri.addresses, *self._unnamed(nodes)]))
+        self._uri = _resolve_uri(settings.uri, required=not nodes)
+        self._addresses = list(dict.fromkeys([*self._uri.addresses, *self._list_missing_addresses(nodes)]))
         self._known_hosts = set(context.nodes.values())
         self._watches: dict[str, MemberWatch] = {}
         self._queues: set[asyncio.Queue[api.MemberView]] = set()
         self._tasks: list[asyncio.Task[None]] = []
         self._closing = asyncio.Event()
-        self._probed = asyncio.Event()
+        self._rights_read = asyncio.Event()
         self._users = Users(settings, self._uri, self._addresses, self._watches)
-        self._allowed: Allowed | None = None
+        self._allowed: AllowedChanges | None = None
         """The changes that the operator's user may make, as last read."""
         self._prober: WriteProber | None = None
-        self._spares = Spares(context, self._watches, self._users.monitor, self._uri.port, settings.deadline_s)
+        self._spares = SpareReader(
+            context, self._watches, self._users.connect_monitor, self._uri.port, settings.deadline_s
+        )
         operator = settings.operator.login if settings.operator else Login()
         self.lease = MongoLease(
-            self._leading,
-            partial(self._users.operator_client, reach_s=LEASE_DEADLINE_S, timeoutMS=int(LEASE_DEADLINE_S * 1000)),
-            operator.shown(self._uri.options),
-            partial(writing_grant, self._users.operator_login, self._uri.options),
+            self._find_primary,
+            partial(self._users.connect_operator, connect_s=LEASE_TIMEOUT_S, timeoutMS=int(LEASE_TIMEOUT_S * 1000)),
+            operator.format_user(self._uri.options),
+            partial(format_write_grant, self._users.operator_login, self._uri.options),
         )
 
     async def follow(self) -> AsyncIterator[api.MemberView]:
         queue: asyncio.Queue[api.MemberView] = asyncio.Queue()
         self._queues.add(queue)
-        self._begin()
+        self._start()
         try:
             while True:
                 yield await queue.get()
@@ -73,14 +75,14 @@ class MongoDB(Reconfiguring):
 
     async def look(self) -> tuple[api.MemberView, ...]:
         """Read every member once, each within its own deadline, and the rights of the operator's user."""
-        self._begin()
+        self._start()
         with suppress(TimeoutError):
             async with asyncio.timeout(2 * self._settings.deadline_s):
-                await self._probed.wait()
+                await self._rights_read.wait()
         views: dict[str, api.MemberView] = {}
-        while found := [watch for address, watch in self._watches.items() if address not in views]:
+        while unread := [watch for address, watch in self._watches.items() if address not in views]:
             # The configuration that these members return may contain spare members that have joined.
-            views |= {view.address: view for view in await asyncio.gather(*(watch.look() for watch in found))}
+            views |= {view.address: view for view in await asyncio.gather(*(watch.refresh() for watch in unread))}
         if self._prober:
             await self._prober.wait_for_first_result()
         return tuple(self._watches[address].view for address in views)  # the answers of others may explain a failure
@@ -91,8 +93,8 @@ class MongoDB(Reconfiguring):
             timeout_ms = int(SOCKET_TIMEOUT_S * 1000)
             self._prober = WriteProber(
                 self._find_writable,
-                partial(self._users.operator_client, reach_s=LEASE_DEADLINE_S, socketTimeoutMS=timeout_ms),
-                partial(writing_grant, self._users.operator_login, self._uri.options),
+                partial(self._users.connect_operator, connect_s=LEASE_TIMEOUT_S, socketTimeoutMS=timeout_ms),
+                partial(format_write_grant, self._users.operator_login, self._uri.options),
             )
 
     def _find_writable(self) -> MemberWatch | None:
@@ -107,46 +109,46 @@ class MongoDB(Reconfiguring):
         """Read a spare member; this needs the configuration of the replica set, which is read first."""
         if not any(watch.view.config for watch in self._watches.values()):
             await self.look()
-        return await self._spares.look(name)
+        return await self._spares.read(name)
 
     async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
         """The raw answers of a member or spare member, by node name or address, with the monitoring user's rights."""
-        address = self._address_of(node)
+        address = self._find_address(node)
         if address is None:
             known = ", ".join(self._watches or self._addresses)
             return (api.RawDocument(title=node, problem=f"not a known member; known members: {known}"),)
-        deadline_s = self._settings.deadline_s
-        return await documents(
+        timeout_s = self._settings.deadline_s
+        return await read_raw_documents(
             address,
-            lambda login: self._users.monitor(address, login),
-            self._settings.login.shown(self._uri.options),
-            deadline_s,
+            lambda login: self._users.connect_monitor(address, login),
+            self._settings.login.format_user(self._uri.options),
+            timeout_s,
         )
 
     def explained(self, line: str) -> api.LogRecord | None:
-        return log_record(line)
+        return parse_log_line(line)
 
     async def step_down(
         self, address: str, *, period_s: int, catch_up_s: int, term: int, follow: Sequence[tuple[str, str]] = ()
     ) -> None:
         async with AsyncExitStack() as clients:
 
-            async def of(member: str, deadline_s: float = self._settings.deadline_s) -> Client:
-                return await clients.enter_async_context(self._operator(member, deadline_s))
+            async def connect(member: str, timeout_s: float = self._settings.deadline_s) -> Client:
+                return await clients.enter_async_context(self._open_operator(member, timeout_s))
 
-            primary = await of(address, catch_up_s + 5.0)
+            primary = await connect(address, catch_up_s + 5.0)
             await require_primary(primary, address, term)
             if follow:
                 followers = [
-                    Follower(address=member, source=source, client=await of(member)) for member, source in follow
+                    Follower(address=member, source=source, client=await connect(member)) for member, source in follow
                 ]
-                await line_up(await of(address), followers)
+                await prepare_sync_sources(await connect(address), followers)
             await step_down(primary, address, period_s, catch_up_s, term)
 
     def step_down_command(
         self, address: str, *, period_s: int, catch_up_s: int, follow: Sequence[tuple[str, str]] = ()
     ) -> str:
-        return commands(address, period_s, catch_up_s, follow)
+        return format_step_down(address, period_s, catch_up_s, follow)
 
     async def close(self) -> None:
         self._closing.set()
@@ -155,23 +157,23 @@ class MongoDB(Reconfiguring):
         for watch in self._watches.values():
             watch.stop()
         if self._tasks:
-            _, late = await asyncio.wait(self._tasks, timeout=2 * self._settings.deadline_s)
-            for task in late:
+            _, pending = await asyncio.wait(self._tasks, timeout=2 * self._settings.deadline_s)
+            for task in pending:
                 task.cancel()
         await asyncio.gather(
             self._spares.close(), self.lease.close(), *(watch.close() for watch in self._watches.values())
         )
 
-    def _begin(self) -> None:
+    def _start(self) -> None:
         if not self._tasks:
-            self._tasks.append(asyncio.get_running_loop().create_task(self._probe_operator()))
+            self._tasks.append(asyncio.get_running_loop().create_task(self._poll_rights()))
             for address in self._addresses:
                 self._watch(address)
 
-    def _unnamed(self, nodes: Sequence[api.NodeLine]) -> Iterator[str]:
+    def _list_missing_addresses(self, nodes: Sequence[api.NodeLine]) -> Iterator[str]:
         """The addresses of members in the cluster file that are missing in the URI."""
-        named = [self._find_node(address) for address in self._uri.addresses]
-        return (address_of(node, self._uri.port) for node in nodes if node not in named)
+        in_uri = [self._find_node(address) for address in self._uri.addresses]
+        return (get_node_address(node, self._uri.port) for node in nodes if node not in in_uri)
 
     def _watch(self, address: str) -> None:
         if address in self._watches:
@@ -186,7 +188,7 @@ class MongoDB(Reconfiguring):
             self._any_answered,
             settings.status_every_s,
         )
-        watch.allowed, watch.watches = self._allowed, self._watches.values()
+        watch.allowed_changes, watch.all_watches = self._allowed, self._watches.values()
         self._watches[address] = watch
         self._publish(watch.view)
         self._tasks.append(asyncio.get_running_loop().create_task(watch.poll()))
@@ -195,17 +197,17 @@ class MongoDB(Reconfiguring):
         return any(watch.has_answered for watch in self._watches.values())
 
     def _publish(self, view: api.MemberView) -> None:
-        for line in view.config:
-            if address := self._configured(line.address):
+        for member in view.config:
+            if address := self._find_trusted_address(member.address):
                 self._watch(address)
         if api.classify(view.itself.reason).code is api.ReasonCode.UNRESOLVED_NAME and (
             node := self._find_node(view.address)
         ):
-            self._watch(address_of(node, self._uri.port))
+            self._watch(get_node_address(node, self._uri.port))
         for queue in self._queues:
             queue.put_nowait(view)
 
-    def _configured(self, address: str) -> str | None:
+    def _find_trusted_address(self, address: str) -> str | None:
         """Where to connect to a member: its address if it is in the cluster file, otherwise that of its node, if new.
 
         A compromised member must not redirect the console to any other address.
@@ -216,59 +218,59 @@ class MongoDB(Reconfiguring):
         node = self._find_node(address)
         if node is None or any(self._find_node(known) == node for known in self._watches):
             return None
-        return address_of(node, port or self._uri.port)
+        return get_node_address(node, port or self._uri.port)
 
-    async def _probe_operator(self) -> None:
+    async def _poll_rights(self) -> None:
         """Ask any member that answers what the operator's user may change."""
         while not self._closing.is_set():
-            allowed = await self._users.allowed()
+            allowed = await self._users.read_allowed_changes()
             if allowed is not None:  # a member that is too busy to answer does not change the last known rights
                 self._allowed = allowed
             for watch in self._watches.values():
-                watch.allowed = self._allowed
-            self._probed.set()
+                watch.allowed_changes = self._allowed
+            self._rights_read.set()
             with suppress(TimeoutError):
-                async with asyncio.timeout(OPERABLE_EVERY_S if allowed is not None else 1.0):
+                async with asyncio.timeout(RIGHTS_POLL_INTERVAL_S if allowed is not None else 1.0):
                     await self._closing.wait()
 
     async def rights(self) -> tuple[api.Right, ...]:
-        self._begin()
+        self._start()
         return await self._users.rights()
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        self._begin()
+        self._start()
         logins = self._users.monitor_login, self._users.operator_login
-        await asyncio.gather(*map(self._users.locate, logins))
-        return (permissions(use, *logins, self._uri.options, await self._users.access_control()),)
+        await asyncio.gather(*map(self._users.find_database, logins))
+        return (make_set_permission(use, *logins, self._uri.options, await self._users.has_access_control()),)
 
-    async def _leading(self) -> str | None:
+    async def _find_primary(self) -> str | None:
         """The address of the Primary with the highest term; reads every member if none is known."""
-        for ask in (False, True):
-            views = await self.look() if ask else tuple(watch.view for watch in self._watches.values())
-            leading = [view for view in views if view.itself.writable]
-            if leading:
-                return max(leading, key=lambda view: view.itself.term or 0).address
+        for refresh in (False, True):
+            views = await self.look() if refresh else tuple(watch.view for watch in self._watches.values())
+            primaries = [view for view in views if view.itself.writable]
+            if primaries:
+                return max(primaries, key=lambda view: view.itself.term or 0).address
         return None
 
-    def _address_of(self, node: str) -> str | None:
+    def _find_address(self, node: str) -> str | None:
         for address in {**dict.fromkeys(self._addresses), **self._watches}:
-            found = self._find_node(address)
-            if node == address or (found is not None and found.name == node):
+            match = self._find_node(address)
+            if node == address or (match is not None and match.name == node):
                 return address
-        return self._spares.address(node)
+        return self._spares.get_address(node)
 
-    def _operator(self, address: str, deadline_s: float) -> AbstractAsyncContextManager[Client]:
-        return self._users.operator(address, deadline_s)
+    def _open_operator(self, address: str, timeout_s: float) -> AbstractAsyncContextManager[Client]:
+        return self._users.open_operator(address, timeout_s)
 
 
-def _resolved(uri: str, *, required: bool) -> SetUri:
+def _resolve_uri(uri: str, *, required: bool) -> MongoUri:
     """The URI with its hosts from DNS, or without them if DNS fails and the cluster file has the members."""
     try:
-        return uris.resolved(uri)
+        return uris.resolve(uri)
     except ValueError:
         if required:
             raise
-        return uris.read(uri)
+        return uris.parse(uri)
 
 
-PROVIDES = {"replica_set": MongoDB, "journal": MongoCopy, "address": WrittenAddress}
+PROVIDES = {"replica_set": MongoDB, "journal": MongoJournalCopy, "address": ReplicaSetDiscovery}

@@ -10,60 +10,64 @@ from pymongo.errors import ConfigurationError, PyMongoError
 from console.api import WrittenServer, WrittenSet, split
 
 from . import uri as uris
-from .client import Login, anonymous
+from .client import Login, strip_login
 from .configuration import Document
-from .errors import connection_problem
+from .errors import classify_connection_error
 from .release import describe_unsupported
-from .uri import DEFAULT_PORT, SetUri
+from .uri import DEFAULT_PORT, MongoUri
 
-ANSWERS_S = 3.0
+DISCOVERY_TIMEOUT_S = 3.0
 """Seconds for all servers of a URI together."""
 
 
-class WrittenAddress:
+class ReplicaSetDiscovery:
     """Reads one URI."""
 
     @staticmethod
     def read(uri: str) -> WrittenSet:
         """The members as the replica set reports them, otherwise those in the URI. Raises ValueError."""
         try:
-            found = uris.resolved(uri)
+            parsed = uris.resolve(uri)
         except ValueError as error:
             raise ValueError(f"expected mongodb://HOST:PORT,…/?replicaSet=NAME: {error}") from None
-        hello, notes = _hello(found)
-        set_name = str(hello.get("setName") or found.set_name)
-        members = _members(hello) or [WrittenServer(name=host, address=host, port=port) for host, port in found.hosts]
-        lost = [member.name for member in members if hello and not _resolves(member.address)]
+        hello, notes = _read_hello(parsed)
+        set_name = str(hello.get("setName") or parsed.set_name)
+        members = _list_members(hello) or [
+            WrittenServer(name=host, address=host, port=port) for host, port in parsed.hosts
+        ]
+        lost = [member.name for member in members if hello and not _can_resolve(member.address)]
         notes += [
             f"{host} cannot be resolved from this machine: set `address` of its node to its IP address" for host in lost
         ]
         if not set_name:
             notes.append("the name of the replica set is unknown: add ?replicaSet=NAME to `uri`")
-        if found.username:
+        if parsed.username:
             notes.append(
                 "the password was not saved: export WK_MONGO_PASSWORD, or change `password` in the cluster file"
             )
-        named = [(member.address, member.port or DEFAULT_PORT) for member in members if member.name not in lost]
+        hosts = [(member.address, member.port or DEFAULT_PORT) for member in members if member.name not in lost]
         return WrittenSet(
-            uri=uris.without_user(uri, named, set_name),
-            username=found.username,
+            uri=uris.format_without_user(uri, hosts, set_name),
+            username=parsed.username,
             members=tuple(members),
             notes=tuple(notes),
         )
 
 
-def _hello(found: SetUri) -> tuple[Document, list[str]]:
+def _read_hello(uri: MongoUri) -> tuple[Document, list[str]]:
     """The answer of the first host that answers, with its address as `asked`; otherwise a note."""
     problem = ""
     try:
-        Login().check(found.options)
+        Login().validate(uri.options)
     except ValueError as error:
         return {}, [f"the members of the replica set were not read: {error}"]
-    for host, port in found.hosts:
-        timeout_ms = int(1000 * ANSWERS_S / len(found.hosts))
-        given = anonymous(found.options) | {"serverSelectionTimeoutMS": timeout_ms, "connectTimeoutMS": timeout_ms}
+    for host, port in uri.hosts:
+        timeout_ms = int(1000 * DISCOVERY_TIMEOUT_S / len(uri.hosts))
+        options = strip_login(uri.options) | {"serverSelectionTimeoutMS": timeout_ms, "connectTimeoutMS": timeout_ms}
         try:
-            client: MongoClient[dict[str, Any]] = MongoClient(uris.address(host, port), directConnection=True, **given)
+            client: MongoClient[dict[str, Any]] = MongoClient(
+                uris.format_address(host, port), directConnection=True, **options
+            )
             with client:
                 try:
                     return {**client.admin.command("hello"), "asked": host}, []
@@ -71,23 +75,23 @@ def _hello(found: SetUri) -> tuple[Document, list[str]]:
                     [server] = client.topology_description.server_descriptions().values()
                     problem = describe_unsupported(server.max_wire_version) or str(error)
         except (PyMongoError, OSError, ValueError) as error:
-            problem = connection_problem(error, timeout_ms / 1000)[1]
-    where = " or ".join(found.addresses)
-    return {}, [f"no answer from {where} ({problem}): the other members of the replica set are unknown"]
+            problem = classify_connection_error(error, timeout_ms / 1000)[1]
+    addresses = " or ".join(uri.addresses)
+    return {}, [f"no answer from {addresses} ({problem}): the other members of the replica set are unknown"]
 
 
-def _members(hello: Document) -> list[WrittenServer]:
+def _list_members(hello: Document) -> list[WrittenServer]:
     """The configured members that are not hidden; the member that answered keeps the address from the URI."""
     hosts: Sequence[str] = [*hello.get("hosts", ()), *hello.get("passives", ()), *hello.get("arbiters", ())]
     members = []
-    for one in hosts:
-        host, port = split(one)
-        here = one == hello.get("me") and not _resolves(host)
-        members.append(WrittenServer(name=host, address=hello["asked"] if here else host, port=port))
+    for address in hosts:
+        host, port = split(address)
+        use_uri_host = address == hello.get("me") and not _can_resolve(host)
+        members.append(WrittenServer(name=host, address=hello["asked"] if use_uri_host else host, port=port))
     return members
 
 
-def _resolves(host: str) -> bool:
+def _can_resolve(host: str) -> bool:
     try:
         return bool(socket.getaddrinfo(host, None))
     except OSError:

@@ -8,19 +8,19 @@ from msgspec.structs import replace
 
 from console import api
 
-from .configuration import Document, lines
-from .peers import peers, state_named
-from .release import end_of_life
+from .configuration import Document, parse_members
+from .peers import parse_member_state, parse_peers
+from .release import get_end_of_life
 
-OUTSIDE = {
+NON_MEMBER_REASONS = {
     api.MemberState.REMOVED: "REMOVED: not in the replica set configuration",
     api.MemberState.STARTUP: "STARTUP: no replica set configuration received yet",
 }
 """Why a member that answers is not part of a replica set."""
-SMALLEST_ENTRY_BYTES = 100
+MIN_OPLOG_ENTRY_BYTES = 100
 
 
-class Facts(api.Immutable, kw_only=True):
+class MemberFacts(api.Immutable, kw_only=True):
     """The newest answer of each kind from one member."""
 
     address: str
@@ -29,50 +29,52 @@ class Facts(api.Immutable, kw_only=True):
     config: Document | None = None
     ping_ms: float | None = None
     version: str = ""
-    measured: api.Member = api.Member(name="", address="")
+    measurements: api.Member = api.Member(name="", address="")
     """The member with only the values from `measurements`."""
     replica_set: api.SetFacts = api.SetFacts()
     write_concern: api.WriteConcern | None = None
-    operable: bool | None = None
+    may_change: bool | None = None
     """Whether the operator's user may change the replica set."""
-    configurable: bool = True
+    may_reconfigure: bool = True
     """False if that user may not change the configuration."""
     access_control: bool | None = None
     awaits_config: bool = False
     """It has never had a configuration, as its error to replSetGetStatus shows."""
 
 
-def member_view(facts: Facts) -> api.MemberView:
+def make_member_view(facts: MemberFacts) -> api.MemberView:
     """The observation of a member that answers."""
     status, config = facts.status or {}, facts.config or {}
     settings = config.get("settings", {})
-    members = peers(status)
+    members = parse_peers(status)
     return api.MemberView(
         address=facts.address,
-        itself=_itself(facts, status, members),
+        itself=_make_member(facts, status, members),
         set_name=str(facts.hello.get("setName", "")),
         peers=members,
-        config=lines(config),
-        config_version=_whole(config.get("version")),
+        config=parse_members(config),
+        config_version=_to_int(config.get("version")),
         heartbeat_s=settings.get("heartbeatIntervalMillis", 2000) / 1000,
         election_timeout_s=settings.get("electionTimeoutMillis", 10000) / 1000,
-        operable=_operable(facts),
-        configurable=facts.access_control is False or facts.configurable,
+        operable=_may_change(facts),
+        configurable=facts.access_control is False or facts.may_reconfigure,
         access_control=facts.access_control,
         write_concern=_with_mode(facts.write_concern, settings),
         facts=replace(facts.replica_set, chaining=bool(settings.get("chainingAllowed", True)) if config else None),
-        names=_names(facts, status, config),
+        names=_list_aliases(facts, status, config),
     )
 
 
-def unseen(address: str, health: api.Health, reason: str, before: Facts | None = None) -> api.MemberView:
+def make_failed_view(
+    address: str, health: api.Health, reason: str, before: MemberFacts | None = None
+) -> api.MemberView:
     """The observation of a member that does not answer, with the reason and the names that it reported before."""
     status, config = (before.status or {}, before.config or {}) if before else ({}, {})
-    own = _own_address(before, status) if before else address
+    own = _get_own_address(before, status) if before else address
     return api.MemberView(
         address=address,
         itself=api.Member(name="", address=own, health=health, reason=reason),
-        names=_names(before, status, config) if before else (),
+        names=_list_aliases(before, status, config) if before else (),
     )
 
 
@@ -81,63 +83,63 @@ def with_problem(view: api.MemberView, reason: str) -> api.MemberView:
     return replace(view, itself=replace(view.itself, health=api.Health.UNKNOWN, reason=reason))
 
 
-def writable(hello: Document) -> bool:
+def is_writable(hello: Document) -> bool:
     """Whether the member accepts writes; the first answer on a PyMongo connection uses the older field name."""
     return bool(hello.get("isWritablePrimary", hello.get("ismaster", False)))
 
 
-def process_id(hello: Document) -> str:
+def get_process_id(hello: Document) -> str:
     """The ID of the server process; empty before MongoDB 4.4."""
     return str((hello.get("topologyVersion") or {}).get("processId", ""))
 
 
-def config_held(status: Document) -> tuple[int, int] | None:
+def get_config_version(status: Document) -> tuple[int, int] | None:
     """Version and term of the configuration that the member holds; None if it does not report them."""
-    own = _own(status)
+    own = _find_own_entry(status)
     return (own["configVersion"], own["configTerm"]) if "configVersion" in own and "configTerm" in own else None
 
 
-def write_concern(answer: Document) -> api.WriteConcern:
+def parse_write_concern(answer: Document) -> api.WriteConcern:
     """The default write concern from its section of serverStatus; `w: 1` if none is set."""
-    found = answer.get("defaultWriteConcern") or {}
+    concern = answer.get("defaultWriteConcern") or {}
     # 4.4 reports no source, and only values set by an administrator.
-    source = answer.get("defaultWriteConcernSource", "global" if found else "implicit")
-    w, explicit = found.get("w", 1), source == "global"
+    source = answer.get("defaultWriteConcernSource", "global" if concern else "implicit")
+    w, explicit = concern.get("w", 1), source == "global"
     if isinstance(w, dict):  # the tags of a mode, without a name
-        return api.WriteConcern(w=json.dumps(w), explicit=explicit, mode=_mode(w))
+        return api.WriteConcern(w=json.dumps(w), explicit=explicit, mode=_parse_mode(w))
     return api.WriteConcern(w=w if isinstance(w, str) else int(w), explicit=explicit)
 
 
-def _mode(tags: Document) -> tuple[tuple[str, int], ...]:
+def _parse_mode(tags: Document) -> tuple[tuple[str, int], ...]:
     return tuple(sorted((str(tag), int(count)) for tag, count in tags.items()))
 
 
-def term(hello: Document) -> int | None:
+def get_term(hello: Document) -> int | None:
     """The term in which a writable Primary was elected, from its electionId."""
     election_id = hello.get("electionId")
     return int.from_bytes(election_id.binary[4:], "big") if election_id is not None else None
 
 
-def oplog_window_s(first: Document | None, last: Document | None) -> float | None:
+def compute_oplog_window_s(first: Document | None, last: Document | None) -> float | None:
     """Seconds between the first and the last entry of the oplog."""
     if not first or not last:
         return None
     return float(last["ts"].time - first["ts"].time)
 
 
-def oplog_full_s(window_s: float | None, stats: Document, status: Document) -> float | None:
+def estimate_full_window_s(window_s: float | None, stats: Document, status: Document) -> float | None:
     """The expected window of a full oplog in seconds: at the write rate so far, but at least the configured minimum."""
-    used, most = stats.get("size"), stats.get("maxSize")
-    if window_s is None or used is None or not most:
+    used, limit = stats.get("size"), stats.get("maxSize")
+    if window_s is None or used is None or not limit:
         return window_s
-    used = used if used > 0 else SMALLEST_ENTRY_BYTES  # after a crash, the size lacks the newest entries and can be 0
+    used = used if used > 0 else MIN_OPLOG_ENTRY_BYTES  # after a crash, the size lacks the newest entries and can be 0
     retained_s = 3600 * float(status.get("oplogTruncation", {}).get("oplogMinRetentionHours", 0))
-    return max(retained_s, max(1.0, window_s) * max(1.0, float(most) / float(used)))  # entries have whole seconds
+    return max(retained_s, max(1.0, window_s) * max(1.0, float(limit) / float(used)))  # entries have whole seconds
 
 
-def clock_ahead_s(hello: Document, at: datetime) -> float | None:
+def compute_clock_ahead_s(hello: Document, at: datetime) -> float | None:
     """How many seconds the server's clock is ahead of `at`, the middle of the request by the local clock."""
-    server_at = _utc(hello.get("localTime"))
+    server_at = _to_utc(hello.get("localTime"))
     return (server_at - at).total_seconds() if server_at else None
 
 
@@ -145,74 +147,73 @@ def _with_mode(default: api.WriteConcern | None, settings: Document) -> api.Writ
     """The write concern with the definition of its custom mode, if it has one."""
     if default is None or not (mode := settings.get("getLastErrorModes", {}).get(default.w)):
         return default
-    return replace(default, mode=_mode(mode))
+    return replace(default, mode=_parse_mode(mode))
 
 
-def _operable(facts: Facts) -> bool | None:
+def _may_change(facts: MemberFacts) -> bool | None:
     """Whether this console can change the replica set: it has no access control, or the operator's user may do it."""
     if facts.access_control is False:
         return True
-    return None if facts.access_control is None and not facts.operable else facts.operable
+    return None if facts.access_control is None and not facts.may_change else facts.may_change
 
 
-def _itself(facts: Facts, status: Document, members: tuple[api.PeerView, ...]) -> api.Member:
-    hello, own = facts.hello, _own(status)
-    terms = [known for known in (_whole(status.get("term")), term(hello)) if known is not None]
-    state = _state(hello, own, facts.awaits_config)
+def _make_member(facts: MemberFacts, status: Document, members: tuple[api.PeerView, ...]) -> api.Member:
+    hello, own = facts.hello, _find_own_entry(status)
+    terms = [term for term in (_to_int(status.get("term")), get_term(hello)) if term is not None]
+    state = _parse_state(hello, own, facts.awaits_config)
     return replace(
-        facts.measured,
-        address=_own_address(facts, status),
+        facts.measurements,
+        address=_get_own_address(facts, status),
         state=state,
         health=api.Health.UP,
-        reason="" if hello.get("setName") else OUTSIDE.get(state, ""),
-        writable=writable(hello),
+        reason="" if hello.get("setName") else NON_MEMBER_REASONS.get(state, ""),
+        writable=is_writable(hello),
         believes_primary=hello.get("primary"),
         too_stale=bool(status.get("tooStale")),
         term=max(terms, default=None),
-        config_version=_whole(hello.get("setVersion")),
+        config_version=_to_int(hello.get("setVersion")),
         version=facts.version,
-        end_of_life=end_of_life(facts.version),
+        end_of_life=get_end_of_life(facts.version),
         ping_ms=facts.ping_ms,
         sync_source=own.get("syncSourceHost") or own.get("syncingTo") or None,
-        progress=_progress(status.get("initialSyncStatus")),
-        election_at=_utc(status.get("electionCandidateMetrics", {}).get("newTermStartDate")),
-        process_id=process_id(hello),
+        progress=_parse_progress(status.get("initialSyncStatus")),
+        election_at=_to_utc(status.get("electionCandidateMetrics", {}).get("newTermStartDate")),
+        process_id=get_process_id(hello),
         lag_s=next((peer.lag_s for peer in members if peer.address == own.get("name")), None),
     )
 
 
-def _own(status: Document) -> Document:
-    """The entry of the member for itself."""
+def _find_own_entry(status: Document) -> Document:
     return next((member for member in status.get("members", ()) if member.get("self")), {})
 
 
-def _own_address(facts: Facts, status: Document) -> str:
+def _get_own_address(facts: MemberFacts, status: Document) -> str:
     """Its host in the configuration as it reports it, otherwise the address of the connection."""
-    return str(_own(status).get("name") or facts.hello.get("me") or facts.address)
+    return str(_find_own_entry(status).get("name") or facts.hello.get("me") or facts.address)
 
 
-def _names(facts: Facts, status: Document, config: Document) -> tuple[tuple[str, str], ...]:
+def _list_aliases(facts: MemberFacts, status: Document, config: Document) -> tuple[tuple[str, str], ...]:
     """Pairs of host in the configuration and other name of that member, from split horizons and hello."""
-    found = [
+    pairs = [
         (str(member["host"]), str(name))
         for member in config.get("members", ())
         for name in (member.get("horizons") or {}).values()
     ]
-    itself, me = _own(status).get("name"), facts.hello.get("me")
-    if itself and me:
-        found.append((str(itself), str(me)))
-    return tuple(sorted({(host, name) for host, name in found if host != name}))
+    own_name, me = _find_own_entry(status).get("name"), facts.hello.get("me")
+    if own_name and me:
+        pairs.append((str(own_name), str(me)))
+    return tuple(sorted({(host, name) for host, name in pairs if host != name}))
 
 
-def _state(hello: Document, own: Document, awaits_config: bool) -> api.MemberState:
+def _parse_state(hello: Document, own: Document, awaits_config: bool) -> api.MemberState:
     """The state from hello, which is newer; from replSetGetStatus where hello is ambiguous."""
-    if writable(hello):
+    if is_writable(hello):
         return api.MemberState.PRIMARY
     if hello.get("secondary"):
         return api.MemberState.SECONDARY
     if hello.get("arbiterOnly"):
         return api.MemberState.ARBITER
-    state = state_named(own.get("stateStr"))
+    state = parse_member_state(own.get("stateStr"))
     if state not in (api.MemberState.UNKNOWN, api.MemberState.PRIMARY, api.MemberState.SECONDARY):
         return state
     if hello.get("setName"):
@@ -220,7 +221,7 @@ def _state(hello: Document, own: Document, awaits_config: bool) -> api.MemberSta
     return api.MemberState.STARTUP if awaits_config else api.MemberState.REMOVED
 
 
-def _progress(sync: Document | None) -> api.SyncProgress | None:
+def _parse_progress(sync: Document | None) -> api.SyncProgress | None:
     if not sync:
         return None
     remaining = sync.get("remainingInitialSyncEstimatedMillis")
@@ -232,9 +233,9 @@ def _progress(sync: Document | None) -> api.SyncProgress | None:
     )
 
 
-def _whole(value: Any) -> int | None:
+def _to_int(value: Any) -> int | None:
     return None if value is None else int(value)
 
 
-def _utc(value: datetime | None) -> datetime | None:
+def _to_utc(value: datetime | None) -> datetime | None:
     return value.replace(tzinfo=UTC) if value and value.tzinfo is None else value

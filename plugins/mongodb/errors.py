@@ -20,14 +20,14 @@ UNAUTHORIZED = 13
 INVALID_CONFIG = 93
 NOT_YET_INITIALIZED = 94
 EXCEEDED_TIME_LIMIT = 262
-IN_PROGRESS = 117
+OPERATION_IN_PROGRESS = 117
 NOT_SECONDARY = 95
-NOT_PRIMARY = (10107, 13435, 10058)
+NOT_PRIMARY_CODES = (10107, 13435, 10058)
 CALL_ERRORS = (PyMongoError, OSError, RuntimeError)
 """The errors of a call; RuntimeError: PyMongo's pool timed out on an overloaded machine."""
-NO_SUCH_NAME = ("[errno -", "nodename nor servname", "name resolution")
+DNS_ERROR_TEXTS = ("[errno -", "nodename nor servname", "name resolution")
 """Parts of getaddrinfo's messages; its error numbers are negative on Linux."""
-ADDRESS = re.compile(r"(?<![\w.-])(?!_ssl\.c:)[\w.-]+:\d+\b|\('[^']*', \d+\)")
+ADDRESS_PATTERN = re.compile(r"(?<![\w.-])(?!_ssl\.c:)[\w.-]+:\d+\b|\('[^']*', \d+\)")
 """`host:port` or `('host', port)` in a message; a name may contain any word, such as "ssl" in "expresslane"."""
 RECONFIGURE_REFUSALS = {
     UNAUTHORIZED: "MongoDB refused the operator's credentials",
@@ -43,66 +43,66 @@ RECONFIGURE_REFUSALS = {
 """Messages for the error codes after which the configuration is certain to be unchanged."""
 
 
-def connection_problem(error: BaseException, deadline_s: float) -> tuple[Health, str]:
+def classify_connection_error(error: BaseException, timeout_s: float) -> tuple[Health, str]:
     """The health of a member that could not be queried, and the reason."""
-    causes = list(_causes(error))
+    causes = list(_list_causes(error))
     # PyMongo's monitor drops the cause of an error, and adds the configured timeouts to every message.
     text = " ".join(str(cause).partition(" (configured timeouts")[0] for cause in causes).lower()
-    text = ADDRESS.sub("", text)
-    if any(isinstance(cause, socket.gaierror) for cause in causes) or any(words in text for words in NO_SUCH_NAME):
+    text = ADDRESS_PATTERN.sub("", text)
+    if any(isinstance(cause, socket.gaierror) for cause in causes) or any(part in text for part in DNS_ERROR_TEXTS):
         return Health.UNKNOWN, Reason("the host name cannot be resolved from this machine", ReasonCode.UNRESOLVED_NAME)
     if "eof occurred" not in text and ("ssl" in text or "certificate" in text):
         code = ReasonCode.CERTIFICATE_EXPIRED if "verify failed: certificate has expired" in text else ReasonCode.TLS
-        return Health.UNKNOWN, Reason(_tls_problem(text), code)
+        return Health.UNKNOWN, Reason(_describe_tls_error(text), code)
     if "refused" in text or f"[errno {ECONNREFUSED}]" in text:  # asyncio reports only that its call failed
         return Health.DOWN, Reason("connection refused", ReasonCode.CONNECTION_REFUSED)
-    if any(word in text for word in ("closed", "reset", "broken pipe", "eof occurred", f"[errno {ECONNRESET}]")):
+    if any(part in text for part in ("closed", "reset", "broken pipe", "eof occurred", f"[errno {ECONNRESET}]")):
         return Health.DOWN, Reason("connection closed", ReasonCode.CONNECTION_CLOSED)
     if _is_timeout(error) or "timed out" in text or "timeout" in text:
-        return Health.UNKNOWN, describe_timeout(deadline_s)
-    return Health.UNKNOWN, f"cannot query the member: {error_message(error).split(', Timeout')[0]}"
+        return Health.UNKNOWN, describe_timeout(timeout_s)
+    return Health.UNKNOWN, f"cannot query the member: {get_error_message(error).split(', Timeout')[0]}"
 
 
-def _tls_problem(text: str) -> str:
+def _describe_tls_error(text: str) -> str:
     """The message of OpenSSL, without its source locations."""
-    _, failed, why = text.partition("certificate verify failed: ")
+    _, failed, reason = text.partition("certificate verify failed: ")
     if failed:
-        return f"TLS: the certificate of the member was rejected: {why.partition(' (_ssl')[0]}"
+        return f"TLS: the certificate of the member was rejected: {reason.partition(' (_ssl')[0]}"
     if "alert" in text:
         return f"TLS: the member rejected the client certificate: {text.partition('alert ')[2].partition(' (_ssl')[0]}"
     return "TLS: the handshake failed; the member may not use TLS"
 
 
-def command_problem(error: PyMongoError, user: str) -> str:
+def describe_command_error(error: PyMongoError, user: str) -> str:
     """Why a member that answers does not return its status; `user` is empty without a login."""
     if isinstance(error, ConfigurationError):
         return f"{error}"
-    code = error_code(error)
+    code = get_error_code(error)
     if code == UNAUTHORIZED and not user:
         return Reason("MongoDB requires a login: add username and password to [replica_set]", ReasonCode.LOGIN_REQUIRED)
     if code == AUTHENTICATION_FAILED:
-        return refused_login(error, user)
+        return describe_login_error(error, user)
     if code == UNAUTHORIZED:
         return Reason(
             f"the user '{user}' may not read the status: grant it the role clusterMonitor", ReasonCode.MISSING_ROLE
         )
-    return error_message(error)
+    return get_error_message(error)
 
 
-def grant_command(user: str, of: str, role: str, database: str) -> str:
-    """The MongoDB shell command that grants a role to a user of the database `of`."""
-    return f'db.getSiblingDB("{of}").grantRolesToUser("{user}", [{{role: "{role}", db: "{database}"}}])'
+def format_grant(user: str, user_db: str, role: str, database: str) -> str:
+    """The MongoDB shell command that grants a role to a user."""
+    return f'db.getSiblingDB("{user_db}").grantRolesToUser("{user}", [{{role: "{role}", db: "{database}"}}])'
 
 
-def refused_login(error: BaseException, user: str) -> str:
+def describe_login_error(error: BaseException, user: str) -> str:
     """Why a login failed; MongoDB does not distinguish a wrong password from an unknown user."""
-    words = error_message(error)
-    if words.rstrip(".") == "Authentication failed":
-        words = "wrong password, or no such user in the authSource database"
-    return Reason(f"MongoDB refused the user '{user}': {words}", ReasonCode.LOGIN_REFUSED)
+    message = get_error_message(error)
+    if message.rstrip(".") == "Authentication failed":
+        message = "wrong password, or no such user in the authSource database"
+    return Reason(f"MongoDB refused the user '{user}': {message}", ReasonCode.LOGIN_REFUSED)
 
 
-def is_connection_problem(error: BaseException) -> bool:
+def is_connection_error(error: BaseException) -> bool:
     """Whether the member was not reached; any other error is an answer of the member."""
     if isinstance(error, NotPrimaryError):
         return False
@@ -114,51 +114,50 @@ def _is_timeout(error: BaseException) -> bool:
     return isinstance(error, TimeoutError) or (isinstance(error, PyMongoError) and error.timeout)
 
 
-def step_down_problem(error: BaseException, member: str) -> Refused | Unclear:
+def convert_step_down_error(error: BaseException, member: str) -> Refused | Unclear:
     """The error for a failed step-down; after a lost connection the result is unknown."""
     if isinstance(error, NotPrimaryError):
         return Refused(f"{member} is no longer Primary")
     if isinstance(error, OperationFailure):
-        words = error_message(error)
-        if error.code == IN_PROGRESS:
-            return Unclear(f"another client is already stepping down {member}: {words}")
+        message = get_error_message(error)
+        if error.code == OPERATION_IN_PROGRESS:
+            return Unclear(f"another client is already stepping down {member}: {message}")
         if error.code == EXCEEDED_TIME_LIMIT:
-            return Refused(f"MongoDB refused: {words}")
+            return Refused(f"MongoDB refused: {message}")
         if error.code in (UNAUTHORIZED, AUTHENTICATION_FAILED):
-            return Refused(f"MongoDB refused the operator's credentials: {words}")
+            return Refused(f"MongoDB refused the operator's credentials: {message}")
         if error.code in (2, 24):
-            return Refused(f"MongoDB refused: {words}")
-        return Unclear(words)
+            return Refused(f"MongoDB refused: {message}")
+        return Unclear(message)
     if isinstance(error, AutoReconnect):
         return Unclear(f"the connection to {member} was lost after the command was sent")
     return Unclear(f"{type(error).__name__}: {error}")
 
 
-def reconfigure_problem(error: BaseException, member: str) -> Refused | Unclear:
+def convert_reconfigure_error(error: BaseException, member: str) -> Refused | Unclear:
     """The error for a failed reconfiguration: Refused only if MongoDB certainly changed nothing."""
-    code, words = error_code(error), error_message(error)
-    if code in NOT_PRIMARY:
-        return Refused(f"{member} is no longer Primary: {words}")
+    code, message = get_error_code(error), get_error_message(error)
+    if code in NOT_PRIMARY_CODES:
+        return Refused(f"{member} is no longer Primary: {message}")
     if code in RECONFIGURE_REFUSALS:
-        return Refused(f"{RECONFIGURE_REFUSALS[code]}: {words}")
+        return Refused(f"{RECONFIGURE_REFUSALS[code]}: {message}")
     if isinstance(error, AutoReconnect) and not isinstance(error, NotPrimaryError):
         return Unclear(f"the connection to {member} was lost after the reconfiguration was sent")
-    return Unclear(f"{member} did not complete the reconfiguration: {words}")
+    return Unclear(f"{member} did not complete the reconfiguration: {message}")
 
 
-def freeze_problem(error: BaseException, member: str) -> Refused | Unclear:
-    """The error for a failed freeze."""
-    code, words = error_code(error), error_message(error)
+def convert_freeze_error(error: BaseException, member: str) -> Refused | Unclear:
+    code, message = get_error_code(error), get_error_message(error)
     if code == NOT_SECONDARY:
-        return Refused(f"{member} is Primary or a candidate in an election: {words}")
+        return Refused(f"{member} is Primary or a candidate in an election: {message}")
     if code in (UNAUTHORIZED, AUTHENTICATION_FAILED):
-        return Refused(f"MongoDB refused the operator's credentials: {words}")
+        return Refused(f"MongoDB refused the operator's credentials: {message}")
     if isinstance(error, AutoReconnect):
         return Unclear(f"the connection to {member} was lost after the command was sent")
-    return Unclear(words)
+    return Unclear(message)
 
 
-def error_code(error: BaseException) -> int | None:
+def get_error_code(error: BaseException) -> int | None:
     """The error code of MongoDB; for some of PyMongo's classes it is only in the details."""
     if isinstance(error, NotPrimaryError):
         details = error.details if isinstance(error.details, dict) else {}
@@ -166,14 +165,14 @@ def error_code(error: BaseException) -> int | None:
     return error.code if isinstance(error, OperationFailure) else None
 
 
-def error_message(error: BaseException) -> str:
+def get_error_message(error: BaseException) -> str:
     """The message, without the complete answer that PyMongo appends."""
     return str(error).split(", full error")[0]
 
 
-def _causes(error: BaseException | None) -> list[BaseException]:
-    found: list[BaseException] = []
-    while error is not None and error not in found:
-        found.append(error)
+def _list_causes(error: BaseException | None) -> list[BaseException]:
+    causes: list[BaseException] = []
+    while error is not None and error not in causes:
+        causes.append(error)
         error = error.__cause__ or error.__context__
-    return found
+    return causes

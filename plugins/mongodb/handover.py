@@ -21,25 +21,25 @@ from console.api import Refused
 
 from .client import Client
 from .configuration import Document
-from .documents import term, writable
-from .errors import CALL_ERRORS, step_down_problem
+from .documents import get_term, is_writable
+from .errors import CALL_ERRORS, convert_step_down_error
 
-LEAD_IN_S = 6.0
+PREPARE_TIMEOUT_S = 6.0
 """Seconds for preparing all members; after that the step-down is sent in any case."""
-ENOUGH_S = 3.0
+PREPARE_ALL_TIMEOUT_S = 3.0
 """Seconds after which only as many members are prepared as a majority needs; before that, all of them."""
-ASKS = 4
+MAX_ATTEMPTS = 4
 """Attempts per member: one made while no member is ahead costs a second, and the next one succeeds."""
-ASK_AGAIN_S = 1.2
+RETRY_DELAY_S = 1.2
 """Seconds to wait for a member without progress: it may be in its one-second pause."""
-LOOK_EVERY_S = 0.03
-SETTLE_S = 0.1
+POLL_INTERVAL_S = 0.03
+SOURCE_SETTLE_S = 0.1
 """Seconds until a new source is final: a member reports it some ms before it may reject it as not ahead."""
-CATCH_UP_S = 0.15
+CATCH_UP_WAIT_S = 0.15
 """Seconds within which a member that replicates has applied the Primary's last write."""
-STANDING_S = 0.75
+STEP_DOWN_DELAY_S = 0.75
 """Seconds into the pause of waiting members at which the Primary steps down, so that it ends after the election."""
-NOTE = "before a step-down"
+OPLOG_NOTE = "before a step-down"
 """The text of the oplog entry that makes the waiting members check their sync source."""
 
 
@@ -49,11 +49,11 @@ class Follower(msgspec.Struct, kw_only=True):
     address: str
     source: str
     client: Client
-    asks_left: int = ASKS
+    asks_left: int = MAX_ATTEMPTS
     seen: str = ""
     """The sync source that it reported last; empty if it has none."""
 
-    async def look(self) -> tuple[str, tuple[int, Timestamp] | None]:
+    async def read_status(self) -> tuple[str, tuple[int, Timestamp] | None]:
         """Read its sync source and last applied write; after an error it is not queried again."""
         try:
             status = await self.client.admin.command("replSetGetStatus")
@@ -61,18 +61,18 @@ class Follower(msgspec.Struct, kw_only=True):
             self.seen, self.asks_left = "", 0
             return "", None
         self.seen = status.get("syncSourceHost") or ""
-        return self.seen, _applied(status)
+        return self.seen, _get_applied_optime(status)
 
-    async def turn(self, ends_s: float) -> None:
+    async def switch_source(self, deadline_s: float) -> None:
         """Send the command once, and wait until the member reports a different source."""
         before = self.seen
         self.asks_left -= 1
-        ends_s = min(ends_s, time.monotonic() + ASK_AGAIN_S) if await self.ask() else 0.0
-        while time.monotonic() < ends_s and self.seen == before:
-            await asyncio.sleep(LOOK_EVERY_S)
-            await self.look()
+        deadline_s = min(deadline_s, time.monotonic() + RETRY_DELAY_S) if await self.send_sync_from() else 0.0
+        while time.monotonic() < deadline_s and self.seen == before:
+            await asyncio.sleep(POLL_INTERVAL_S)
+            await self.read_status()
 
-    async def ask(self) -> bool:
+    async def send_sync_from(self) -> bool:
         """Send replSetSyncFrom; after a refusal it is not sent again."""
         try:
             await self.client.admin.command("replSetSyncFrom", self.source)
@@ -82,39 +82,41 @@ class Follower(msgspec.Struct, kw_only=True):
         return True
 
 
-async def line_up(primary: Client, followers: Sequence[Follower]) -> None:
+async def prepare_sync_sources(primary: Client, followers: Sequence[Follower]) -> None:
     """Set the sync sources until all members, or enough for a majority, replicate from them; never raises.
 
     Members that a majority does not need are paused when this returns, until the Primary has stepped down.
     """
-    began_s = time.monotonic()
-    ends_s = began_s + LEAD_IN_S
+    start_s = time.monotonic()
+    deadline_s = start_s + PREPARE_TIMEOUT_S
     with suppress(*CALL_ERRORS):
-        enough = min(len(followers), await _write_majority(primary))
-        while enough and time.monotonic() < ends_s:
-            loose = await _loose(primary, followers)
-            asked = _next(followers, loose)
-            if len(followers) - len(loose) >= enough and (asked is None or time.monotonic() - began_s > ENOUGH_S):
-                await _stand_still(primary, [follower for follower in followers if follower not in loose], enough)
+        needed = min(len(followers), await _read_write_majority(primary))
+        while needed and time.monotonic() < deadline_s:
+            unready = await _list_unready(primary, followers)
+            chosen = _choose_next(followers, unready)
+            if len(followers) - len(unready) >= needed and (
+                chosen is None or time.monotonic() - start_s > PREPARE_ALL_TIMEOUT_S
+            ):
+                await _pause_chained(primary, [follower for follower in followers if follower not in unready], needed)
                 return
             # One at a time: a member may pause for a second, and the majority must continue to replicate.
-            if asked is not None:
-                await asked.turn(ends_s)
-            elif not any(follower.seen == follower.source for follower in loose):
+            if chosen is not None:
+                await chosen.switch_source(deadline_s)
+            elif not any(follower.seen == follower.source for follower in unready):
                 return
 
 
-async def _stand_still(primary: Client, following: Sequence[Follower], majority: int) -> None:
+async def _pause_chained(primary: Client, ready: Sequence[Follower], majority: int) -> None:
     """Pause members that replicate through another secondary, if the Primary has a majority without them."""
-    through = [follower for follower in following if any(other.address == follower.source for other in following)]
-    spared = through[: max(0, 1 + len(following) - majority)]
-    if not spared:
+    chained = [follower for follower in ready if any(other.address == follower.source for other in ready)]
+    to_pause = chained[: max(0, 1 + len(ready) - majority)]
+    if not to_pause:
         return
-    began_s = time.monotonic()
-    await asyncio.gather(*(follower.ask() for follower in spared))
+    start_s = time.monotonic()
+    await asyncio.gather(*(follower.send_sync_from() for follower in to_pause))
     # They check their source at the next oplog entry, so write one now in case there are few writes.
-    await primary.admin.command("appendOplogNote", 1, data={"watchkeeper": NOTE})
-    await asyncio.sleep(began_s + STANDING_S - time.monotonic())
+    await primary.admin.command("appendOplogNote", 1, data={"watchkeeper": OPLOG_NOTE})
+    await asyncio.sleep(start_s + STEP_DOWN_DELAY_S - time.monotonic())
 
 
 async def require_primary(client: Client, address: str, expected_term: int) -> None:
@@ -123,10 +125,10 @@ async def require_primary(client: Client, address: str, expected_term: int) -> N
         hello = await client.admin.command("hello")
     except PyMongoError as error:
         raise Refused(f"cannot query {address} before the step-down: {error}") from None
-    if not writable(hello):
+    if not is_writable(hello):
         raise Refused(f"{address} is no longer Primary; the current Primary is {hello.get('primary') or 'unknown'}")
-    if term(hello) != expected_term:
-        raise Refused(f"{address} is now Primary in term {term(hello)}, not in term {expected_term}")
+    if get_term(hello) != expected_term:
+        raise Refused(f"{address} is now Primary in term {get_term(hello)}, not in term {expected_term}")
 
 
 async def step_down(client: Client, address: str, period_s: int, catch_up_s: int, expected_term: int) -> None:
@@ -135,10 +137,10 @@ async def step_down(client: Client, address: str, period_s: int, catch_up_s: int
     try:
         await client.admin.command({"replSetStepDown": period_s, "secondaryCatchUpPeriodSecs": catch_up_s})
     except PyMongoError as error:
-        raise step_down_problem(error, address) from None
+        raise convert_step_down_error(error, address) from None
 
 
-def commands(address: str, period_s: int, catch_up_s: int, follow: Sequence[tuple[str, str]]) -> str:
+def format_step_down(address: str, period_s: int, catch_up_s: int, follow: Sequence[tuple[str, str]]) -> str:
     """All commands as typed into the MongoDB shell, one per line."""
     first = [
         f'db.adminCommand({{replSetSyncFrom: "{source}"}})  on {member}, unless it already does'
@@ -146,12 +148,12 @@ def commands(address: str, period_s: int, catch_up_s: int, follow: Sequence[tupl
         for member, source in follow
     ]
     if follow:
-        first.append(f'db.adminCommand({{appendOplogNote: 1, data: {{watchkeeper: "{NOTE}"}}}})  on {address}')
+        first.append(f'db.adminCommand({{appendOplogNote: 1, data: {{watchkeeper: "{OPLOG_NOTE}"}}}})  on {address}')
     last = f"{{replSetStepDown: {period_s}, secondaryCatchUpPeriodSecs: {catch_up_s}}}"
     return "\n".join([*first, f"db.adminCommand({last})  on {address}"])
 
 
-async def _write_majority(primary: Client) -> int:
+async def _read_write_majority(primary: Client) -> int:
     """How many members a majority write needs; 0 if every member replicates only from the Primary."""
     config = (await primary.admin.command("replSetGetConfig"))["config"]
     if not config.get("settings", {}).get("chainingAllowed", True):
@@ -160,29 +162,29 @@ async def _write_majority(primary: Client) -> int:
     return int(status.get("writeMajorityCount") or len(status["members"]) // 2 + 1)
 
 
-async def _loose(primary: Client, followers: Sequence[Follower]) -> list[Follower]:
+async def _list_unready(primary: Client, followers: Sequence[Follower]) -> list[Follower]:
     """Members that did not report their source twice, or have not applied the Primary's last write in time."""
-    before = await asyncio.gather(*(follower.look() for follower in followers))
-    await asyncio.sleep(SETTLE_S)
-    had = _applied(await primary.admin.command("replSetGetStatus"))
-    await asyncio.sleep(CATCH_UP_S)
-    after = await asyncio.gather(*(follower.look() for follower in followers))
+    before = await asyncio.gather(*(follower.read_status() for follower in followers))
+    await asyncio.sleep(SOURCE_SETTLE_S)
+    last_write = _get_applied_optime(await primary.admin.command("replSetGetStatus"))
+    await asyncio.sleep(CATCH_UP_WAIT_S)
+    after = await asyncio.gather(*(follower.read_status() for follower in followers))
     return [
         follower
-        for follower, (first, _), (second, has) in zip(followers, before, after, strict=True)
-        if not (first == second == follower.source and has is not None and has >= had)
+        for follower, (first, _), (second, applied) in zip(followers, before, after, strict=True)
+        if not (first == second == follower.source and applied is not None and applied >= last_write)
     ]
 
 
-def _next(followers: Sequence[Follower], loose: Sequence[Follower]) -> Follower | None:
+def _choose_next(followers: Sequence[Follower], unready: Sequence[Follower]) -> Follower | None:
     """The member to prepare next: not one that is ready (it would pause), and not one whose source is not ready."""
-    turning = {follower.address for follower in loose}
-    leant_on = {follower.seen for follower in followers}
-    free = [f for f in loose if f.asks_left and f.seen != f.source and f.source not in turning]
+    switching = {follower.address for follower in unready}
+    sources = {follower.seen for follower in followers}
+    candidates = [f for f in unready if f.asks_left and f.seen != f.source and f.source not in switching]
     # First the members that are already paused, last those that others replicate from.
-    return min(free, key=lambda follower: (bool(follower.seen), follower.address in leant_on), default=None)
+    return min(candidates, key=lambda follower: (bool(follower.seen), follower.address in sources), default=None)
 
 
-def _applied(status: Document) -> tuple[int, Timestamp]:
+def _get_applied_optime(status: Document) -> tuple[int, Timestamp]:
     optime = status.get("optimes", {}).get("appliedOpTime", {})
     return int(optime.get("t", -1)), optime.get("ts", Timestamp(0, 0))

@@ -21,56 +21,56 @@ from console.api import MALFORMED, Approval, Claim, Health, Hold, LeaseState, Le
 from .client import Client
 from .errors import (
     AUTHENTICATION_FAILED,
-    NOT_PRIMARY,
+    NOT_PRIMARY_CODES,
     UNAUTHORIZED,
-    error_code,
-    error_message,
-    refused_login,
+    describe_login_error,
+    get_error_code,
+    get_error_message,
 )
 from .lease_documents import (
     APPROVAL_FIELDS,
-    BESIDE,
-    EVERYTHING,
     HOLDER_FIELDS,
-    ONLY,
-    approval_of,
-    bar_of,
-    hold_of,
-    lease_of,
-    state_of,
+    LEASE_FILTER,
+    OTHER_COLLECTIONS,
+    READ_ALL_PIPELINE,
+    parse_approval,
+    parse_freeze,
+    parse_hold,
+    parse_lease,
+    parse_state,
 )
 
 DATABASE = "watchkeeper"
-DEADLINE_S = 4.0
+CALL_TIMEOUT_S = 4.0
 """Time limit in seconds: a majority acknowledgement is slow on a busy machine, and no screen waits for it."""
-READ_BACK_S = 3.0
+READ_BACK_TIMEOUT_S = 3.0
 """Seconds to read back the result after a lost answer; a planned election takes about 1 s."""
-ASK_AGAIN_S = 0.1
+RETRY_DELAY_S = 0.1
 
 Document = dict[str, Any]
 Collection = AsyncCollection[Document]
 
-NOBODY = {"$eq": [{"$ifNull": ["$owner", None]}, None]}
-HOLDER = {name: f"${name}" for name in HOLDER_FIELDS}
+NO_OWNER_EXPR = {"$eq": [{"$ifNull": ["$owner", None]}, None]}
+HOLDER_EXPR = {name: f"${name}" for name in HOLDER_FIELDS}
 
 
 class MongoLease:
-    """One document for the lease, one per server for the holds; `leading` returns the Primary, `opened` its client."""
+    """One document for the lease, and one per server for the holds."""
 
     def __init__(
         self,
-        leading: Callable[[], Awaitable[str | None]],
-        opened: Callable[[str], Awaitable[Client]],
+        find_primary: Callable[[], Awaitable[str | None]],
+        connect: Callable[[str], Awaitable[Client]],
         user: str,
         build_grant: Callable[[], str],
     ) -> None:
-        self._leading = leading
-        self._opened = opened
+        self._find_primary = find_primary
+        self._connect = connect
         self._user = user
         self._build_grant = build_grant
         self._client: tuple[str, Client] | None = None
-        self._connecting = asyncio.Lock()
-        self._looking: asyncio.Task[LeaseView] | None = None
+        self._connect_lock = asyncio.Lock()
+        self._read_task: asyncio.Task[LeaseView] | None = None
         self._own_rid = ""
         """The request ID of the newest lease granted to this console."""
 
@@ -79,41 +79,47 @@ class MongoLease:
 
         The call itself is never cancelled, because PyMongo turns a cancellation into a different error.
         """
-        self._looking = asyncio.get_running_loop().create_task(self._look())
-        return await asyncio.shield(self._looking)
+        self._read_task = asyncio.get_running_loop().create_task(self._read_view())
+        return await asyncio.shield(self._read_task)
 
-    async def _look(self) -> LeaseView:
+    async def _read_view(self) -> LeaseView:
         try:
-            async with self._collection("lease") as leases:
-                found: dict[str, list[Document]] = {name: [] for name in ("lease", *BESIDE)}
-                async for one in await leases.aggregate(EVERYTHING):
-                    found[one["of"]].append(one["document"])
-                document = next(iter(found["lease"]), {})
-                state, lease = state_of(document), lease_of(document, self._own_rid)
+            async with self._open_collection("lease") as leases:
+                documents: dict[str, list[Document]] = {name: [] for name in ("lease", *OTHER_COLLECTIONS)}
+                async for row in await leases.aggregate(READ_ALL_PIPELINE):
+                    documents[row["of"]].append(row["document"])
+                document = next(iter(documents["lease"]), {})
+                state, lease = parse_state(document), parse_lease(document, self._own_rid)
                 return LeaseView(
                     health=Health.UP,
                     lease=lease if state.holder else None,
                     expired=None if state.holder else lease,
-                    holds=tuple(map(hold_of, found["holds"])),
-                    bars=tuple(map(bar_of, found["bars"])),
-                    approvals=tuple(map(approval_of, found["approvals"])),
+                    holds=tuple(map(parse_hold, documents["holds"])),
+                    bars=tuple(map(parse_freeze, documents["bars"])),
+                    approvals=tuple(map(parse_approval, documents["approvals"])),
                     set_change=state.set_change,
                 )
-        except (Refused, Unclear) as problem:
-            return LeaseView(health=Health.UNKNOWN, reason=str(problem))
+        except (Refused, Unclear) as error:
+            return LeaseView(health=Health.UNKNOWN, reason=str(error))
 
     async def acquire(self, claim: Claim) -> LeaseState:
-        free = {"$or": [NOBODY, {"$lte": ["$expires", "$$NOW"]}, {"$in": ["$run", _as_is(list(claim.takes_over))]}]}
+        free = {
+            "$or": [
+                NO_OWNER_EXPR,
+                {"$lte": ["$expires", "$$NOW"]},
+                {"$in": ["$run", _to_literal(list(claim.takes_over))]},
+            ]
+        }
         granted = {
             "fence": {"$add": [{"$ifNull": ["$fence", 0]}, 1]},
-            "before": {"$cond": [NOBODY, None, HOLDER]},
-            **{name: _as_is(getattr(claim, name)) for name in ("owner", "run", "rid", "says", "reason")},
-            "activity": _as_is(claim.activity and {**to_builtins(claim.activity), "rid": claim.rid}),
+            "before": {"$cond": [NO_OWNER_EXPR, None, HOLDER_EXPR]},
+            **{name: _to_literal(getattr(claim, name)) for name in ("owner", "run", "rid", "says", "reason")},
+            "activity": _to_literal(claim.activity and {**to_builtins(claim.activity), "rid": claim.rid}),
             "since": "$$NOW",
             "expires": _from_now(claim.ttl_s),
         }
-        state = await self._asked(
-            ONLY,
+        state = await self._update(
+            LEASE_FILTER,
             [
                 {"$set": {"free": free}},
                 {"$replaceWith": {"$cond": ["$free", {"$mergeObjects": ["$$ROOT", granted]}, "$$ROOT"]}},
@@ -130,32 +136,32 @@ class MongoLease:
 
     async def renew(self, rid: str, *, ttl_s: float, says: str, changes_set: str = "") -> LeaseState:
         """Extend the lease if its request ID is unchanged, even if it has expired."""
-        fields: Document = {"expires": _from_now(ttl_s), "says": _as_is(says), "at": "$$NOW"}
+        fields: Document = {"expires": _from_now(ttl_s), "says": _to_literal(says), "at": "$$NOW"}
         if changes_set:
-            change = {"what": _as_is(changes_set), "by": "$owner", "run": "$run", "at": "$$NOW", "finished": False}
+            change = {"what": _to_literal(changes_set), "by": "$owner", "run": "$run", "at": "$$NOW", "finished": False}
             fields["set_change"] = change
-        return await self._asked({**ONLY, "rid": rid}, [{"$set": fields}])
+        return await self._update({**LEASE_FILTER, "rid": rid}, [{"$set": fields}])
 
     async def release(self, rid: str) -> None:
         finished = {"$mergeObjects": ["$set_change", {"finished": True, "at": "$$NOW"}]}
         own = {"$eq": ["$set_change.run", "$run"]}
         fields = {
-            "last": HOLDER,
+            "last": HOLDER_EXPR,
             "set_change": {"$cond": [own, finished, "$set_change"]},
             **{"owner": None, "rid": None, "expires": "$$NOW", "at": "$$NOW"},
         }
-        async with self._collection("lease") as leases:
-            await leases.update_one({**ONLY, "rid": rid}, [{"$set": fields}])
+        async with self._open_collection("lease") as leases:
+            await leases.update_one({**LEASE_FILTER, "rid": rid}, [{"$set": fields}])
 
     async def hold(self, hold: Hold) -> None:
         fields = {"admin": str(hold.admin), "owner": hold.owner, "reason": hold.reason, "stopped": hold.stopped}
-        async with self._collection("holds") as holds:
+        async with self._open_collection("holds") as holds:
             await holds.replace_one(
                 {"_id": hold.target}, {**fields, "since": hold.since, "until": hold.until}, upsert=True
             )
 
     async def bar(self, address: str, until: datetime | None) -> None:
-        async with self._collection("bars") as bars:
+        async with self._open_collection("bars") as bars:
             if until is None:
                 await bars.delete_one({"_id": address})
             else:
@@ -163,57 +169,57 @@ class MongoLease:
 
     async def ask(self, approval: Approval) -> None:
         fields = {name: getattr(approval, name) for name in APPROVAL_FIELDS}
-        async with self._collection("approvals") as approvals:
+        async with self._open_collection("approvals") as approvals:
             await approvals.replace_one({"_id": approval.id}, fields, upsert=True)
 
     async def agree(self, id: str, by: str, *, agreed: bool) -> None:
-        async with self._collection("approvals") as approvals:
+        async with self._open_collection("approvals") as approvals:
             await approvals.update_one({"_id": id}, {"$set": {"by": by, "agreed": agreed}})
 
     async def forget(self, id: str) -> None:
-        async with self._collection("approvals") as approvals:
+        async with self._open_collection("approvals") as approvals:
             await approvals.delete_one({"_id": id})
 
     async def let_go(self, target: str) -> None:
-        async with self._collection("holds") as holds:
+        async with self._open_collection("holds") as holds:
             await holds.delete_one({"_id": target})
 
     async def close(self) -> None:
         """Wait for the current read, then close the client."""
-        if self._looking:
-            await asyncio.wait([self._looking])
+        if self._read_task:
+            await asyncio.wait([self._read_task])
         if self._client:
             await self._client[1].close()
 
-    async def _asked(self, where: Document, update: list[Document], *, upsert: bool = False) -> LeaseState:
+    async def _update(self, query: Document, update: list[Document], *, upsert: bool = False) -> LeaseState:
         """Send an update once; after a lost answer, read the result back instead of repeating the update."""
         try:
-            async with self._collection("lease") as leases:
-                found = await leases.find_one_and_update(
-                    where, update, upsert=upsert, return_document=ReturnDocument.AFTER
+            async with self._open_collection("lease") as leases:
+                document = await leases.find_one_and_update(
+                    query, update, upsert=upsert, return_document=ReturnDocument.AFTER
                 )
-                return state_of(found if found else await _read(leases))
-        except Unclear as lost:
-            return await self._read_back(lost)
+                return parse_state(document if document else await _read(leases))
+        except Unclear as error:
+            return await self._read_back(error)
 
-    async def _read_back(self, lost: Unclear) -> LeaseState:
-        ends_s = time.monotonic() + READ_BACK_S
+    async def _read_back(self, error: Unclear) -> LeaseState:
+        deadline_s = time.monotonic() + READ_BACK_TIMEOUT_S
         while True:
             try:
-                async with self._collection("lease") as leases:
-                    return state_of(await _read(leases))
+                async with self._open_collection("lease") as leases:
+                    return parse_state(await _read(leases))
             except (Refused, Unclear):
-                if time.monotonic() > ends_s:
-                    raise lost from None
-            await asyncio.sleep(ASK_AGAIN_S)
+                if time.monotonic() > deadline_s:
+                    raise error from None
+            await asyncio.sleep(RETRY_DELAY_S)
 
     @asynccontextmanager
-    async def _collection(self, name: str) -> AsyncIterator[Collection]:
+    async def _open_collection(self, name: str) -> AsyncIterator[Collection]:
         """A collection on the Primary, for one call. Raises Refused or Unclear."""
-        address = await self._leading()
+        address = await self._find_primary()
         if address is None:
             raise Refused("no Primary found")
-        client = await self._connected(address)
+        client = await self._get_client(address)
         try:
             yield client.get_database(
                 DATABASE,
@@ -222,42 +228,42 @@ class MongoLease:
                 write_concern=WriteConcern("majority"),
             )[name]
         except (PyMongoError, RuntimeError) as error:
-            raise self._problem(error, address) from None
+            raise self._convert_error(error, address) from None
         except (BSONError, *MALFORMED) as error:
             raise Unclear(f"unexpected document in {DATABASE}.{name}: {type(error).__name__}: {error}") from None
 
-    async def _connected(self, address: str) -> Client:
+    async def _get_client(self, address: str) -> Client:
         """The client for all calls; replaced when another member becomes Primary. Raises Refused."""
-        async with self._connecting:
+        async with self._connect_lock:
             if self._client is None or self._client[0] != address:
-                opened = await self._opened(address)
+                client = await self._connect(address)
                 if self._client:
                     await self._client[1].close()
-                self._client = (address, opened)
+                self._client = (address, client)
             return self._client[1]
 
-    def _problem(self, error: PyMongoError | RuntimeError, address: str) -> Refused | Unclear:
-        code = error_code(error)
+    def _convert_error(self, error: PyMongoError | RuntimeError, address: str) -> Refused | Unclear:
+        code = get_error_code(error)
         if code == AUTHENTICATION_FAILED:
-            return Refused(refused_login(error, self._user))
+            return Refused(describe_login_error(error, self._user))
         if code == UNAUTHORIZED:
             grant = self._build_grant()
             problem = f"user '{self._user}' may not write the lease; run on the Primary, as an administrator"
             return Refused(Reason(problem, fix=grant, separator=": "))
-        if code in NOT_PRIMARY:
+        if code in NOT_PRIMARY_CODES:
             return Refused(f"{address} is no longer Primary")
         if isinstance(error, ServerSelectionTimeoutError):
             return Refused(f"cannot connect to {address}")
-        return Unclear(f"{address} did not acknowledge the write: {error_message(error)}")
+        return Unclear(f"{address} did not acknowledge the write: {get_error_message(error)}")
 
 
 async def _read(leases: Collection) -> Mapping[str, Any]:
     """The majority-committed document with the server's time; empty if it does not exist."""
-    cursor = await leases.aggregate([{"$match": ONLY}, {"$set": {"at": "$$NOW"}}])
+    cursor = await leases.aggregate([{"$match": LEASE_FILTER}, {"$set": {"at": "$$NOW"}}])
     return next(iter(await cursor.to_list()), {})
 
 
-def _as_is(value: object) -> Document:
+def _to_literal(value: object) -> Document:
     """A literal value: without this, the server reads a leading `$` as a field name."""
     return {"$literal": value}
 

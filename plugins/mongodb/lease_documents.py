@@ -9,12 +9,11 @@ from console.api import Activity, Admin, Approval, Bar, Hold, Holder, Lease, Lea
 APPROVAL_FIELDS = ("owner", "says", "reason", "since", "by", "agreed")
 HOLDER_FIELDS = ("owner", "run", "says", "reason", "since")
 
-ONLY = {"_id": "cluster"}
+LEASE_FILTER = {"_id": "cluster"}
 """The lease is one document."""
-BESIDE = ("holds", "bars", "approvals")
-"""The other collections."""
-EVERYTHING: Sequence[Mapping[str, Any]] = [
-    {"$match": ONLY},
+OTHER_COLLECTIONS = ("holds", "bars", "approvals")
+READ_ALL_PIPELINE: Sequence[Mapping[str, Any]] = [
+    {"$match": LEASE_FILTER},
     {"$set": {"at": "$$NOW"}},
     {"$replaceWith": {"of": "lease", "document": "$$ROOT"}},
     *(
@@ -24,26 +23,26 @@ EVERYTHING: Sequence[Mapping[str, Any]] = [
                 "pipeline": [{"$sort": {"_id": 1}}, {"$replaceWith": {"of": name, "document": "$$ROOT"}}],
             }
         }
-        for name in BESIDE
+        for name in OTHER_COLLECTIONS
     ),
 ]
 """Reads all collections with one command."""
 
 
-def state_of(document: Mapping[str, Any]) -> LeaseState:
+def parse_state(document: Mapping[str, Any]) -> LeaseState:
     """The lease, by the server's clock."""
-    at: datetime | None = document.get("at")
+    now: datetime | None = document.get("at")
     expires: datetime | None = document.get("expires")
-    left_s = (expires - at).total_seconds() if at and expires else 0.0
+    left_s = (expires - now).total_seconds() if now and expires else 0.0
     return LeaseState(
         fence=int(document.get("fence", 0)),
         rid=str(document.get("rid") or ""),
-        holder=_holder(document) if left_s > 0 else None,
+        holder=_parse_holder(document) if left_s > 0 else None,
         left_s=left_s,
         activity=_read_activity(document),
-        before=_holder(document.get("before")),
-        last=_holder(document.get("last")),
-        set_change=_set_change(document.get("set_change"), at),
+        before=_parse_holder(document.get("before")),
+        last=_parse_holder(document.get("last")),
+        set_change=_parse_set_change(document.get("set_change"), now),
     )
 
 
@@ -55,22 +54,22 @@ def _read_activity(document: Mapping[str, Any]) -> Activity | None:
     return Activity(str(stored["action"]), str(stored["target"]), read_effect(stored["effect"]))
 
 
-def _holder(document: Mapping[str, Any] | None) -> Holder | None:
+def _parse_holder(document: Mapping[str, Any] | None) -> Holder | None:
     if not document or not document.get("owner"):
         return None
     return Holder(**{name: document[name] for name in HOLDER_FIELDS})
 
 
-def _set_change(document: Mapping[str, Any] | None, at: datetime | None) -> SetChange | None:
-    if not document or at is None:
+def _parse_set_change(document: Mapping[str, Any] | None, now: datetime | None) -> SetChange | None:
+    if not document or now is None:
         return None
-    return SetChange(**document, ago_s=max(0.0, (at - document["at"]).total_seconds()))
+    return SetChange(**document, ago_s=max(0.0, (now - document["at"]).total_seconds()))
 
 
-def lease_of(document: Mapping[str, Any], own_rid: str) -> Lease | None:
+def parse_lease(document: Mapping[str, Any], own_rid: str) -> Lease | None:
     """The lease as shown to operators, also if it has expired."""
-    state = state_of(document)
-    if (holder := _holder(document)) is None:
+    state = parse_state(document)
+    if (holder := _parse_holder(document)) is None:
         return None
     return Lease(
         owner=holder.owner,
@@ -84,19 +83,16 @@ def lease_of(document: Mapping[str, Any], own_rid: str) -> Lease | None:
     )
 
 
-def approval_of(document: Mapping[str, Any]) -> Approval:
-    """One request for approval by another operator."""
+def parse_approval(document: Mapping[str, Any]) -> Approval:
     fields = {name: document[name] for name in APPROVAL_FIELDS}
     return Approval(id=str(document["_id"]), **fields)
 
 
-def bar_of(document: Mapping[str, Any]) -> Bar:
-    """One frozen member, which does not seek election."""
+def parse_freeze(document: Mapping[str, Any]) -> Bar:
     return Bar(address=str(document["_id"]), until=document["until"])
 
 
-def hold_of(document: Mapping[str, Any]) -> Hold:
-    """One server that is out of service, with its hold."""
+def parse_hold(document: Mapping[str, Any]) -> Hold:
     return Hold(
         target=str(document["_id"]),
         admin=Admin(document["admin"]),

@@ -10,9 +10,9 @@ import msgspec
 
 from console.api import MALFORMED, Level, LogRecord, Rollback
 
-LEVELS: Mapping[str, Level] = {"F": "fatal", "E": "error", "W": "warning", "I": "info"}
+LEVEL_BY_SEVERITY: Mapping[str, Level] = {"F": "fatal", "E": "error", "W": "warning", "I": "info"}
 """By MongoDB's severity; all others, D and D1 to D5, are for debugging."""
-USEFUL = (
+KEY_ATTRIBUTES = (
     *("durationMillis", "error", "errmsg", "codeName", "reason", "ns", "command", "planSummary"),
     *("docsExamined", "nreturned", "newState", "oldState", "primary", "term", "target", "syncSource", "remote"),
     *(
@@ -32,18 +32,16 @@ USEFUL = (
     ),
 )
 """The attributes that explain a message, in this order; the others follow."""
-NOISE = {
+HIDDEN_ATTRIBUTES = {
     *("uuid", "connectionId", "session", "opId", "lsid", "numYields", "reslen", "protocol", "locks", "storage"),
     *("queryHash", "planCacheKey", "queryShapeHash", "queryFramework", "cpuNanos", "flowControl", "workingMillis"),
     *("planCacheShapeHash", "writeConcern", "readConcern", "replanned", "isFromUserConnection", "appName"),
     *("isSpeculative", "isClusterMember", "uuidDisposition", "ident", "collectionIdent"),
 }
 """Attributes that only the complete record shows."""
-MOST = 6
-"""Attributes shown of one record."""
-LONGEST = 120
-"""Characters shown of one value."""
-ROLLBACK_SUMMARY = '"id":21612,'
+MAX_ATTRIBUTES = 6
+MAX_VALUE_LENGTH = 120
+ROLLBACK_SUMMARY_MARKER = '"id":21612,'
 
 
 class _Time(msgspec.Struct):
@@ -60,7 +58,7 @@ class _Line(msgspec.Struct):
     attr: dict[str, Any] = {}
 
 
-def log_record(text: str) -> LogRecord | None:
+def parse_log_line(text: str) -> LogRecord | None:
     """The record in a line, also behind the time and the host that a log service adds; None for any other line."""
     start = text.find("{")
     if start < 0:
@@ -70,42 +68,43 @@ def log_record(text: str) -> LogRecord | None:
         at = line.t.at.astimezone(UTC)
     except (msgspec.MsgspecError, ValueError, OverflowError, RecursionError):
         return None
-    details = "  ".join(_details(line.attr))
+    details = "  ".join(_format_details(line.attr))
     component = "" if line.c == "-" else line.c
-    return LogRecord(at=at, level=LEVELS.get(line.s, "debug"), component=component, message=line.msg, details=details)
+    return LogRecord(
+        at=at, level=LEVEL_BY_SEVERITY.get(line.s, "debug"), component=component, message=line.msg, details=details
+    )
 
 
-def _details(attributes: Mapping[str, Any]) -> Iterator[str]:
+def _format_details(attributes: Mapping[str, Any]) -> Iterator[str]:
     """`NAME=VALUE` of the most useful attributes."""
-    known = [name for name in USEFUL if name in attributes]
-    others = [name for name in attributes if name not in USEFUL and name not in NOISE]
-    found = ((name, _value(name, attributes[name])) for name in (*known, *others))
-    shown = [(name, value[:LONGEST]) for name, value in found if value]
-    for name, value in shown[:MOST]:
+    known = [name for name in KEY_ATTRIBUTES if name in attributes]
+    others = [name for name in attributes if name not in KEY_ATTRIBUTES and name not in HIDDEN_ATTRIBUTES]
+    pairs = ((name, _format_value(name, attributes[name])) for name in (*known, *others))
+    shown = [(name, value[:MAX_VALUE_LENGTH]) for name, value in pairs if value]
+    for name, value in shown[:MAX_ATTRIBUTES]:
         yield f"{value} ms" if name == "durationMillis" else f"{name}={value}"
 
 
-def _value(name: str, value: Any) -> str:
+def _format_value(name: str, value: Any) -> str:
     """A short text for a value; empty for one that only the complete record shows."""
     match value:
         case bool():
             return str(value).lower()
         case str() | int() | float():
             return str(value)
-        case {"errmsg": str(says)}:
-            return says
-        case {"$date": at} | {"$oid": at} | {"$numberLong": at}:
-            return str(at)
+        case {"errmsg": str(message)}:
+            return message
+        case {"$date": inner} | {"$oid": inner} | {"$numberLong": inner}:
+            return str(inner)
         case {**members} if name == "command" and members:
-            verb, on = next(iter(members.items()))
-            return f"{verb} {on}" if isinstance(on, str) else str(verb)
+            verb, target = next(iter(members.items()))
+            return f"{verb} {target}" if isinstance(target, str) else str(verb)
     return ""
 
 
-def logged_rollback(lines: Sequence[str]) -> Rollback | None:
-    """The latest rollback in these lines, if any."""
+def find_last_rollback(lines: Sequence[str]) -> Rollback | None:
     for line in reversed(lines):
-        if ROLLBACK_SUMMARY in line:
+        if ROLLBACK_SUMMARY_MARKER in line:
             with suppress(*MALFORMED):
                 return _parse_rollback(line)
     return None

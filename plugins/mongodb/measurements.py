@@ -7,25 +7,27 @@ from bson import Timestamp
 from msgspec.structs import replace
 
 from console.api import Connections, MemberState, Rollback
+from plugins.mongodb.scheduler import URGENT_INTERVAL_S, Measurement, Results
 
 from .client import Client
 from .configuration import Document
-from .documents import oplog_full_s, oplog_window_s, writable, write_concern
-from .log import logged_rollback
-from .measuring import URGENT_S, Measurement, Results
-from .peers import peers
+from .documents import compute_oplog_window_s, estimate_full_window_s, is_writable, parse_write_concern
+from .log import find_last_rollback
+from .peers import parse_peers
 
-Read = Callable[[Client, Results], Awaitable[None]]
+MeasureFunction = Callable[[Client, Results], Awaitable[None]]
 
-NATURAL, REVERSED = 1, -1
-SECONDARY = 2
+OLDEST_FIRST, NEWEST_FIRST = 1, -1
+SECONDARY_STATE = 2
 FIRST_ROLLBACK_ID = 1
-NORMAL_WAIT_S = 1.0
+NORMAL_COMMIT_WAIT_S = 1.0
 """A shorter wait for a majority is reported as none."""
-MOVED_WITHIN = timedelta(seconds=2.5)
-NOT_NEEDED = dict.fromkeys(("locks", "opLatencies", "tcmalloc", "network", "opcounters", "transactions", "queues"), 0)
-LARGE_METRICS = dict.fromkeys(("commands", "aggStageCounters", "operatorCounters", "query"), False)
-LIMIT_SECTIONS = ("connections", "security", "defaultRWConcern", "$clusterTime")
+MAX_COMMIT_STALL = timedelta(seconds=2.5)
+EXCLUDED_SECTIONS = dict.fromkeys(
+    ("locks", "opLatencies", "tcmalloc", "network", "opcounters", "transactions", "queues"), 0
+)
+EXCLUDED_METRICS = dict.fromkeys(("commands", "aggStageCounters", "operatorCounters", "query"), False)
+SECTIONS_WITH_LIMITS = ("connections", "security", "defaultRWConcern", "$clusterTime")
 
 MEASUREMENTS: list[Measurement] = []
 """In the order in which they are taken: those that a locked member may not answer come last."""
@@ -34,22 +36,28 @@ MEASUREMENTS: list[Measurement] = []
 def measurement(
     subject: str,
     *,
-    complete_s: float = 10.0,
-    urgent: Callable[[Results], bool] | None = None,
-    urgent_s: float = URGENT_S,
-) -> Callable[[Read], Read]:
-    """Declare a measurement: it is taken once a minute, and every `urgent_s` while `urgent` is true."""
+    max_age_s: float = 10.0,
+    is_urgent: Callable[[Results], bool] | None = None,
+    urgent_interval_s: float = URGENT_INTERVAL_S,
+) -> Callable[[MeasureFunction], MeasureFunction]:
+    """Declare a measurement: it is taken once a minute, and every `urgent_interval_s` while `is_urgent` is true."""
 
-    def declare(read: Read) -> Read:
+    def declare(read: MeasureFunction) -> MeasureFunction:
         MEASUREMENTS.append(
-            Measurement(read=read, subject=subject, complete_s=complete_s, urgent=urgent, urgent_s=urgent_s)
+            Measurement(
+                read=read,
+                subject=subject,
+                max_age_s=max_age_s,
+                is_urgent=is_urgent,
+                urgent_interval_s=urgent_interval_s,
+            )
         )
         return read
 
     return declare
 
 
-def _optime(status: Document, name: str) -> object:
+def _get_optime(status: Document, name: str) -> object:
     return status.get("optimes", {}).get(name)
 
 
@@ -57,12 +65,14 @@ def _may_be_locked(results: Results) -> bool:
     """A member that applies writes is not locked, and the lock of a secondary matters once it is behind."""
     if results.member.backup_lock:
         return True
-    if _optime(results.status, "appliedOpTime") != _optime(results.previous_status, "appliedOpTime"):
+    if _get_optime(results.status, "appliedOpTime") != _get_optime(results.previous_status, "appliedOpTime"):
         return False
-    return writable(results.hello) or any(p.lag_s and p.state is MemberState.SECONDARY for p in peers(results.status))
+    return is_writable(results.hello) or any(
+        p.lag_s and p.state is MemberState.SECONDARY for p in parse_peers(results.status)
+    )
 
 
-@measurement("backup lock", complete_s=0.0, urgent=_may_be_locked)
+@measurement("backup lock", max_age_s=0.0, is_urgent=_may_be_locked)
 async def read_backup_lock(client: Client, results: Results) -> None:
     """With `$ownOps` the command needs no privilege, and still reports the lock."""
     answer = await client.admin.command({"currentOp": 1, "$ownOps": True, "opid": -1})
@@ -72,54 +82,60 @@ async def read_backup_lock(client: Client, results: Results) -> None:
 @measurement("cache size")
 async def read_server_status(client: Client, results: Results) -> None:
     """The large answer, parts of which later measurements use."""
-    status = await client.admin.command({"serverStatus": 1, **NOT_NEEDED, "metrics": LARGE_METRICS})
+    status = await client.admin.command({"serverStatus": 1, **EXCLUDED_SECTIONS, "metrics": EXCLUDED_METRICS})
     results.server_status = status
     results.update(cache_bytes=int(status["wiredTiger"]["cache"]["maximum bytes configured"]))
 
 
-def _limits_matter(results: Results) -> bool:
+def _are_limits_urgent(results: Results) -> bool:
     connections, expiry = results.member.connections, results.member.certificate_expires_at
     expires = expiry is not None and expiry - datetime.now(UTC) < timedelta(minutes=2)
-    return writable(results.hello) or expires or (connections is not None and connections.nearly_used)
+    return is_writable(results.hello) or expires or (connections is not None and connections.nearly_used)
 
 
-@measurement("connections and certificate", complete_s=1.0, urgent=_limits_matter)
+@measurement("connections and certificate", max_age_s=1.0, is_urgent=_are_limits_urgent)
 async def read_limits(client: Client, results: Results) -> None:
     """What keeps new clients out. Other sections can only be left out by name; they are 100 kB."""
     sections = (name for name, value in results.server_status.items() if isinstance(value, dict))
-    unwanted = {name: 0 for name in sections if name not in LIMIT_SECTIONS}
-    status = await client.admin.command({"serverStatus": 1, **NOT_NEEDED, **unwanted})
+    unwanted = {name: 0 for name in sections if name not in SECTIONS_WITH_LIMITS}
+    status = await client.admin.command({"serverStatus": 1, **EXCLUDED_SECTIONS, **unwanted})
     used, available = int(status["connections"]["current"]), int(status["connections"]["available"])
     rejected = status["connections"].get("rejected", 0)
     rejects, results.previous["rejected"] = rejected > results.previous.get("rejected", rejected), rejected
     expiry = status.get("security", {}).get("SSLServerCertificateExpirationDate")
     results.update(
-        connections=Connections.of(used, used + available, rejects=rejects),
+        connections=Connections.from_usage(used, used + available, rejects=rejects),
         certificate_expires_at=expiry and expiry.replace(tzinfo=UTC),
         certificate_expired=expiry is not None and expiry <= status["localTime"],
     )
     if default := status.get("defaultRWConcern"):
-        results.write_concern = write_concern(default)
+        results.write_concern = parse_write_concern(default)
 
 
-def _acknowledged_point(results: Results) -> tuple[Timestamp, datetime, float]:
+def _find_commit_point(results: Results) -> tuple[Timestamp, datetime, float]:
     """The newest write that enough members have, its time, and the wait in seconds that is normal for the next one."""
     status, w = results.status, results.write_concern and results.write_concern.w
     copies = sorted((m["optime"]["ts"], m["optimeDate"]) for m in status["members"] if "optime" in m and m["health"])
     if isinstance(w, int) and status["writeMajorityCount"] < w <= len(copies):
-        return *copies[-w], NORMAL_WAIT_S + status["heartbeatIntervalMillis"] / 1000  # known only from heartbeats
-    return status["optimes"]["lastCommittedOpTime"]["ts"], status["optimes"]["lastCommittedWallTime"], NORMAL_WAIT_S
+        return *copies[-w], NORMAL_COMMIT_WAIT_S + status[
+            "heartbeatIntervalMillis"
+        ] / 1000  # known only from heartbeats
+    return (
+        status["optimes"]["lastCommittedOpTime"]["ts"],
+        status["optimes"]["lastCommittedWallTime"],
+        NORMAL_COMMIT_WAIT_S,
+    )
 
 
-@measurement("commit point", complete_s=0.0, urgent=lambda results: writable(results.hello), urgent_s=0.0)
+@measurement("commit point", max_age_s=0.0, is_urgent=lambda results: is_writable(results.hello), urgent_interval_s=0.0)
 async def read_commit_point(client: Client, results: Results) -> None:
     """How long the oldest write has waited for other members, by the Primary's clock and within its term."""
     status = results.status
     term_start = status.get("electionCandidateMetrics", {}).get("newTermStartDate")
-    if not writable(results.hello) or term_start is None:
+    if not is_writable(results.hello) or term_start is None:
         return
     now, optimes = status["date"], status["optimes"]
-    point, point_at, normal_s = _acknowledged_point(results)
+    point, point_at, normal_s = _find_commit_point(results)
     if point != results.previous.setdefault("point", point):
         results.previous |= {"point": point, "point moved": now}
     unproved = optimes["lastCommittedOpTime"].get("t") != status.get("term")
@@ -134,15 +150,17 @@ async def read_commit_point(client: Client, results: Results) -> None:
         wait_s = max(0.0, (now - max(waits_since, term_start)).total_seconds())
         # Until the first write of a term is acknowledged, a short wait is no sign of success.
         wait_s = wait_s if wait_s >= normal_s or unproved else 0.0
-        advances = not wait_s or (not unproved and now - results.previous.get("point moved", term_start) < MOVED_WITHIN)
+        advances = not wait_s or (
+            not unproved and now - results.previous.get("point moved", term_start) < MAX_COMMIT_STALL
+        )
         results.replica_set = replace(results.replica_set, commit_wait_s=wait_s, commit_advances=advances)
 
 
-@measurement("index builds", complete_s=1.0, urgent=lambda results: bool(results.member.index_builds))
+@measurement("index builds", max_age_s=1.0, is_urgent=lambda results: bool(results.member.index_builds))
 async def read_index_builds(client: Client, results: Results) -> None:
     """Builds are operations of the server itself, so listing them needs the privilege inprog."""
-    wanted = {"$or": [{"command.createIndexes": {"$exists": True}}, {"desc": {"$regex": "^IndexBuildsCoordinator"}}]}
-    answer = await client.admin.command({"currentOp": 1, **wanted})
+    query = {"$or": [{"command.createIndexes": {"$exists": True}}, {"desc": {"$regex": "^IndexBuildsCoordinator"}}]}
+    answer = await client.admin.command({"currentOp": 1, **query})
     collections = {str(operation["ns"]) for operation in answer["inprog"] if operation.get("ns")}
     results.update(index_builds=tuple(sorted(name for name in collections if not name.endswith(".$cmd"))))
 
@@ -152,7 +170,7 @@ async def read_rollback(client: Client, results: Results) -> None:
     """The rollback ID also rises after a crash, so the evidence is the last change of state, and the log."""
     status, previous = results.server_status, results.previous
     before, current = previous.get("rbid"), status["repl"]["rbid"]
-    if not (writable(results.hello) or results.status["myState"] == SECONDARY):
+    if not (is_writable(results.hello) or results.status["myState"] == SECONDARY_STATE):
         return
     previous["rbid"] = current
     if before != current and status["metrics"]["repl"]["stateTransition"]["lastStateTransition"] == "rollback":
@@ -160,7 +178,7 @@ async def read_rollback(client: Client, results: Results) -> None:
         at = now - timedelta(seconds=status["uptime"]) if before is None else now
         results.update(rollback=Rollback(at=at, time_known=before is not None))
     if current != previous.get("rbid of the log", FIRST_ROLLBACK_ID):
-        logged = logged_rollback((await client.admin.command("getLog", "global"))["log"])
+        logged = find_last_rollback((await client.admin.command("getLog", "global"))["log"])
         previous["rbid of the log"] = current
         results.update(rollback=logged or results.member.rollback)
 
@@ -177,11 +195,12 @@ async def read_oplog(client: Client, results: Results) -> None:
     """The time that the oplog covers now, and once it is full."""
     local = client["local"]
     first, last = [
-        await local["oplog.rs"].find_one({}, {"ts": 1}, sort=[("$natural", way)]) for way in (NATURAL, REVERSED)
+        await local["oplog.rs"].find_one({}, {"ts": 1}, sort=[("$natural", order)])
+        for order in (OLDEST_FIRST, NEWEST_FIRST)
     ]
-    window_s, full_s = oplog_window_s(first, last), results.member.oplog_full_s
+    window_s, full_s = compute_oplog_window_s(first, last), results.member.oplog_full_s
     try:
-        full_s = oplog_full_s(window_s, await local.command("collStats", "oplog.rs"), results.server_status)
+        full_s = estimate_full_window_s(window_s, await local.command("collStats", "oplog.rs"), results.server_status)
     finally:
         results.update(oplog_window_s=window_s, oplog_full_s=full_s)
 

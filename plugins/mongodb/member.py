@@ -26,28 +26,36 @@ from console.api import (
     classify,
     strip_measurements,
 )
+from plugins.mongodb.member_reader import MemberReader
+from plugins.mongodb.scheduler import MeasurementScheduler
 
-from .answers import MemberAnswers
-from .client import Calls, Login, Options, measured_ping_ms
+from .client import Login, Options, ShieldedCalls, get_ping_ms
 from .configuration import Document
-from .documents import Facts, member_view, process_id, term, unseen, with_problem, writable
+from .documents import (
+    MemberFacts,
+    get_process_id,
+    get_term,
+    is_writable,
+    make_failed_view,
+    make_member_view,
+    with_problem,
+)
 from .errors import (
     CALL_ERRORS,
-    command_problem,
-    connection_problem,
-    is_connection_problem,
+    classify_connection_error,
+    describe_command_error,
+    is_connection_error,
 )
 from .measurements import MEASUREMENTS
-from .measuring import Measuring
 from .release import describe_unsupported
-from .rights import Allowed
-from .roles import monitoring_grant
+from .rights import AllowedChanges
+from .roles import format_monitor_grant
 
-CALM_TIMES = 2.0
+BACKOFF_FACTOR = 2.0
 """While nothing changes, the status is read this many times less often; it stays younger than FRESH_S."""
 
 
-class MemberWatch(MemberAnswers, ServerHeartbeatListener):
+class MemberWatch(MemberReader, ServerHeartbeatListener):
     """The newest observation of one member; calls `publish` whenever it changes."""
 
     def __init__(
@@ -55,64 +63,64 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
         address: str,
         options: Options,
         login: Login,
-        deadline_s: float,
+        timeout_s: float,
         publish: Callable[[MemberView], None],
         others_answer: Callable[[], bool],
-        status_every_s: float = 1.0,
+        interval_s: float = 1.0,
     ) -> None:
-        super().__init__(address, options, login, deadline_s, self)
+        super().__init__(address, options, login, timeout_s, self)
         self._others_answer = others_answer
         """Whether any member has answered: then the TLS options, which are the same for all, are right."""
-        self.allowed: Allowed | None = None
+        self.allowed_changes: AllowedChanges | None = None
         """The changes that the operator's user may make; ignored for a member without access control."""
-        self.watches: Collection[MemberWatch] = ()
-        """Those of all members, including this one."""
+        self.all_watches: Collection[MemberWatch] = ()
+        """Including this one."""
         self._publish = publish
-        self._calls = Calls()
-        self._pace = Pace(status_every_s, status_every_s * CALM_TIMES)
-        self._news = asyncio.Event()
-        """Set by a pushed change, and by the end."""
+        self._calls = ShieldedCalls()
+        self._pace = Pace(interval_s, interval_s * BACKOFF_FACTOR)
+        self._wake = asyncio.Event()
+        """Set by a pushed change, and by `stop`."""
         self._closing = False
-        self._measuring = Measuring(MEASUREMENTS, lambda: monitoring_grant(login, options))
+        self._scheduler = MeasurementScheduler(MEASUREMENTS, lambda: format_monitor_grant(login, options))
         self._unreachable: tuple[Health, str] | None = (Health.UNKNOWN, Reason("not read yet", ReasonCode.NOT_READ))
-        self._untold = ""
+        self._status_error = ""
         """Why it answers hello but not replSetGetStatus."""
-        self._asked = False
+        self._was_read = False
         """The first read has an answer."""
-        self._first: asyncio.Task[MemberView] | None = None
+        self._first_read: asyncio.Task[MemberView] | None = None
         """The first read, which everyone who asks meanwhile waits for."""
         self._closing_since_s: float | None = None
         """Since when it has closed every connection."""
-        self._probed: tuple[int | None, float, WriteProbe] | None = None
+        self._last_probe: tuple[int | None, float, WriteProbe] | None = None
         """Term, time and result of the latest write probe."""
 
     @property
     def writable_term(self) -> int | None:
         """Its term while it is a Primary that answers, and is not known to be locked."""
-        hello, locked = self._hello or {}, self._measuring.results.member.backup_lock
-        usable = not (self._unreachable or self._untold or locked or self.is_foreign)
-        return term(hello) if writable(hello) and usable else None
+        hello, locked = self._hello or {}, self._scheduler.results.member.backup_lock
+        usable = not (self._unreachable or self._status_error or locked or self.in_other_set)
+        return get_term(hello) if is_writable(hello) and usable else None
 
     @property
-    def is_foreign(self) -> bool:
+    def in_other_set(self) -> bool:
         """Whether more members have another replica set ID; in a tie, the larger configuration decides."""
-        others = (watch for watch in self.watches if watch.set_id and watch.set_id != self.set_id)
+        others = (watch for watch in self.all_watches if watch.set_id and watch.set_id != self.set_id)
         return bool(self.set_id and self._status) and any(watch._rank_set() > self._rank_set() for watch in others)
 
     def _rank_set(self) -> tuple[int, int]:
-        processes = {process_id(watch._hello or {}) for watch in self.watches if watch.set_id == self.set_id}
+        processes = {get_process_id(watch._hello or {}) for watch in self.all_watches if watch.set_id == self.set_id}
         return len(processes), len((self._config or {}).get("members", ()))
 
     @property
     def write_probe(self) -> WriteProbe | None:
         """The latest result in its present term as Primary."""
-        if self._probed is None or self._probed[0] != self.writable_term:
+        if self._last_probe is None or self._last_probe[0] != self.writable_term:
             return None
-        return replace(self._probed[2], age_s=time.monotonic() - self._probed[1])
+        return replace(self._last_probe[2], age_s=time.monotonic() - self._last_probe[1])
 
     def note_write_probe(self, result: WriteProbe) -> None:
         """Keep a result; one that differs only in its latency is published with the next read."""
-        before, self._probed = self.write_probe, (self.writable_term, time.monotonic(), result)
+        before, self._last_probe = self.write_probe, (self.writable_term, time.monotonic(), result)
         if result != before:
             self._publish(self.view)
 
@@ -125,45 +133,45 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
     def view(self) -> MemberView:
         """The current observation; unknown, with the reason, if the answers are not valid."""
         try:
-            return replace(self._view(), asked=self._asked)
+            return replace(self._make_view(), asked=self._was_read)
         except MALFORMED as error:
-            return unseen(self.address, Health.UNKNOWN, f"unexpected answer: {error}")
+            return make_failed_view(self.address, Health.UNKNOWN, f"unexpected answer: {error}")
 
-    def _view(self) -> MemberView:
+    def _make_view(self) -> MemberView:
         if self._hello is None:
-            return self._with_cause(unseen(self.address, *self._never_answered()))
-        results = self._measuring.results
-        facts = Facts(
+            return self._with_cause(make_failed_view(self.address, *self._explain_no_answer()))
+        results = self._scheduler.results
+        facts = MemberFacts(
             address=self.address,
             hello=self._hello,
             status=self._status,
             config=self._config,
             ping_ms=self._ping_ms,
             version=self._version or "",
-            measured=results.member,
+            measurements=results.member,
             replica_set=replace(results.replica_set, write_probe=self.write_probe),
             write_concern=results.write_concern,
-            operable=self.allowed.changes if self.allowed else None,
-            configurable=self.allowed is None or self.allowed.configures,
+            may_change=self.allowed_changes.step_down if self.allowed_changes else None,
+            may_reconfigure=self.allowed_changes is None or self.allowed_changes.reconfigure,
             access_control=self.access_control,
             awaits_config=self._awaits_config,
         )
         if self._unreachable:
-            return self._with_cause(unseen(self.address, *self._unreachable, facts))
-        if self.is_foreign:
+            return self._with_cause(make_failed_view(self.address, *self._unreachable, facts))
+        if self.in_other_set:
             reason = f"it belongs to another replica set (replicaSetId {self.set_id}): check its address and its data"
-            return unseen(self.address, Health.UNKNOWN, reason)
-        view = member_view(facts)
-        return with_problem(view, self._untold) if self._untold else view
+            return make_failed_view(self.address, Health.UNKNOWN, reason)
+        view = make_member_view(facts)
+        return with_problem(view, self._status_error) if self._status_error else view
 
     def _with_cause(self, view: MemberView) -> MemberView:
         """The view of a member that cannot be read, with what keeps other clients out as well."""
-        connections, since_s = self._measuring.results.member.connections, self._closing_since_s
+        connections, since_s = self._scheduler.results.member.connections, self._closing_since_s
         # The limit closes no open connection, so it does not explain the loss of a member that was far from it.
         may_be_full = connections is None or connections.nearly_used
         closing_s = time.monotonic() - since_s if since_s is not None and may_be_full else None
         expired = classify(view.itself.reason).code is ReasonCode.CERTIFICATE_EXPIRED
-        return replace(view, itself=replace(view.itself, certificate_expired=expired, closing_s=closing_s))
+        return replace(view, itself=replace(view.itself, certificate_expired=expired, rejecting_for_s=closing_s))
 
     def started(self, event: ServerHeartbeatStartedEvent) -> None:
         """A new heartbeat carries no information."""
@@ -175,111 +183,115 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
         topology = self._hello.get("topologyVersion")
         if self._unreachable or "topologyVersion" not in before or before["topologyVersion"] != topology:
             self._unreachable = None
-            self._news.set()  # its status has changed too
+            self._wake.set()  # its status has changed too
             self._publish(self.view)
 
     def failed(self, event: ServerHeartbeatFailedEvent) -> None:
         """Called as soon as a connection is closed."""
-        self._unreachable = connection_problem(event.reply, self._deadline_s)
+        self._unreachable = classify_connection_error(event.reply, self._timeout_s)
         closed = classify(self._unreachable[1]).code is ReasonCode.CONNECTION_CLOSED
         self._closing_since_s = (self._closing_since_s or time.monotonic()) if closed else None
         self._publish(self.view)
 
     async def poll(self) -> None:
         """Read the status at an interval, and after each pushed change, until `stop`."""
-        self._first = asyncio.create_task(self._calls.result(self._looked()))
-        before = strip_measurements(await self._first)
+        self._first_read = asyncio.create_task(self._calls.run(self._read_and_publish()))
+        before = strip_measurements(await self._first_read)
         if not self._closing:
-            self._news.clear()  # the first heartbeat told nothing that this read did not
-        while await self._is_due():
-            now = strip_measurements(await self._calls.result(self._looked(self._current_hello)))
+            self._wake.clear()  # the first heartbeat told nothing that this read did not
+        while await self._wait_until_due():
+            now = strip_measurements(await self._calls.run(self._read_and_publish(self._current_hello)))
             if now != before:
                 before = now
-                self._pace.hasten()
+                self._pace.note_change()
 
-    async def _is_due(self) -> bool:
+    async def _wait_until_due(self) -> bool:
         """Wait until the next read; False at the end."""
         with suppress(TimeoutError):
             async with asyncio.timeout(self._pace.interval_s):
-                await self._news.wait()
-        self._news.clear()
+                await self._wake.wait()
+        self._wake.clear()
         return not self._closing
 
     def stop(self) -> None:
         """End `poll` after its present read."""
         self._closing = True
-        self._news.set()
+        self._wake.set()
 
-    async def look(self) -> MemberView:
+    async def refresh(self) -> MemberView:
         """Read everything within the deadline, then publish and return the observation."""
-        if self._first and not self._first.done():
-            return await asyncio.shield(self._first)
-        return await self._calls.result(self._looked())
+        if self._first_read and not self._first_read.done():
+            return await asyncio.shield(self._first_read)
+        return await self._calls.run(self._read_and_publish())
 
     @property
     def _current_hello(self) -> Document | None:
         """The newest hello, if it needs no repetition: the server reports each change, and answered everything."""
         hello = self._hello or {}
-        pushed = "topologyVersion" in hello and process_id(hello) == self._process and not hello.get("arbiterOnly")
-        return hello if pushed and not self._unreachable and not self._untold else None
+        pushed = (
+            "topologyVersion" in hello and get_process_id(hello) == self._process_id and not hello.get("arbiterOnly")
+        )
+        return hello if pushed and not self._unreachable and not self._status_error else None
 
-    async def _looked(self, current: Document | None = None) -> MemberView:
+    async def _read_and_publish(self, current: Document | None = None) -> MemberView:
         """Read everything, or with a current hello, only what it does not contain and what has changed."""
-        hello = await self._look(current)
-        if current is not None and self._untold:
+        hello = await self._read(current)
+        if current is not None and self._status_error:
             self._publish(self.view)
-            hello = await self._look()  # whether it answers at all
-        if not self._asked and self._hello is None and self._unreachable and self._unreachable[0] is Health.UNKNOWN:
+            hello = await self._read()  # whether it answers at all
+        if not self._was_read and self._hello is None and self._unreachable and self._unreachable[0] is Health.UNKNOWN:
             # A first timeout at startup is more likely caused by this machine than by the member.
-            hello = await self._look()
-        self._asked = True
+            hello = await self._read()
+        self._was_read = True
         self._publish(view := self.view)
-        if hello is not None and (self._version is None or process_id(hello) != self._process):
+        if hello is not None and (self._version is None or get_process_id(hello) != self._process_id):
             with suppress(*CALL_ERRORS):  # retried with the next read
-                await self._meet(hello)
+                await self._identify_process(hello)
             self._publish(view := self.view)
-        if not hello or not self._status or self._unreachable or self._untold:
+        if not hello or not self._status or self._unreachable or self._status_error:
             return view
-        if await self._measuring.measure(self._client(hello), hello, self._status, complete=current is None):
+        if await self._scheduler.measure(self._choose_client(hello), hello, self._status, complete=current is None):
             self._publish(view := self.view)
         return view if current else self.view
 
-    async def _look(self, current: Document | None = None) -> Document | None:
+    async def _read(self, current: Document | None = None) -> Document | None:
         """The answer to hello, if any; an error is kept for the observation."""
         hello = current
         try:
-            ends_s = time.monotonic() + 2 * self._deadline_s  # each call has its own deadline; this is for all of them
+            deadline_s = (
+                time.monotonic() + 2 * self._timeout_s
+            )  # each call has its own deadline; this is for all of them
             if hello is None:
-                hello = await self._calls.result(self._ask_hello(), 2 * self._deadline_s)
+                hello = await self._calls.run(self._read_hello(), 2 * self._timeout_s)
                 self._unreachable = None
-            elif (ping_ms := measured_ping_ms(self._main)) is not None:
+            elif (ping_ms := get_ping_ms(self._main)) is not None:
                 self._ping_ms = ping_ms
-            await self._calls.result(self._ask(hello, again=current is None), ends_s - time.monotonic())
-            self._untold = ""
+            await self._calls.run(self._read_state(hello, reread=current is None), deadline_s - time.monotonic())
+            self._status_error = ""
         except CALL_ERRORS as error:
-            health, reason = connection_problem(error, self._deadline_s)
-            if not is_connection_problem(error):
-                self._untold = self._refusal(error)
+            health, reason = classify_connection_error(error, self._timeout_s)
+            if not is_connection_error(error):
+                self._status_error = self._describe_refusal(error)
             elif hello is not None and health is not Health.DOWN:
-                self._untold = reason  # it answers hello, but is too busy to return its status
+                self._status_error = reason  # it answers hello, but is too busy to return its status
             else:
                 # A closed port found by the monitor is more precise than the timeout of this call.
                 self._unreachable = self._unreachable or (health, reason)
         except (BSONError, *MALFORMED) as error:
-            self._untold = f"unexpected answer: {type(error).__name__}: {error}"
+            self._status_error = f"unexpected answer: {type(error).__name__}: {error}"
         return hello
 
-    async def asks_for_login(self) -> bool:
+    async def requires_login(self) -> bool:
         """Whether changes need a login, if that can be read now."""
-        if self._process is None:
-            await self.look()
+        if self._process_id is None:
+            await self.refresh()
         return self.access_control is not False
 
     async def close(self) -> None:
         await self._calls.close()
         await asyncio.gather(*(client.close() for client in (self._main, self._anonymous) if client))
 
-    def _never_answered(self) -> tuple[Health, str]:
+    def _explain_no_answer(self) -> tuple[Health, str]:
         """Why there is no answer yet; a member that requires TLS or rejects the certificate closes the connection.
 
         So does a proxy in front of a member that is down: then other members answer.
@@ -291,8 +303,8 @@ class MemberWatch(MemberAnswers, ServerHeartbeatListener):
         hint = "reject the client certificate: check tlsCertificateKeyFile" if tls else "require TLS: add tls=true"
         return Health.UNKNOWN, Reason(f"{reason} before any answer: the member may {hint} in `uri`", ReasonCode.TLS)
 
-    def _refusal(self, error: BaseException) -> str:
+    def _describe_refusal(self, error: BaseException) -> str:
         if unsupported := describe_unsupported((self._hello or {}).get("maxWireVersion")):
             return unsupported
-        user = self._login.shown(self._options)
-        return command_problem(error, user) if isinstance(error, PyMongoError) else str(error)
+        user = self._login.format_user(self._options)
+        return describe_command_error(error, user) if isinstance(error, PyMongoError) else str(error)

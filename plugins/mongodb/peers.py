@@ -7,51 +7,50 @@ from console.api import Health, MemberState, PeerView
 
 from .configuration import Document
 
-NOT_REACHABLE = "(not reachable/healthy)"
-NEVER = 1970
+UNREACHABLE_STATE = "(not reachable/healthy)"
+EPOCH_YEAR = 1970
 """The year of the last heartbeat of a member that never sent one."""
 
 
-def peers(status: Document) -> tuple[PeerView, ...]:
+def parse_peers(status: Document) -> tuple[PeerView, ...]:
     """Every member as this one sees it, itself included; lag is computed from the times in this document only."""
     members = status.get("members", ())
-    newest = _newest_optime(members)
-    return tuple(_peer(member, status.get("date"), newest) for member in members)
+    newest = _find_newest_optime(members)
+    return tuple(_parse_peer(member, status.get("date"), newest) for member in members)
 
 
-def _peer(member: Document, date: datetime | None, newest: datetime | None) -> PeerView:
+def _parse_peer(member: Document, date: datetime | None, newest: datetime | None) -> PeerView:
     up = member.get("health", 0) == 1
-    heard = member.get("lastHeartbeatRecv")
-    if heard and heard.year == NEVER:
-        heard = None
+    heartbeat = member.get("lastHeartbeatRecv")
+    if heartbeat and heartbeat.year == EPOCH_YEAR:
+        heartbeat = None
     lag_s = None
-    if up and newest and (optime := _optime(member)):
+    if up and newest and (optime := _get_optime(member)):
         lag_s = max(0.0, (newest - optime).total_seconds())
     return PeerView(
         address=str(member.get("name", "")),
-        state=state_named(member.get("stateStr")),
+        state=parse_member_state(member.get("stateStr")),
         health=Health.UP if up else Health.DOWN,
         says=str(member.get("lastHeartbeatMessage", "")),
-        heartbeat_age_s=max(0.0, (date - heard).total_seconds()) if date and heard else None,
+        heartbeat_age_s=max(0.0, (date - heartbeat).total_seconds()) if date and heartbeat else None,
         lag_s=lag_s,
         up_s=float(member["uptime"]) if "uptime" in member else None,
     )
 
 
-def _newest_optime(members: Any) -> datetime | None:
+def _find_newest_optime(members: Any) -> datetime | None:
     """When the Primary last applied a write, otherwise the newest such time of a healthy member."""
-    healthy = [(m.get("state") == 1, optime) for m in members if m.get("health", 0) == 1 and (optime := _optime(m))]
+    healthy = [(m.get("state") == 1, optime) for m in members if m.get("health", 0) == 1 and (optime := _get_optime(m))]
     return max(healthy, default=(False, None))[1] if healthy else None
 
 
-def _optime(member: Document) -> datetime | None:
+def _get_optime(member: Document) -> datetime | None:
     """When the member last applied a write; for other members, as of their last heartbeat."""
     optimes: tuple[datetime | None, ...] = (member.get("lastAppliedWallTime"), member.get("optimeDate"))
     return next((optime for optime in optimes if optime and optime.year > 1970), None)
 
 
-def state_named(name: Any) -> MemberState:
-    """The state as MongoDB prints it."""
-    if name == NOT_REACHABLE:
+def parse_member_state(name: Any) -> MemberState:
+    if name == UNREACHABLE_STATE:
         return MemberState.DOWN
     return MemberState(name) if name in MemberState.__members__ else MemberState.UNKNOWN

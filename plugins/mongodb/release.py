@@ -6,11 +6,11 @@ from pymongo.common import MIN_SUPPORTED_SERVER_VERSION, MIN_SUPPORTED_WIRE_VERS
 
 from .configuration import Document
 
-LONG_TERM = {"4.4": 9, "5.0": 13, "6.0": 17, "7.0": 21, "8.0": 25, "9.0": 29}
+WIRE_VERSIONS = {"4.4": 9, "5.0": 13, "6.0": 17, "7.0": 21, "8.0": 25, "9.0": 29}
 """`maxWireVersion` of the first release in each series; it increases by one with each release."""
 OLD_RELEASES = {6: "3.6", 7: "4.0", 8: "4.2"}
 """By `maxWireVersion`."""
-END_OF_LIFE = {
+END_OF_LIFE_DATES = {
     "4.2": date(2023, 4, 30),
     "4.4": date(2024, 2, 29),
     "5.0": date(2024, 10, 31),
@@ -22,13 +22,13 @@ END_OF_LIFE = {
 }
 
 
-def release(hello: Document) -> str:
+def infer_release(hello: Document) -> str:
     """The release, such as `8.1`; empty for a series not in this table."""
-    spoken = int(hello.get("maxWireVersion", 0))
-    if not min(LONG_TERM.values()) <= spoken <= max(LONG_TERM.values()):
+    wire = int(hello.get("maxWireVersion", 0))
+    if not min(WIRE_VERSIONS.values()) <= wire <= max(WIRE_VERSIONS.values()):
         return ""
-    series, first = max((pair for pair in LONG_TERM.items() if pair[1] <= spoken), key=lambda pair: pair[1])
-    return f"{series.partition('.')[0]}.{spoken - first}" if spoken > LONG_TERM["5.0"] - 1 else "4.4"
+    series, first = max((pair for pair in WIRE_VERSIONS.items() if pair[1] <= wire), key=lambda pair: pair[1])
+    return f"{series.partition('.')[0]}.{wire - first}" if wire > WIRE_VERSIONS["5.0"] - 1 else "4.4"
 
 
 def describe_unsupported(wire_version: int | None) -> str:
@@ -39,6 +39,6 @@ def describe_unsupported(wire_version: int | None) -> str:
     return f"MongoDB {version} is not supported: upgrade it to {MIN_SUPPORTED_SERVER_VERSION} or newer"
 
 
-def end_of_life(version: str) -> date | None:
+def get_end_of_life(version: str) -> date | None:
     """The date for a version such as `8.0.23`; None for a series that is not listed."""
-    return END_OF_LIFE.get(".".join(version.split(".")[:2]))
+    return END_OF_LIFE_DATES.get(".".join(version.split(".")[:2]))

@@ -8,22 +8,21 @@ from pymongo.errors import PyMongoError
 from console.api import MALFORMED, Immutable, Right
 
 from .client import Client
-from .errors import CALL_ERRORS, error_message, grant_command
+from .errors import CALL_ERRORS, format_grant, get_error_message
 from .lease import DATABASE
 
-STEPS_DOWN = "replSetStateChange"
+STEP_DOWN_PRIVILEGE = "replSetStateChange"
 """The privilege to step down the Primary and to freeze members."""
-CONFIGURES = "replSetConfigure"
+RECONFIGURE_PRIVILEGE = "replSetConfigure"
 """The privilege to change the configuration: members, votes and priorities."""
-WATCHES = frozenset({"replSetGetStatus", "serverStatus"})
+MONITOR_PRIVILEGES = frozenset({"replSetGetStatus", "serverStatus"})
 """Privileges of clusterMonitor that monitoring needs."""
-KEEPS = frozenset({"find", "insert", "update", "remove"})
-"""Privileges that the lease needs in its database."""
-NO_LOGIN = "MongoDB requires a login, and [replica_set] has no username"
-NO_OPERATOR = "no [replica_set.operator] in the cluster file: the replica set is read-only"
+LEASE_PRIVILEGES = frozenset({"find", "insert", "update", "remove"})
+NO_LOGIN_TEXT = "MongoDB requires a login, and [replica_set] has no username"
+NO_OPERATOR_TEXT = "no [replica_set.operator] in the cluster file: the replica set is read-only"
 
 
-class Granted(Immutable, kw_only=True):
+class UserGrants(Immutable, kw_only=True):
     """An authenticated user and its privileges, as the replica set reports them."""
 
     user: str
@@ -31,16 +30,16 @@ class Granted(Immutable, kw_only=True):
     privileges: Sequence[Mapping[str, Any]]
 
 
-async def first_answer(opened: Callable[[str], Client], addresses: Sequence[str]) -> Granted | PyMongoError:
+async def read_grants(connect: Callable[[str], Client], addresses: Sequence[str]) -> UserGrants | PyMongoError:
     """The authenticated user of these clients, read from the first member that answers; otherwise the last error."""
     problem = PyMongoError("no member answered")
     for address in addresses:
-        client = opened(address)
+        client = connect(address)
         try:
             status = await client.admin.command("connectionStatus", showPrivileges=True)
             info = status["authInfo"]
             user: Mapping[str, Any] = next(iter(info["authenticatedUsers"]), {})
-            return Granted(
+            return UserGrants(
                 user=str(user.get("user", "")),
                 database=str(user.get("db", "admin")),
                 privileges=info.get("authenticatedUserPrivileges", ()),
@@ -54,89 +53,91 @@ async def first_answer(opened: Callable[[str], Client], addresses: Sequence[str]
     return problem
 
 
-class Allowed(Immutable):
+class AllowedChanges(Immutable):
     """The changes that the operator's user may make."""
 
-    changes: bool
+    step_down: bool
     """Step down the Primary, and freeze members."""
-    configures: bool
-    """Change the configuration."""
+    reconfigure: bool
 
 
-def allowed(granted: Granted) -> Allowed:
-    """The changes that these privileges allow."""
-    actions = _actions(granted)
-    return Allowed(STEPS_DOWN in actions, CONFIGURES in actions)
+def get_allowed_changes(grants: UserGrants) -> AllowedChanges:
+    actions = _list_actions(grants)
+    return AllowedChanges(STEP_DOWN_PRIVILEGE in actions, RECONFIGURE_PRIVILEGE in actions)
 
 
-def without_access_control() -> tuple[Right, ...]:
+def list_unrestricted_rights() -> tuple[Right, ...]:
     """The rights in a replica set without access control."""
-    says = "the set has no access control: no user is needed"
-    return tuple(Right(what=what, granted=True, says=says) for what in ("monitoring", "changes", "lease use"))
+    message = "the set has no access control: no user is needed"
+    return tuple(Right(what=name, granted=True, says=message) for name in ("monitoring", "changes", "lease use"))
 
 
-def watching(user: str, granted: Granted | PyMongoError | None) -> Right:
-    """The right of the monitoring user; `granted=None` if none is configured."""
-    if granted is None:
-        return Right(what="monitoring", granted=False, says=NO_LOGIN, mend="add username and password to [replica_set]")
-    return _right("monitoring", user, granted, _may_watch, "clusterMonitor", "admin")
+def check_monitor_right(user: str, grants: UserGrants | PyMongoError | None) -> Right:
+    """The right of the monitoring user; `grants=None` if none is configured."""
+    if grants is None:
+        return Right(
+            what="monitoring", granted=False, says=NO_LOGIN_TEXT, mend="add username and password to [replica_set]"
+        )
+    return _check_right("monitoring", user, grants, _may_monitor, "clusterMonitor", "admin")
 
 
-def changing(user: str, granted: Granted | PyMongoError | None) -> tuple[Right, Right]:
-    """The rights of the operator's user; `granted=None` if none is configured."""
-    if granted is None:
+def check_operator_rights(user: str, grants: UserGrants | PyMongoError | None) -> tuple[Right, Right]:
+    """The rights of the operator's user; `grants=None` if none is configured."""
+    if grants is None:
         return (
-            Right(what="changes", granted=None, says=NO_OPERATOR),
-            Right(what="lease use", granted=None, says=NO_OPERATOR),
+            Right(what="changes", granted=None, says=NO_OPERATOR_TEXT),
+            Right(what="lease use", granted=None, says=NO_OPERATOR_TEXT),
         )
     return (
-        _may_change(user, granted),
-        _right("lease use", user, granted, _may_keep_lease, "readWrite", DATABASE),
+        _check_change_right(user, grants),
+        _check_right("lease use", user, grants, _may_keep_lease, "readWrite", DATABASE),
     )
 
 
-def _may_change(user: str, granted: Granted | PyMongoError) -> Right:
-    if isinstance(granted, Granted) and allowed(granted) == Allowed(changes=True, configures=False):
-        says = f"user '{granted.user}' may step down the Primary, but not change the configuration"
-        return Right(what="changes", granted=True, says=says)
-    return _right("changes", user, granted, _may_manage, "clusterManager", "admin")
+def _check_change_right(user: str, grants: UserGrants | PyMongoError) -> Right:
+    if isinstance(grants, UserGrants) and get_allowed_changes(grants) == AllowedChanges(
+        step_down=True, reconfigure=False
+    ):
+        message = f"user '{grants.user}' may step down the Primary, but not change the configuration"
+        return Right(what="changes", granted=True, says=message)
+    return _check_right("changes", user, grants, _may_manage, "clusterManager", "admin")
 
 
-def _right(
-    what: str,
+def _check_right(
+    name: str,
     user: str,
-    granted: Granted | PyMongoError,
-    holds: Callable[[Granted], bool],
+    grants: UserGrants | PyMongoError,
+    is_granted: Callable[[UserGrants], bool],
     role: str,
     database: str,
 ) -> Right:
-    if isinstance(granted, PyMongoError):
-        says = f"the rights of user '{user}' are unknown: {error_message(granted)}"
-        return Right(what=what, granted=False, says=says, mend="see the checks of the members")
-    if holds(granted):
-        return Right(what=what, granted=True, says=f"user '{granted.user}' has the privileges of {role} on {database}")
+    if isinstance(grants, PyMongoError):
+        message = f"the rights of user '{user}' are unknown: {get_error_message(grants)}"
+        return Right(what=name, granted=False, says=message, mend="see the checks of the members")
+    if is_granted(grants):
+        return Right(what=name, granted=True, says=f"user '{grants.user}' has the privileges of {role} on {database}")
     return Right(
-        what=what,
+        what=name,
         granted=False,
-        says=f"user '{granted.user}' lacks the role {role} on {database}",
-        mend=grant_command(granted.user, granted.database, role, database),
+        says=f"user '{grants.user}' lacks the role {role} on {database}",
+        mend=format_grant(grants.user, grants.database, role, database),
     )
 
 
-def _may_manage(granted: Granted) -> bool:
-    return allowed(granted) == Allowed(changes=True, configures=True)
+def _may_manage(grants: UserGrants) -> bool:
+    return get_allowed_changes(grants) == AllowedChanges(step_down=True, reconfigure=True)
 
 
-def _may_watch(granted: Granted) -> bool:
-    return _actions(granted) >= WATCHES
+def _may_monitor(grants: UserGrants) -> bool:
+    return _list_actions(grants) >= MONITOR_PRIVILEGES
 
 
-def _may_keep_lease(granted: Granted) -> bool:
+def _may_keep_lease(grants: UserGrants) -> bool:
     """Whether the user may write the lease, through privileges on its database or on all databases."""
-    mine = [privilege for privilege in granted.privileges if privilege["resource"].get("db") in (DATABASE, "")]
-    return {action for privilege in mine for action in privilege["actions"]} >= KEEPS
+    relevant = [privilege for privilege in grants.privileges if privilege["resource"].get("db") in (DATABASE, "")]
+    return {action for privilege in relevant for action in privilege["actions"]} >= LEASE_PRIVILEGES
 
 
-def _actions(granted: Granted) -> set[str]:
+def _list_actions(grants: UserGrants) -> set[str]:
     """The allowed actions on all resources together: those checked here concern the whole replica set."""
-    return {action for privilege in granted.privileges for action in privilege["actions"]}
+    return {action for privilege in grants.privileges for action in privilege["actions"]}

@@ -6,20 +6,20 @@ from pathlib import Path
 
 from console.api import Immutable, Permission, Use
 
-from .client import EXTERNAL, Login, Options
-from .errors import grant_command
+from .client import EXTERNAL_MECHANISMS, Login, Options
+from .errors import format_grant
 from .lease import DATABASE
 
-WHERE = "mongosh, connected to the Primary as an administrator"
-NO_ACCESS_CONTROL = (
+WHERE_TO_RUN = "mongosh, connected to the Primary as an administrator"
+NO_ACCESS_CONTROL_NOTE = (
     "This replica set has no access control: anyone who can connect can change everything, and no user is needed yet. "
     "Before you turn access control on, create these users, those of your applications, and an administrator with the "
     "role root. `watchkeeper check` explains the next steps."
 )
-NO_ANSWER = "No member answered. If the replica set has no access control, no user is needed yet."
-ACCESS_CONTROL = {True: "", False: NO_ACCESS_CONTROL, None: NO_ANSWER}
-ADMIN = 'db.getSiblingDB("admin")'
-MONITOR, OPERATOR = "watchkeeper", "watchkeeper-operator"
+NO_ANSWER_NOTE = "No member answered. If the replica set has no access control, no user is needed yet."
+ACCESS_CONTROL_NOTES = {True: "", False: NO_ACCESS_CONTROL_NOTE, None: NO_ANSWER_NOTE}
+ADMIN_DB = 'db.getSiblingDB("admin")'
+MONITOR_USER, OPERATOR_USER = "watchkeeper", "watchkeeper-operator"
 """The names for users that the cluster file does not have yet."""
 
 
@@ -34,29 +34,28 @@ class Privilege(Immutable):
         return f"{{ resource: {{ {pairs} }}, actions: {json.dumps(self.actions)} }}"
 
 
-def _cluster(*actions: str) -> Privilege:
+def _allow_cluster(*actions: str) -> Privilege:
     return Privilege({"cluster": True}, actions)
 
 
-def _on(database: str, collection: str, *actions: str) -> Privilege:
+def _allow(database: str, collection: str, *actions: str) -> Privilege:
     return Privilege({"db": database, "collection": collection}, actions)
 
 
-READS = (
-    _cluster(
+MONITOR_PRIVILEGES = (
+    _allow_cluster(
         *("replSetGetStatus", "replSetGetConfig", "serverStatus"),
         *("getParameter", "getDefaultRWConcern", "listDatabases", "inprog", "getLog"),
     ),
-    _on("", "", "dbStats"),
-    _on("config", "", "dbStats"),
-    _on("local", "oplog.rs", "find", "collStats"),
-    _on("local", "system.replset", "find"),
+    _allow("", "", "dbStats"),
+    _allow("config", "", "dbStats"),
+    _allow("local", "oplog.rs", "find", "collStats"),
+    _allow("local", "system.replset", "find"),
 )
-"""The monitoring user."""
-STEPS_DOWN = ("replSetGetStatus", "replSetGetConfig", "replSetStateChange", "appendOplogNote")
-SHARED = (
-    _on(DATABASE, "lease", "find", "insert", "update"),
-    *(_on(DATABASE, name, "find", "insert", "update", "remove") for name in ("holds", "bars", "approvals")),
+STEP_DOWN_ACTIONS = ("replSetGetStatus", "replSetGetConfig", "replSetStateChange", "appendOplogNote")
+LEASE_PRIVILEGES = (
+    _allow(DATABASE, "lease", "find", "insert", "update"),
+    *(_allow(DATABASE, name, "find", "insert", "update", "remove") for name in ("holds", "bars", "approvals")),
 )
 """The collections that all consoles share: the lease, servers out of service, frozen members, and approvals."""
 
@@ -71,16 +70,18 @@ class Role(Immutable):
         """The commands that create it, or correct the privileges of an existing one."""
         privileges = "".join(f"    {privilege},\n" for privilege in self.privileges)
         return (
-            f'{ADMIN}.getRole("{self.name}") || '
-            f'{ADMIN}.createRole({{ role: "{self.name}", privileges: [], roles: [] }})\n'
-            f'{ADMIN}.updateRole("{self.name}", {{\n  privileges: [\n{privileges}  ],\n  roles: []\n}})'
+            f'{ADMIN_DB}.getRole("{self.name}") || '
+            f'{ADMIN_DB}.createRole({{ role: "{self.name}", privileges: [], roles: [] }})\n'
+            f'{ADMIN_DB}.updateRole("{self.name}", {{\n  privileges: [\n{privileges}  ],\n  roles: []\n}})'
         )
 
 
-READ_ONLY = Role("watchkeeperReadOnly", READS)
-CHANGES = {
-    Use.OPERATOR: Role("watchkeeperOperator", (_cluster(*STEPS_DOWN), *SHARED)),
-    Use.ADMINISTRATOR: Role("watchkeeperAdministrator", (_cluster(*STEPS_DOWN, "replSetConfigure"), *SHARED)),
+READ_ONLY_ROLE = Role("watchkeeperReadOnly", MONITOR_PRIVILEGES)
+OPERATOR_ROLES = {
+    Use.OPERATOR: Role("watchkeeperOperator", (_allow_cluster(*STEP_DOWN_ACTIONS), *LEASE_PRIVILEGES)),
+    Use.ADMINISTRATOR: Role(
+        "watchkeeperAdministrator", (_allow_cluster(*STEP_DOWN_ACTIONS, "replSetConfigure"), *LEASE_PRIVILEGES)
+    ),
 }
 """The roles of the user in `[replica_set.operator]`."""
 
@@ -90,70 +91,70 @@ class User(Immutable):
 
     name: str
     database: str
-    with_password: bool = True
+    has_password: bool = True
 
     @classmethod
-    def of(cls, login: Login | None, options: Options, default: str) -> "User":
+    def from_login(cls, login: Login | None, options: Options, default: str) -> "User":
         """The user of a login in the cluster file; `default` if there is none."""
-        if login is None or not login.exists(options):
+        if login is None or not login.is_configured(options):
             return cls(default, str(options.get("authsource", "admin")))
-        given = login.applied(options)
-        name = login.username or _subject(str(given.get("tlscertificatekeyfile", ""))) or default
-        return cls(name, login.database(options), given.get("authmechanism") not in EXTERNAL)
+        merged = login.apply_to(options)
+        name = login.username or _read_subject(str(merged.get("tlscertificatekeyfile", ""))) or default
+        return cls(name, login.get_database(options), merged.get("authmechanism") not in EXTERNAL_MECHANISMS)
 
-    def granted(self, roles: Sequence[Role]) -> str:
+    def format_commands(self, roles: Sequence[Role]) -> str:
         """The commands that create it if it does not exist, and grant it these roles."""
         names = ", ".join(f'{{ role: "{role.name}", db: "admin" }}' for role in roles)
         database, name = f"db.getSiblingDB({json.dumps(self.database)})", json.dumps(self.name, ensure_ascii=False)
-        password = "pwd: passwordPrompt(), " if self.with_password else ""
+        password = "pwd: passwordPrompt(), " if self.has_password else ""
         return (
             f"{database}.getUser({name}) || {database}.createUser({{ user: {name}, {password}roles: [] }})\n"
             f"{database}.grantRolesToUser({name}, [{names}])"
         )
 
 
-def permissions(
+def make_set_permission(
     use: Use, monitor: Login, operator: Login | None, options: Options, access_control: bool | None
 ) -> Permission:
     """The roles and users for this use."""
-    users: dict[User, list[Role]] = {User.of(monitor, options, MONITOR): [READ_ONLY]}
-    if use in CHANGES:
-        users.setdefault(User.of(operator, options, OPERATOR), []).append(CHANGES[use])
-    roles = [role for those in users.values() for role in those]
-    text = "\n".join([*map(str, roles), *(user.granted(those) for user, those in users.items())])
-    notes = [ACCESS_CONTROL[access_control], *_missing(use, monitor, operator, options)]
-    return Permission(where=WHERE, text=text, note=" ".join(note for note in notes if note), comment="//")
+    users: dict[User, list[Role]] = {User.from_login(monitor, options, MONITOR_USER): [READ_ONLY_ROLE]}
+    if use in OPERATOR_ROLES:
+        users.setdefault(User.from_login(operator, options, OPERATOR_USER), []).append(OPERATOR_ROLES[use])
+    roles = [role for granted in users.values() for role in granted]
+    text = "\n".join([*map(str, roles), *(user.format_commands(granted) for user, granted in users.items())])
+    notes = [ACCESS_CONTROL_NOTES[access_control], *_describe_missing_users(use, monitor, operator, options)]
+    return Permission(where=WHERE_TO_RUN, text=text, note=" ".join(note for note in notes if note), comment="//")
 
 
-def monitoring_grant(login: Login, options: Options) -> str:
+def format_monitor_grant(login: Login, options: Options) -> str:
     """One command that allows every measurement, whichever roles the monitoring user has."""
-    user = User.of(login, options, MONITOR)
-    return grant_command(user.name, user.database, "clusterMonitor", "admin")
+    user = User.from_login(login, options, MONITOR_USER)
+    return format_grant(user.name, user.database, "clusterMonitor", "admin")
 
 
-def writing_grant(login: Login | None, options: Options) -> str:
+def format_write_grant(login: Login | None, options: Options) -> str:
     """One command that lets the operator's user write to the console's database."""
-    user = User.of(login, options, OPERATOR)
-    return grant_command(user.name, user.database, "readWrite", DATABASE)
+    user = User.from_login(login, options, OPERATOR_USER)
+    return format_grant(user.name, user.database, "readWrite", DATABASE)
 
 
-def copying(login: Login, options: Options, database: str, collection: str) -> Permission:
+def make_journal_permission(login: Login, options: Options, database: str, collection: str) -> Permission:
     """The role and user for a copy of the journal."""
-    role = Role("watchkeeperJournal", (_on(database, collection, "find", "insert"),))
-    text = f"{role}\n{User.of(login, options, MONITOR).granted([role])}"
+    role = Role("watchkeeperJournal", (_allow(database, collection, "find", "insert"),))
+    text = f"{role}\n{User.from_login(login, options, MONITOR_USER).format_commands([role])}"
     where = "mongosh, connected to the deployment of the journal copy as an administrator"
     return Permission(where=where, text=text, comment="//")
 
 
-def _missing(use: Use, monitor: Login, operator: Login | None, options: Options) -> Iterator[str]:
+def _describe_missing_users(use: Use, monitor: Login, operator: Login | None, options: Options) -> Iterator[str]:
     """The tables of the cluster file that have no user yet."""
-    if not monitor.exists(options):
-        yield f"Then add username = {json.dumps(MONITOR)} and its password to [replica_set]."
-    if use in CHANGES and operator is None:
-        yield f"Then add username = {json.dumps(OPERATOR)} and its password to [replica_set.operator]."
+    if not monitor.is_configured(options):
+        yield f"Then add username = {json.dumps(MONITOR_USER)} and its password to [replica_set]."
+    if use in OPERATOR_ROLES and operator is None:
+        yield f"Then add username = {json.dumps(OPERATOR_USER)} and its password to [replica_set.operator]."
 
 
-def _subject(certificate_file: str) -> str:
+def _read_subject(certificate_file: str) -> str:
     """The subject of a certificate as MongoDB writes it; empty without a certificate."""
     from cryptography import x509  # here, because only users with certificates need it
     from cryptography.x509.oid import NameOID

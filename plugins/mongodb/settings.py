@@ -22,7 +22,7 @@ class Operator(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         return Login(username=self.username, password=self.password, certificate_key_file=self.certificate_key_file)
 
 
-class SetSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+class ReplicaSetSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """The `[replica_set]` table: one replica set and the users for it."""
 
     uri: str
@@ -37,16 +37,16 @@ class SetSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
     def __post_init__(self) -> None:
         try:
-            found = uris.read(self.uri)
+            uri = uris.parse(self.uri)
         except ValueError as error:
             raise ValueError(f"uri: {error}") from None
-        if found.username or found.password:
+        if uri.username or uri.password:
             raise ValueError('uri: must not contain a user; set username, and password = { file = "…" }')
-        _check("uri", self.login, found.options)
+        _check_login("uri", self.login, uri.options)
         if self.operator:
-            if not self.operator.login.exists(found.options):
+            if not self.operator.login.is_configured(uri.options):
                 raise ValueError("operator.username: missing; it is required")
-            _check("operator", self.operator.login, found.options)
+            _check_login("operator", self.operator.login, uri.options)
 
     @property
     def login(self) -> Login:
@@ -54,8 +54,8 @@ class SetSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         return Login(username=self.username, password=self.password)
 
 
-def _check(what: str, login: Login, options: Options) -> None:
+def _check_login(key: str, login: Login, options: Options) -> None:
     try:
-        login.check(options)
+        login.validate(options)
     except ValueError as error:
-        raise ValueError(f"{what}: {error}") from None
+        raise ValueError(f"{key}: {error}") from None

@@ -11,83 +11,89 @@ from pymongo.errors import OperationFailure, PyMongoError
 
 from console.api import Context, Health, Layout, NodeLine, Shell, ShellError, SpareMember, SpareView, node_at, split
 
-from .client import Calls, Client
+from .client import Client, ShieldedCalls
 from .configuration import Document
-from .documents import clock_ahead_s, process_id
-from .errors import CALL_ERRORS, command_problem, connection_problem, is_connection_problem
+from .documents import compute_clock_ahead_s, get_process_id
+from .errors import CALL_ERRORS, classify_connection_error, describe_command_error, is_connection_error
 from .member import MemberWatch
-from .release import release
-from .uri import address as joined
+from .release import infer_release
+from .uri import format_address as join_address
 
-REACH_S = 3.0
+CONNECT_TEST_TIMEOUT_S = 3.0
 """Seconds for a member's host to test the connection to a spare member; the connection itself may take 2 s."""
-BY_BASH = ("timeout", "2", "bash", "-c", 'exec 3<>"/dev/tcp/$0/$1"')
-BY_PYTHON = ("python3", "-c", "import socket, sys; socket.create_connection((sys.argv[1], int(sys.argv[2])), 2)")
+BASH_CONNECT_COMMAND = ("timeout", "2", "bash", "-c", 'exec 3<>"/dev/tcp/$0/$1"')
+PYTHON_CONNECT_COMMAND = (
+    "python3",
+    "-c",
+    "import socket, sys; socket.create_connection((sys.argv[1], int(sys.argv[2])), 2)",
+)
 
-Connect = Callable[[str, bool], Client]
+ClientFactory = Callable[[str, bool], Client]
 """Returns a client for an address, with the monitoring user's login or without a login."""
 
 
-class Spares:
+class SpareReader:
     """The spare members in the cluster file."""
 
     def __init__(
-        self, context: Context, watches: Mapping[str, MemberWatch], connect: Connect, port: int, deadline_s: float
+        self, context: Context, watches: Mapping[str, MemberWatch], connect: ClientFactory, port: int, timeout_s: float
     ) -> None:
         self._layout = Layout(cluster="", nodes=context.lines)
         self._context = context
         self._watches = watches
         self._connect = connect
-        self._deadline_s = deadline_s
-        self._addresses = {node.name: address_of(node, port) for node in self._layout.role("member") if node.spare}
-        self._calls = Calls()
+        self._timeout_s = timeout_s
+        self._addresses = {
+            node.name: get_node_address(node, port) for node in self._layout.role("member") if node.spare
+        }
+        self._calls = ShieldedCalls()
 
     @property
     def names(self) -> tuple[str, ...]:
         """Their names in the cluster file, including those that have already joined."""
         return tuple(self._addresses)
 
-    def address(self, name: str) -> str | None:
+    def get_address(self, name: str) -> str | None:
         """`host:port` of a spare member; None for an unknown name."""
         return self._addresses.get(name)
 
-    async def look(self, name: str) -> SpareView:
+    async def read(self, name: str) -> SpareView:
         """Read a spare member once; one that has joined is read as a member instead."""
-        return await self._calls.result(self._looked(name))
+        return await self._calls.run(self._read(name))
 
-    async def _looked(self, name: str) -> SpareView:
+    async def _read(self, name: str) -> SpareView:
         address = self._addresses[name]
-        members = self._members()
+        members = self._list_members()
         spare = SpareMember(name=name, address=address)
         if address in members.values() or name in members:
             return SpareView(itself=replace(spare, reason="already a member of the replica set"))
-        itself, reached = await asyncio.gather(self._itself(spare), self._reached(address, members))
-        return SpareView(itself=replace(itself, reached_by=reached))
+        state, reached = await asyncio.gather(self._read_state(spare), self._test_connections(address, members))
+        return SpareView(itself=replace(state, reached_by=reached))
 
     async def close(self) -> None:
         """Wait until every read has ended."""
         await self._calls.close()
 
-    def _members(self) -> dict[str, str]:
+    def _list_members(self) -> dict[str, str]:
         """Name and address of the configured members, from the Primary or otherwise the newest configuration."""
         views = [watch.view for watch in self._watches.values()]
         newest = max(views, key=lambda view: (view.itself.writable, view.config_version or 0), default=None)
-        addresses = [line.address for line in newest.config] if newest else []
+        addresses = [member.address for member in newest.config] if newest else []
         nodes = {address: node_at(self._layout, address, "member") for address in addresses}
         return {node.name if node else address: address for address, node in nodes.items()}
 
-    async def _itself(self, spare: SpareMember) -> SpareMember:
+    async def _read_state(self, spare: SpareMember) -> SpareMember:
         client = self._connect(spare.address, False)
         try:
-            began_s, at = time.monotonic(), datetime.now(UTC)
+            start_s, at = time.monotonic(), datetime.now(UTC)
             hello = await client.admin.command("hello")
-            middle = at + timedelta(seconds=(time.monotonic() - began_s) / 2)
-            version = await version_of(client, hello)
+            middle = at + timedelta(seconds=(time.monotonic() - start_s) / 2)
+            version = await read_version(client, hello)
         except CALL_ERRORS as error:
-            if is_connection_problem(error) or not isinstance(error, PyMongoError):
-                health, reason = connection_problem(error, self._deadline_s)
+            if is_connection_error(error) or not isinstance(error, PyMongoError):
+                health, reason = classify_connection_error(error, self._timeout_s)
                 return replace(spare, health=health, reason=reason)
-            return replace(spare, health=Health.UNKNOWN, reason=command_problem(error, "nobody"))
+            return replace(spare, health=Health.UNKNOWN, reason=describe_command_error(error, "nobody"))
         finally:
             await client.close()
         topology = hello.get("topologyVersion") or {}
@@ -101,15 +107,15 @@ class Spares:
             awaits_config=bool(hello.get("isreplicaset")) and not hello.get("setName"),
             version=version,
             compatibility=series,
-            clock_skew_s=self._skew_s(hello, middle),
-            process_id=process_id(hello),
+            clock_skew_s=self._compute_skew_s(hello, middle),
+            process_id=get_process_id(hello),
             empty=fresh,
-            former=False if fresh else await self._former(spare.address),
+            former=False if fresh else await self._was_member(spare.address),
         )
 
-    async def _former(self, address: str) -> bool | None:
+    async def _was_member(self, address: str) -> bool | None:
         """Whether it was removed from this replica set: only then the login works, and the replica set ID matches."""
-        ours = next((watch.set_id for watch in self._watches.values() if watch.set_id and not watch.is_foreign), None)
+        ours = next((watch.set_id for watch in self._watches.values() if watch.set_id and not watch.in_other_set), None)
         client = self._connect(address, True)
         try:
             config = await client["local"]["system.replset"].find_one() or {}
@@ -122,41 +128,41 @@ class Spares:
         theirs = config.get("settings", {}).get("replicaSetId")
         return theirs == ours if ours and theirs else None
 
-    def _skew_s(self, hello: Document, at: datetime) -> float | None:
+    def _compute_skew_s(self, hello: Document, at: datetime) -> float | None:
         """Clock difference to the Primary in seconds; to the local clock if there is no Primary."""
-        ahead_s = clock_ahead_s(hello, at)
+        ahead_s = compute_clock_ahead_s(hello, at)
         primary = next((watch for watch in self._watches.values() if watch.view.itself.writable), None)
         base_s = primary.clock_ahead_s if primary else 0.0
         return None if ahead_s is None or base_s is None else ahead_s - base_s
 
-    async def _reached(self, address: str, members: Mapping[str, str]) -> tuple[tuple[str, bool], ...]:
+    async def _test_connections(self, address: str, members: Mapping[str, str]) -> tuple[tuple[str, bool], ...]:
         """Whether each member's host can connect to it; hosts without a shell or an answer are left out as unknown."""
         shells, hosts = self._context.shells, self._context.hosts
         names = [name for name in members if name in hosts] if shells else []
-        opened = await asyncio.gather(*(opens(shells.on(hosts[name]), address) for name in names if shells))
-        return tuple((name, is_so) for name, is_so in zip(names, opened, strict=True) if is_so is not None)
+        results = await asyncio.gather(*(can_connect(shells.on(hosts[name]), address) for name in names if shells))
+        return tuple((name, ok) for name, ok in zip(names, results, strict=True) if ok is not None)
 
 
-async def version_of(client: Client, hello: Document) -> str:
+async def read_version(client: Client, hello: Document) -> str:
     """The full version; only the release since 8.1, which needs a login, and a new mongod has no users."""
     try:
         return str((await client.admin.command("buildInfo"))["version"])
     except OperationFailure:
-        return release(hello)
+        return infer_release(hello)
 
 
-async def opens(shell: Shell, address: str) -> bool | None:
+async def can_connect(shell: Shell, address: str) -> bool | None:
     """Whether that host can open a TCP connection; None if it could not run the test."""
     host, port = split(address)
     with suppress(ShellError):
-        for words in (BY_BASH, BY_PYTHON):
-            tried = await shell.run([*words, host, str(port)], timeout_s=REACH_S)
-            if tried.status not in (126, 127) and "No such file" not in tried.stderr:
-                return tried.status == 0
+        for command in (BASH_CONNECT_COMMAND, PYTHON_CONNECT_COMMAND):
+            result = await shell.run([*command, host, str(port)], timeout_s=CONNECT_TEST_TIMEOUT_S)
+            if result.status not in (126, 127) and "No such file" not in result.stderr:
+                return result.status == 0
     return None
 
 
-def address_of(node: NodeLine, port: int) -> str:
+def get_node_address(node: NodeLine, port: int) -> str:
     """`host:port` of a node in the cluster file; `port` is the default."""
-    host, own = split(node.address)
-    return joined(host, node.port or own or port)
+    host, own_port = split(node.address)
+    return join_address(host, node.port or own_port or port)

@@ -12,10 +12,10 @@ from pymongo.uri_parser import parse_uri, split_options, validate_options
 from console.api import Immutable
 
 DEFAULT_PORT = 27017
-SRV = "mongodb+srv://"
-RESOLVE_S = 3.0
+SRV_SCHEME = "mongodb+srv://"
+DNS_TIMEOUT_S = 3.0
 """Seconds for the DNS lookup of a mongodb+srv:// URI."""
-NOT_FOR_ONE_MEMBER = frozenset(
+IGNORED_OPTIONS = frozenset(
     (
         *("replicaset", "directconnection", "loadbalanced", "srvservicename", "srvmaxhosts", "srvallowedhostssuffix"),
         *("readpreference", "readpreferencetags", "maxstalenessseconds", "localthresholdms"),
@@ -27,17 +27,17 @@ NOT_FOR_ONE_MEMBER = frozenset(
 )
 """Options that select among members, or that the console sets for its direct connections."""
 
-FILES = {name.lower(): name for name in ("tlsCAFile", "tlsCertificateKeyFile", "tlsCRLFile")}
+FILE_OPTIONS = {name.lower(): name for name in ("tlsCAFile", "tlsCertificateKeyFile", "tlsCRLFile")}
 """Options with a file name, in their usual spelling."""
 
 
-class SetUri(Immutable, kw_only=True):
+class MongoUri(Immutable, kw_only=True):
     """A parsed URI."""
 
     hosts: tuple[tuple[str, int], ...]
-    """`host:port` of the hosts; empty for mongodb+srv:// until `resolved`."""
+    """Empty for mongodb+srv:// until `resolve`."""
     options: Mapping[str, Any]
-    """The options in lower case for PyMongo, without those in NOT_FOR_ONE_MEMBER."""
+    """The options in lower case for PyMongo, without those in IGNORED_OPTIONS."""
     username: str = ""
     password: str = ""
     set_name: str = ""
@@ -47,7 +47,7 @@ class SetUri(Immutable, kw_only=True):
     @property
     def addresses(self) -> tuple[str, ...]:
         """`host:port` of each host."""
-        return tuple(address(host, port) for host, port in self.hosts)
+        return tuple(format_address(host, port) for host, port in self.hosts)
 
     @property
     def port(self) -> int:
@@ -56,30 +56,30 @@ class SetUri(Immutable, kw_only=True):
         return ports.pop() if len(ports) == 1 else DEFAULT_PORT
 
 
-def address(host: str, port: int) -> str:
+def format_address(host: str, port: int) -> str:
     """`host:port`, with an IPv6 address in brackets."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
-def read(uri: str) -> SetUri:
+def parse(uri: str) -> MongoUri:
     """Parse a URI without DNS lookups and without opening files. Raises ValueError with one sentence."""
     before_options = re.split(r"/?\?(?=\w+=)", uri.partition("://")[2])[0]
     user, at, _ = before_options.rpartition("@")
     if at and set(user) & set("@/?"):
         raise ValueError("the user or password contains @, / or ?: write @ as %40, / as %2F and ? as %3F")
-    srv = uri.startswith(SRV)
+    srv = uri.startswith(SRV_SCHEME)
     head, _, query = uri.partition("?")
     try:
-        options = _options(query)
+        options = _parse_options(query)
         # A lookup would delay or prevent the start of the console while DNS is down.
-        parsed = parse_uri(head.replace(SRV, "mongodb://", 1), validate=False)
+        parsed = parse_uri(head.replace(SRV_SCHEME, "mongodb://", 1), validate=False)
     except (PyMongoError, ValueError) as error:
-        raise ValueError(_sentence(error, query)) from None
+        raise ValueError(_describe_error(error, query)) from None
     if srv:
         options = {"tls": "true", **options}
-    return SetUri(
+    return MongoUri(
         hosts=() if srv else tuple((host, port or DEFAULT_PORT) for host, port in parsed["nodelist"]),
-        options={name: value for name, value in options.items() if name not in NOT_FOR_ONE_MEMBER},
+        options={name: value for name, value in options.items() if name not in IGNORED_OPTIONS},
         username=parsed["username"] or "",
         password=parsed["password"] or "",
         set_name=str(options.get("replicaset", "")),
@@ -87,54 +87,54 @@ def read(uri: str) -> SetUri:
     )
 
 
-def resolved(uri: str) -> SetUri:
+def resolve(uri: str) -> MongoUri:
     """The URI with the hosts and options from DNS for mongodb+srv://. Raises ValueError."""
-    known = read(uri)
-    if not uri.startswith(SRV):
-        return known
+    base = parse(uri)
+    if not uri.startswith(SRV_SCHEME):
+        return base
     try:
-        parsed = parse_uri(uri, validate=False, connect_timeout=RESOLVE_S)
+        parsed = parse_uri(uri, validate=False, connect_timeout=DNS_TIMEOUT_S)
     except (PyMongoError, ValueError) as error:
-        name = uri.removeprefix(SRV).partition("/")[0].partition("?")[0].rpartition("@")[2]
-        raise ValueError(f"cannot resolve the hosts of {SRV}{name}: {_sentence(error)}") from None
-    found = {name.lower(): value for name, value in parsed["options"].items()}
-    return SetUri(
+        name = uri.removeprefix(SRV_SCHEME).partition("/")[0].partition("?")[0].rpartition("@")[2]
+        raise ValueError(f"cannot resolve the hosts of {SRV_SCHEME}{name}: {_describe_error(error)}") from None
+    options = {name.lower(): value for name, value in parsed["options"].items()}
+    return MongoUri(
         hosts=tuple((host, port or DEFAULT_PORT) for host, port in parsed["nodelist"]),
-        options={"authsource": found["authsource"], **known.options} if "authsource" in found else known.options,
-        username=known.username,
-        password=known.password,
-        database=known.database,
-        set_name=known.set_name or str(found.get("replicaset", "")),
+        options={"authsource": options["authsource"], **base.options} if "authsource" in options else base.options,
+        username=base.username,
+        password=base.password,
+        database=base.database,
+        set_name=base.set_name or str(options.get("replicaset", "")),
     )
 
 
-def without_user(uri: str, hosts: Sequence[tuple[str, int]], set_name: str) -> str:
+def format_without_user(uri: str, hosts: Sequence[tuple[str, int]], set_name: str) -> str:
     """The URI with these hosts, and its database and options as written; a mongodb+srv:// URI keeps its name."""
     head, _, query = uri.partition("?")
     scheme, _, rest = head.partition("://")
-    where = ",".join(address(host, port) for host, port in hosts)
-    if uri.startswith(SRV) or not hosts:
-        where = rest.partition("/")[0].rpartition("@")[2]
+    host_list = ",".join(format_address(host, port) for host, port in hosts)
+    if uri.startswith(SRV_SCHEME) or not hosts:
+        host_list = rest.partition("/")[0].rpartition("@")[2]
     options = [option for option in re.split("[&;]", query) if option and not option.lower().startswith("replicaset=")]
     if set_name:
         options.insert(0, f"replicaSet={set_name}")
     database = rest.partition("/")[2]
-    return f"{scheme}://{where}/{database}{'?' if options else ''}{'&'.join(options)}"
+    return f"{scheme}://{host_list}/{database}{'?' if options else ''}{'&'.join(options)}"
 
 
-def _options(query: str) -> dict[str, Any]:
+def _parse_options(query: str) -> dict[str, Any]:
     """The validated options as written, because PyMongo would convert converted values a second time."""
     if not query:
         return {}
-    written = dict(split_options(query, validate=False))
+    raw = dict(split_options(query, validate=False))
     with catch_warnings():
         simplefilter("ignore")  # a compressor without its library is skipped, and no action is needed
-        checked = validate_options({name: value for name, value in written.items() if name not in FILES})
-    return written | ({"compressors": checked["compressors"]} if "compressors" in checked else {})
+        checked = validate_options({name: value for name, value in raw.items() if name not in FILE_OPTIONS})
+    return raw | ({"compressors": checked["compressors"]} if "compressors" in checked else {})
 
 
-def _sentence(error: BaseException, query: str = "") -> str:
+def _describe_error(error: BaseException, query: str = "") -> str:
     """The first sentence of PyMongo's message, with the option as written in the URI."""
     text = str(error).partition(". Did you mean")[0].partition("\n")[0]
-    written = {name.lower(): name for name, _ in parse_qsl(query)}
-    return re.sub(r"^(Unknown option: )?(\w+)", lambda found: (found[1] or "") + written.get(found[2], found[2]), text)
+    names = {name.lower(): name for name, _ in parse_qsl(query)}
+    return re.sub(r"^(Unknown option: )?(\w+)", lambda match: (match[1] or "") + names.get(match[2], match[2]), text)

@@ -12,20 +12,20 @@ from pymongo.errors import NotPrimaryError, OperationFailure
 from console.api import MALFORMED, Refused, WriteProbe
 
 from .client import Client
-from .errors import AUTHENTICATION_FAILED, CALL_ERRORS, UNAUTHORIZED, error_code, error_message
+from .errors import AUTHENTICATION_FAILED, CALL_ERRORS, UNAUTHORIZED, get_error_code, get_error_message
 from .lease import DATABASE
 from .member import MemberWatch
 
-EVERY_S, RETRY_S, REFUSED_S = 3.5, 1.0, 30.0
+WRITE_INTERVAL_S, RETRY_DELAY_S, DELAY_AFTER_REFUSAL_S = 3.5, 1.0, 30.0
 """The time from one write to the next: after a success, after a failure, and if the user may not write."""
-LIMIT_S = 2.5
+WRITE_TIMEOUT_S = 2.5
 """The server ends a write after this time, so that blocked writes do not pile up."""
 SOCKET_TIMEOUT_S = 60.0
 """If the server does not, no other write is sent for this time."""
 MAX_TIME_EXPIRED = 50
-NOT_ACKNOWLEDGED = f"not acknowledged within {LIMIT_S:g} s"
+TIMEOUT_MESSAGE = f"not acknowledged within {WRITE_TIMEOUT_S:g} s"
 
-UPDATE = {
+UPDATE_COMMAND = {
     "update": "lease",  # every released operator role may write to this collection
     "updates": [
         {
@@ -34,7 +34,7 @@ UPDATE = {
             "upsert": True,
         }
     ],
-    "maxTimeMS": int(LIMIT_S * 1000),
+    "maxTimeMS": int(WRITE_TIMEOUT_S * 1000),
 }
 
 
@@ -45,71 +45,71 @@ class WriteProber:
         self,
         find_primary: Callable[[], MemberWatch | None],
         connect: Callable[[str], Awaitable[Client]],
-        grant: Callable[[], str],
+        build_grant: Callable[[], str],
     ) -> None:
         self._find_primary = find_primary
         self._connect = connect
-        self._grant = grant
+        self._build_grant = build_grant
         self._client: tuple[str, Client] | None = None
-        self._writing: asyncio.Task[WriteProbe | None] | None = None
+        self._write_task: asyncio.Task[WriteProbe | None] | None = None
         self._woken = asyncio.Event()
-        self._decided = asyncio.Event()
+        self._has_result = asyncio.Event()
         self._task = asyncio.get_running_loop().create_task(self._run())
 
     async def wait_for_first_result(self) -> None:
         """For commands that read the cluster once; later calls return at once."""
-        if not self._decided.is_set() and self._find_primary():
+        if not self._has_result.is_set() and self._find_primary():
             self._woken.set()
             with suppress(TimeoutError):
-                async with asyncio.timeout(2 * LIMIT_S + RETRY_S):
-                    await self._decided.wait()
-        self._decided.set()
+                async with asyncio.timeout(2 * WRITE_TIMEOUT_S + RETRY_DELAY_S):
+                    await self._has_result.wait()
+        self._has_result.set()
 
     async def close(self) -> None:
         """Send no further write, and close the connection."""
-        tasks = [task for task in (self._task, self._writing) if task]
+        tasks = [task for task in (self._task, self._write_task) if task]
         for task in tasks:
             task.cancel()
-        await asyncio.wait(tasks, timeout=LIMIT_S)
+        await asyncio.wait(tasks, timeout=WRITE_TIMEOUT_S)
         await self._disconnect()
 
     async def _run(self) -> None:
         while True:
-            began_s = time.monotonic()
+            start_s = time.monotonic()
             if primary := self._find_primary():
                 interval_s = await self._probe(primary)
-                await asyncio.sleep(began_s + interval_s - time.monotonic())
+                await asyncio.sleep(start_s + interval_s - time.monotonic())
             else:
                 self._woken.clear()
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(RETRY_S):
+                    async with asyncio.timeout(RETRY_DELAY_S):
                         await self._woken.wait()
 
     async def _probe(self, primary: MemberWatch) -> float:
         """Write, or keep waiting for the previous write; returns the time until the next one."""
-        if self._writing and self._client and self._client[0] != primary.address:
-            self._writing.cancel()  # a former Primary may never answer
-            self._writing = None
-        if self._writing is None or self._writing.done():
-            self._writing = asyncio.create_task(self._write(primary.address))
+        if self._write_task and self._client and self._client[0] != primary.address:
+            self._write_task.cancel()  # a former Primary may never answer
+            self._write_task = None
+        if self._write_task is None or self._write_task.done():
+            self._write_task = asyncio.create_task(self._write(primary.address))
         term = primary.writable_term
-        await asyncio.wait({self._writing}, timeout=LIMIT_S + 0.2)
-        result = self._writing.result() if self._writing.done() else WriteProbe(error=NOT_ACKNOWLEDGED)
+        await asyncio.wait({self._write_task}, timeout=WRITE_TIMEOUT_S + 0.2)
+        result = self._write_task.result() if self._write_task.done() else WriteProbe(error=TIMEOUT_MESSAGE)
         if result is None or primary.writable_term != term:
-            return RETRY_S
+            return RETRY_DELAY_S
         before = primary.write_probe
-        result = replace(result, repeated=bool(result.error and before and before.error))
+        result = replace(result, failed_twice=bool(result.error and before and before.error))
         primary.note_write_probe(result)
-        if result.repeated or not result.error:
-            self._decided.set()
-        return REFUSED_S if result.refusal else RETRY_S if result.error else EVERY_S
+        if result.failed_twice or not result.error:
+            self._has_result.set()
+        return DELAY_AFTER_REFUSAL_S if result.refusal else RETRY_DELAY_S if result.error else WRITE_INTERVAL_S
 
     async def _write(self, address: str) -> WriteProbe | None:
         """The result of one write; None if the member is no longer Primary."""
         try:
-            database = (await self._client_for(address))[DATABASE]
-            began_s = time.monotonic()
-            answer = await database.command(UPDATE)  # as a command, it gets no write concern from the URI
+            database = (await self._get_client(address))[DATABASE]
+            start_s = time.monotonic()
+            answer = await database.command(UPDATE_COMMAND)  # as a command, it gets no write concern from the URI
             if failure := next(iter(answer.get("writeErrors", ())), answer.get("writeConcernError")):
                 raise OperationFailure(failure["errmsg"], failure["code"])
         except NotPrimaryError:
@@ -118,19 +118,19 @@ class WriteProber:
             return WriteProbe(refusal=str(refusal))
         except (BSONError, *CALL_ERRORS, *MALFORMED) as error:
             return await self._explain(error)
-        return WriteProbe(latency_ms=1000 * (time.monotonic() - began_s))
+        return WriteProbe(latency_ms=1000 * (time.monotonic() - start_s))
 
     async def _explain(self, error: Exception) -> WriteProbe:
-        code = error_code(error)
+        code = get_error_code(error)
         if code not in (UNAUTHORIZED, AUTHENTICATION_FAILED):
-            message = error_message(error).partition(" (configured timeouts")[0]
-            return WriteProbe(error=NOT_ACKNOWLEDGED if code == MAX_TIME_EXPIRED else message)
+            message = get_error_message(error).partition(" (configured timeouts")[0]
+            return WriteProbe(error=TIMEOUT_MESSAGE if code == MAX_TIME_EXPIRED else message)
         await self._disconnect()  # a restart may have changed whether the member needs a login
         if code == AUTHENTICATION_FAILED:
             return WriteProbe(refusal="MongoDB refused the login in [replica_set.operator]; check its password")
-        return WriteProbe(refusal=f"the operator's user may not write. On the Primary, run `{self._grant()}`")
+        return WriteProbe(refusal=f"the operator's user may not write. On the Primary, run `{self._build_grant()}`")
 
-    async def _client_for(self, address: str) -> Client:
+    async def _get_client(self, address: str) -> Client:
         if self._client is None or self._client[0] != address:
             await self._disconnect()
             self._client = address, (client := await self._connect(address))

@@ -23,20 +23,28 @@ from console.api import (
     describe_timeout,
 )
 from plugins._shared.host.local import LocalShell
-from plugins._shared.host.processes import ProcessesUnknown
-from plugins._shared.text import named
+from plugins._shared.host.processes import ProcessListError
+from plugins._shared.text import name_servers
+from plugins.nginx.stop_detection import explain_missing_master
 
-from .configuration import Configuration, Written, said_not_loaded
-from .discovery import WrittenConfig
-from .edits import PARAMETERS, safe_name, safe_weight, statement, with_added, with_admin, with_weight, without
-from .pools import NO_DRAIN, backend_of, drains, pool_member, refuses_drain
-from .process import NotRunning, NotSeen, Running, read_old_workers
-from .stopped import explain_missing_master
+from .configuration import Configuration, DiskConfig, describe_unloaded
+from .discovery import ConfigReader
+from .edits import (
+    ADMIN_PARAMETERS,
+    check_name,
+    check_weight,
+    format_server_line,
+    with_admin,
+    with_server,
+    with_weight,
+    without_server,
+)
+from .pools import NO_DRAIN_REASON, check_drain, make_backend, make_pool_member, supports_drain
+from .process import NginxProcesses, NotRunningError, UnreadableError, read_old_workers
 from .upstreams import ServerLine, Upstream
 
-LOCAL = "local"
-TRIED_EVERY_S = 30.0
-"""Seconds between checks whether its files can be changed."""
+LOCAL_HOST = "local"
+WRITE_CHECK_INTERVAL_S = 30.0
 
 
 class Nginx:
@@ -65,9 +73,9 @@ class Nginx:
     def __init__(self, settings: Settings, context: Context) -> None:
         self._settings = settings
         self._name = context.name
-        self._lines = context.lines
+        self._nodes = context.lines
         host = settings.host or context.name
-        self._shell = _shell(host, context)
+        self._shell = _get_shell(host, context)
         self._configuration = Configuration(
             host,
             self._shell,
@@ -78,25 +86,25 @@ class Nginx:
         )
         self._version: tuple[int, str] = (0, "")
         """The master process, and what `nginx -v` printed while it ran."""
-        self._refuses_drain: dict[str, str] = {}
+        self._drain_refusals: dict[str, str] = {}
         """Why servers cannot be drained, by upstream, as last read; empty: they can."""
-        self._refuses: str | None = None
-        self._tried_at_s = float("-inf")
+        self._refusal: str | None = None
+        self._checked_at_s = float("-inf")
 
     async def look(self) -> BalancerView:
         """The upstreams in its files, if its workers have loaded them; otherwise the reason."""
         try:
             async with asyncio.timeout(self._settings.deadline_s):
-                process = await self._configuration.processes()
-                written = await self._configuration.written()
-                if self._version[0] != process.master:
-                    self._version = process.master, await self._configuration.version()
-                return await self._view(process, written)
-        except NotRunning as problem:
+                process = await self._configuration.read_processes()
+                config = await self._configuration.read()
+                if self._version[0] != process.master_pid:
+                    self._version = process.master_pid, await self._configuration.read_version()
+                return await self._make_view(process, config)
+        except NotRunningError as problem:
             program, deadline_s = self._settings.program, self._settings.deadline_s
             health, reason = await explain_missing_master(self._shell, program, str(problem), deadline_s)
             return BalancerView(balancer=self._name, health=health, reason=reason)
-        except (NotSeen, ShellError) as problem:
+        except (UnreadableError, ShellError) as problem:
             return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=str(problem))
         except TimeoutError:
             reason = describe_timeout(self._settings.deadline_s)
@@ -104,47 +112,49 @@ class Nginx:
 
     async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
         try:
-            master = (await self._configuration.processes()).master
+            master = (await self._configuration.read_processes()).master_pid
             return await read_old_workers(self._shell, master, addresses, self._settings.deadline_s)
-        except (NotSeen, NotRunning, ProcessesUnknown, ShellError) as problem:
+        except (UnreadableError, NotRunningError, ProcessListError, ShellError) as problem:
             return OldWorkers(problem=str(problem))
 
     async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
-        safe_name(server)
+        check_name(server)
         if admin is Admin.DRAIN:
             await self.look()
-        self._can(backend, admin)
-        await self._edit(backend, self._line(server), lambda text, line: with_admin(text, line, admin))
+        self._require_support(backend, admin)
+        await self._edit(backend, self._make_selector(server), lambda text, line: with_admin(text, line, admin))
 
     def admin_command(self, backend: str, server: str, admin: Admin) -> str:
-        self._can(backend, admin)
-        parameter = PARAMETERS[admin]
-        return self._typed(backend, server, f"marked {parameter}" if parameter else "no longer marked down or drain")
+        self._require_support(backend, admin)
+        parameter = ADMIN_PARAMETERS[admin]
+        return self._describe_edit(
+            backend, server, f"marked {parameter}" if parameter else "no longer marked down or drain"
+        )
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
-        safe_weight(weight)
-        await self._edit(backend, self._line(server), lambda text, line: with_weight(text, line, weight))
+        check_weight(weight)
+        await self._edit(backend, self._make_selector(server), lambda text, line: with_weight(text, line, weight))
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
-        return self._typed(backend, server, f"given weight={safe_weight(weight)}")
+        return self._describe_edit(backend, server, f"given weight={check_weight(weight)}")
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
-        safe_name(server)
-        added = statement(address, weight, options)
+        check_name(server)
+        added = format_server_line(address, weight, options)
 
-        def last(upstream: Upstream) -> ServerLine:
-            there = self._named(upstream)
-            if server in there or address in {line.address for line in there.values()}:
+        def select_last(upstream: Upstream) -> ServerLine:
+            existing = self._name_servers(upstream)
+            if server in existing or address in {line.address for line in existing.values()}:
                 raise Refused(f"{self._name}: {server} is already in upstream {upstream.name}")
-            if server not in named(self._lines, [*(line.address for line in there.values()), address]):
+            if server not in name_servers(self._nodes, [*(line.address for line in existing.values()), address]):
                 raise Refused(f"{self._name}: the cluster file has another address for {server} than {address}")
             return upstream.servers[-1]
 
-        await self._edit(backend, last, lambda text, line: with_added(text, line, added))
+        await self._edit(backend, select_last, lambda text, line: with_server(text, line, added))
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        safe_name(server)
-        return self._typed(backend, "", f"`{statement(address, weight, options)}` added")
+        check_name(server)
+        return self._describe_edit(backend, "", f"`{format_server_line(address, weight, options)}` added")
 
     async def enable_check(self, backend: str, server: str) -> None:
         raise Refused(f"{self._name}: nginx has no active health checks")
@@ -154,101 +164,101 @@ class Nginx:
 
     async def delete_server(self, backend: str, server: str) -> None:
         """Delete a server in maintenance; the old workers finish its requests. Raises Refused or Unclear."""
-        safe_name(server)
+        check_name(server)
 
         def delete(text: str, line: ServerLine) -> str:
             if not line.down:
                 raise Refused(
                     f"{self._name}: {server} is not in maintenance: run `maint {server}` before it is deleted"
                 )
-            return without(text, line)
+            return without_server(text, line)
 
         view = await self.look()
         if view.health is Health.UP and (backend, server) not in {(s.backend, s.server) for s in view.servers}:
             return
-        await self._edit(backend, self._line(server), delete)
+        await self._edit(backend, self._make_selector(server), delete)
 
     def delete_server_command(self, backend: str, server: str) -> str:
-        return self._typed(backend, server, "deleted")
+        return self._describe_edit(backend, server, "deleted")
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        return await self._configuration.permissions(use, self._settings.upstreams)
+        return await self._configuration.list_permissions(use, self._settings.upstreams)
 
     async def close(self) -> None:
         """Nothing to close: the shell belongs to the cluster."""
 
-    async def _view(self, process: Running, written: Written) -> BalancerView:
-        late = self._configuration.not_loaded(process, written)
-        wanted = self._settings.upstreams or [name for name, found in written.upstreams.items() if found.servers]
-        found = [written.upstreams[name] for name in wanted if name in written.upstreams]
-        unseen = [file for upstream in found for file in upstream.files if file in late]
-        if unseen:
-            raise NotSeen(said_not_loaded(list(dict.fromkeys(unseen))))
-        refuses = said_not_loaded(late) if late else await self._refusal(found)
-        missing = [name for name in wanted if name not in written.upstreams]
+    async def _make_view(self, process: NginxProcesses, config: DiskConfig) -> BalancerView:
+        unloaded = self._configuration.list_unloaded_files(process, config)
+        managed = self._settings.upstreams or [name for name, block in config.upstreams.items() if block.servers]
+        upstreams = [config.upstreams[name] for name in managed if name in config.upstreams]
+        affected = [file for upstream in upstreams for file in upstream.files if file in unloaded]
+        if affected:
+            raise UnreadableError(describe_unloaded(list(dict.fromkeys(affected))))
+        refusal = describe_unloaded(unloaded) if unloaded else await self._check_writable(upstreams)
+        missing = [name for name in managed if name not in config.upstreams]
         version = self._version[1]
-        self._refuses_drain = {upstream.name: refuses_drain(upstream, version) for upstream in found}
+        self._drain_refusals = {upstream.name: check_drain(upstream, version) for upstream in upstreams}
         return BalancerView(
             balancer=self._name,
             health=Health.UP,
             reason=f"no upstream {', '.join(missing)}" if missing else "",
             version=version.partition("/")[2].partition(" ")[0],
             uptime_s=process.uptime_s,
-            process_id=process.master,
-            writable=not refuses,
-            writable_reason=refuses,
-            backends=tuple(upstream.name for upstream in found),
-            pools=tuple(backend_of(upstream, version) for upstream in found),
+            process_id=process.master_pid,
+            writable=not refusal,
+            writable_reason=refusal,
+            backends=tuple(upstream.name for upstream in upstreams),
+            pools=tuple(make_backend(upstream, version) for upstream in upstreams),
             servers=tuple(
-                pool_member(self._name, upstream, name, line)
-                for upstream in found
-                for name, line in self._named(upstream).items()
+                make_pool_member(self._name, upstream, name, line)
+                for upstream in upstreams
+                for name, line in self._name_servers(upstream).items()
             ),
         )
 
-    async def _refusal(self, found: list[Upstream]) -> str:
-        """Why its files cannot be changed, checked every TRIED_EVERY_S."""
-        if self._refuses is None or time.monotonic() >= self._tried_at_s + TRIED_EVERY_S:
-            self._refuses, self._tried_at_s = await self._configuration.refuses_edits(found), time.monotonic()
-        return self._refuses
+    async def _check_writable(self, upstreams: list[Upstream]) -> str:
+        """Why its files cannot be changed, checked every WRITE_CHECK_INTERVAL_S."""
+        if self._refusal is None or time.monotonic() >= self._checked_at_s + WRITE_CHECK_INTERVAL_S:
+            self._refusal, self._checked_at_s = await self._configuration.check_writable(upstreams), time.monotonic()
+        return self._refusal
 
-    def _named(self, upstream: Upstream) -> dict[str, ServerLine]:
+    def _name_servers(self, upstream: Upstream) -> dict[str, ServerLine]:
         by_address = {line.address: line for line in upstream.servers}
-        names = named(self._lines, by_address)
+        names = name_servers(self._nodes, by_address)
         return {name: by_address[address] for name, address in names.items()}
 
-    def _line(self, server: str) -> Callable[[Upstream], ServerLine]:
-        safe_name(server)
+    def _make_selector(self, server: str) -> Callable[[Upstream], ServerLine]:
+        check_name(server)
 
-        def pick(upstream: Upstream) -> ServerLine:
-            there = self._named(upstream)
-            if server not in there:
+        def select(upstream: Upstream) -> ServerLine:
+            existing = self._name_servers(upstream)
+            if server not in existing:
                 raise Refused(f"{self._name}: no server {server} in upstream {upstream.name}")
-            return there[server]
+            return existing[server]
 
-        return pick
+        return select
 
     async def _edit(
-        self, backend: str, pick: Callable[[Upstream], ServerLine], change: Callable[[str, ServerLine], str]
+        self, backend: str, select: Callable[[Upstream], ServerLine], change: Callable[[str, ServerLine], str]
     ) -> None:
-        await self._configuration.edit(safe_name(backend), pick, change, self._settings.reload_s)
+        await self._configuration.edit(check_name(backend), select, change, self._settings.reload_s)
 
-    def _can(self, backend: str, admin: Admin) -> None:
-        unknown = "" if drains(self._version[1]) else NO_DRAIN
-        if admin is Admin.DRAIN and (why := self._refuses_drain.get(backend, unknown)):
-            raise Refused(f"{self._name}: {why}; `maint` sends no new client and lets requests in flight finish")
+    def _require_support(self, backend: str, admin: Admin) -> None:
+        unknown = "" if supports_drain(self._version[1]) else NO_DRAIN_REASON
+        if admin is Admin.DRAIN and (reason := self._drain_refusals.get(backend, unknown)):
+            raise Refused(f"{self._name}: {reason}; `maint` sends no new client and lets requests in flight finish")
 
-    def _typed(self, backend: str, server: str, does: str) -> str:
-        subject = f"server {safe_name(server)} " if server else ""
-        return f"upstream {safe_name(backend)}: {subject}{does}; {self._configuration.reload_command}"
+    def _describe_edit(self, backend: str, server: str, description: str) -> str:
+        subject = f"server {check_name(server)} " if server else ""
+        return f"upstream {check_name(backend)}: {subject}{description}; {self._configuration.reload_command}"
 
 
-def _shell(host: str, context: Context) -> Shell:
-    if host == LOCAL:
+def _get_shell(host: str, context: Context) -> Shell:
+    if host == LOCAL_HOST:
         return LocalShell()
     if context.shells is None:
-        raise ValueError(f'commands need a [shell] table, or host = "{LOCAL}" if nginx runs on this machine')
+        raise ValueError(f'commands need a [shell] table, or host = "{LOCAL_HOST}" if nginx runs on this machine')
     return context.shells.on(host)
 
 
-PROVIDES = {"balancer": Nginx, "config": WrittenConfig}
+PROVIDES = {"balancer": Nginx, "config": ConfigReader}

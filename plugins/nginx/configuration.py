@@ -9,47 +9,53 @@ from contextlib import suppress
 from msgspec.structs import replace
 
 from console import api
-from plugins._shared.host.output import TRUNCATED, allow_output, message_of
-from plugins._shared.host.sudo import Needed, as_run, literal, permissions
+from plugins._shared.host.output import TRUNCATION_MARK, get_message, raise_output_limit
+from plugins._shared.host.sudo import SudoCommand, escape_regex, list_sudo_permissions, with_sudo
 from plugins._shared.host.textfile import TextFile
 
-from .process import SLACK_S, NotRunning, NotSeen, Running, replaced, running
-from .upstreams import ParseError, ServerLine, Upstream, files_of, upstreams_of
+from .process import (
+    CLOCK_TOLERANCE_S,
+    NginxProcesses,
+    NotRunningError,
+    UnreadableError,
+    read_processes,
+    wait_for_new_workers,
+)
+from .upstreams import ParseError, ServerLine, Upstream, parse_upstreams, split_dump
 
-READ_EVERY_S = 30.0
+REREAD_INTERVAL_S = 30.0
 """Seconds after which it is read again even if no known file changed, because a file may have been added."""
-CHECK_S = 20.0
+CHECK_TIMEOUT_S = 20.0
 """Seconds for nginx to check its configuration, which includes resolving the names of all servers."""
-SHOWN_CHARACTERS = 60
-DATED = ("stat", "-L", "-c", "%.9Z %n", "--")
+MAX_EXCERPT_LENGTH = 60
+CTIME_COMMAND = ("stat", "-L", "-c", "%.9Z %n", "--")
 """The command that prints when files were changed."""
-ANY_FILES = "( /[^ ]+)+"
-MAIN = "/etc/nginx/nginx.conf"
-WITHOUT_SUDO = (
+PATHS_PATTERN = "( /[^ ]+)+"
+DEFAULT_CONFIG = "/etc/nginx/nginx.conf"
+NO_SUDO_NOTES = (
     "The user of the commands needs to read every file that `nginx -T` reads, keys included; or set `sudo = true`.",
     "The user of the commands needs to read every file that `nginx -T` reads, keys included, to write the files with "
     "upstreams and their directories, and to signal nginx; or set `sudo = true`.",
 )
 """For reading, and for changes."""
-UNKNOWN_FILES = "the files with upstreams are not known yet: allow these lines, then run this command again"
+UNKNOWN_FILES_MESSAGE = "the files with upstreams are not known yet: allow these lines, then run this command again"
 
-Pick = Callable[[Upstream], ServerLine]
+LineSelector = Callable[[Upstream], ServerLine]
 """Selects the server line to edit. Raises Refused."""
-Edit = Callable[[str, ServerLine], str]
+LineEditor = Callable[[str, ServerLine], str]
 """Returns the new text of the file with that line."""
 
 
-class Written(api.Immutable):
+class DiskConfig(api.Immutable):
     """The configuration on disk."""
 
     files: dict[str, str]
-    changed_s: dict[str, float]
+    changed_at_s: dict[str, float]
     """When each file was changed, by the host's wall clock."""
     upstreams: dict[str, Upstream]
 
-    def newer(self, than_s: float) -> list[str]:
-        """The files that were changed after that time."""
-        return [file for file, changed_s in self.changed_s.items() if changed_s > than_s]
+    def list_changed_since(self, time_s: float) -> list[str]:
+        return [file for file, changed_s in self.changed_at_s.items() if changed_s > time_s]
 
 
 class Configuration:
@@ -64,177 +70,181 @@ class Configuration:
         self._pid_file = pid_file
         self._sudo = sudo
         self._deadline_s = deadline_s
-        self._written: Written | None = None
+        self._cached: DiskConfig | None = None
         self._read_at_s = float("-inf")
         self._loaded: tuple[frozenset[int], dict[str, str]] | None = None
         """The workers, and the files that they have loaded."""
-        self._editing = asyncio.Lock()
+        self._edit_lock = asyncio.Lock()
 
     @property
     def reload_command(self) -> str:
         """The command as typed on the host."""
-        return shlex.join(as_run((*self._program, "-s", "reload"), sudo=self._sudo))
+        return shlex.join(with_sudo((*self._program, "-s", "reload"), sudo=self._sudo))
 
-    async def version(self) -> str:
+    async def read_version(self) -> str:
         """As `nginx -v` prints it, e.g. `nginx/1.29.6`; empty when it fails. Raises ShellError."""
-        done = await self._shell.run((*self._program, "-v"), timeout_s=self._deadline_s)
-        return message_of(done).partition("version: ")[2] if not done.status else ""
+        result = await self._shell.run((*self._program, "-v"), timeout_s=self._deadline_s)
+        return get_message(result).partition("version: ")[2] if not result.status else ""
 
-    async def processes(self) -> Running:
-        """The running processes. Raises NotSeen, NotRunning or ShellError."""
-        return await running(self._shell, self._pid_file, self._deadline_s)
+    async def read_processes(self) -> NginxProcesses:
+        return await read_processes(self._shell, self._pid_file, self._deadline_s)
 
-    async def written(self) -> Written:
-        """The configuration on disk now. Raises NotSeen or ShellError."""
-        known = self._written
-        if known and time.monotonic() < self._read_at_s + READ_EVERY_S:
-            changed_s = await self._changed_s(known.files)
-            if changed_s == known.changed_s:
-                return known
-        with allow_output(api.CONFIG_LIMIT_BYTES):
-            dump = await self._nginx("-T")
+    async def read(self) -> DiskConfig:
+        """The configuration on disk now. Raises UnreadableError or ShellError."""
+        cached = self._cached
+        if cached and time.monotonic() < self._read_at_s + REREAD_INTERVAL_S:
+            changed_s = await self._read_ctimes(cached.files)
+            if changed_s == cached.changed_at_s:
+                return cached
+        with raise_output_limit(api.CONFIG_LIMIT_BYTES):
+            dump = await self._run_nginx("-T")
         if dump.status:
-            raise NotSeen(f"`nginx -T` failed: {message_of(dump)}")
-        if TRUNCATED in dump.stdout:
-            raise NotSeen(
+            raise UnreadableError(f"`nginx -T` failed: {get_message(dump)}")
+        if TRUNCATION_MARK in dump.stdout:
+            raise UnreadableError(
                 f"the configuration is larger than {api.CONFIG_LIMIT_BYTES // 1024} KiB, as `nginx -T` prints it"
             )
         try:
-            files = files_of(dump.stdout)
-            changed_s = await self._changed_s(files)
-            if known and known.files == files:
-                found = replace(known, changed_s=changed_s)
+            files = split_dump(dump.stdout)
+            changed_s = await self._read_ctimes(files)
+            if cached and cached.files == files:
+                config = replace(cached, changed_at_s=changed_s)
             else:
-                found = Written(files, changed_s, await asyncio.to_thread(upstreams_of, files))
+                config = DiskConfig(files, changed_s, await asyncio.to_thread(parse_upstreams, files))
         except (ParseError, KeyError) as problem:
-            raise NotSeen(f"cannot read the configuration: {problem}") from None
-        self._written, self._read_at_s = found, time.monotonic()
-        return found
+            raise UnreadableError(f"cannot read the configuration: {problem}") from None
+        self._cached, self._read_at_s = config, time.monotonic()
+        return config
 
-    def not_loaded(self, process: Running, written: Written) -> list[str]:
+    def list_unloaded_files(self, process: NginxProcesses, config: DiskConfig) -> list[str]:
         """The files that were changed after the workers had started."""
-        if self._loaded == (process.workers, written.files):
+        if self._loaded == (process.worker_pids, config.files):
             return []  # touched, or rewritten with the same text
-        newer = written.newer(process.since_s + SLACK_S)
+        newer = config.list_changed_since(process.loaded_at_s + CLOCK_TOLERANCE_S)
         if not newer:
-            self._loaded = process.workers, written.files
+            self._loaded = process.worker_pids, config.files
         return newer
 
-    async def refuses_edits(self, upstreams: Sequence[Upstream]) -> str:
+    async def check_writable(self, upstreams: Sequence[Upstream]) -> str:
         """Why the files cannot be changed, by a dry run; empty: they can."""
         files = dict.fromkeys(file for upstream in upstreams for file in upstream.files)
         for file in files:
-            if why := await self._file(file).refuses_edits():
-                return why
+            if reason := await self._make_file(file).check_writable():
+                return reason
         if self._sudo:
-            asked = ("sudo", "-n", "-l", *self._program, "-s", "reload")
+            argv = ("sudo", "-n", "-l", *self._program, "-s", "reload")
             try:
-                if (await self._shell.run(asked, timeout_s=self._deadline_s)).status:
-                    return f"sudo does not allow this user to run '{shlex.join(asked[3:])}' without a password"
+                if (await self._shell.run(argv, timeout_s=self._deadline_s)).status:
+                    return f"sudo does not allow this user to run '{shlex.join(argv[3:])}' without a password"
             except api.ShellError as problem:
                 return str(problem)
         return ""
 
-    async def permissions(self, use: api.Use, wanted: Sequence[str]) -> tuple[api.Permission, ...]:
+    async def list_permissions(self, use: api.Use, names: Sequence[str]) -> tuple[api.Permission, ...]:
         """The lines for sudoers to read the configuration, and to change the files with these upstreams."""
         if not self._sudo:
             return (
                 api.Permission(
-                    where=f"files of nginx on {self._host}", note=WITHOUT_SUDO[use is not api.Use.READ_ONLY]
+                    where=f"files of nginx on {self._host}", note=NO_SUDO_NOTES[use is not api.Use.READ_ONLY]
                 ),
             )
-        with suppress(NotSeen, api.ShellError):
-            await self.written()
-        files = self._written.files if self._written else [MAIN]
-        needed = [Needed((*self._program, "-T")), Needed((*DATED, *files), literal(" ".join(DATED[1:])) + ANY_FILES)]
+        with suppress(UnreadableError, api.ShellError):
+            await self.read()
+        files = self._cached.files if self._cached else [DEFAULT_CONFIG]
+        commands = [
+            SudoCommand((*self._program, "-T")),
+            SudoCommand((*CTIME_COMMAND, *files), escape_regex(" ".join(CTIME_COMMAND[1:])) + PATHS_PATTERN),
+        ]
         if use is api.Use.READ_ONLY:
-            return await permissions(self._shell.run, self._host, needed)
-        edited = self._edited(wanted)
+            return await list_sudo_permissions(self._shell.run, self._host, commands)
+        edited = self._list_upstream_files(names)
         for file in edited:
-            needed += await self._file(file).needed(restores=True)
-        needed += [Needed((*self._program, *words)) for words in (("-t",), ("-s", "reload"))]
-        found = await permissions(self._shell.run, self._host, needed)
-        return found if edited else (*found, replace(found[0], text="", problem=UNKNOWN_FILES))
+            commands += await self._make_file(file).list_sudo_commands(restores=True)
+        commands += [SudoCommand((*self._program, *args)) for args in (("-t",), ("-s", "reload"))]
+        rules = await list_sudo_permissions(self._shell.run, self._host, commands)
+        return rules if edited else (*rules, replace(rules[0], text="", problem=UNKNOWN_FILES_MESSAGE))
 
-    def _edited(self, wanted: Sequence[str]) -> list[str]:
+    def _list_upstream_files(self, names: Sequence[str]) -> list[str]:
         """The files that contain these upstreams, or any if none are given; empty while they are unknown."""
-        upstreams = self._written.upstreams.values() if self._written else ()
-        return list(dict.fromkeys(file for one in upstreams if not wanted or one.name in wanted for file in one.files))
+        upstreams = self._cached.upstreams.values() if self._cached else ()
+        return list(dict.fromkeys(file for u in upstreams if not names or u.name in names for file in u.files))
 
-    async def edit(self, name: str, pick: Pick, change: Edit, within_s: float) -> None:
+    async def edit(self, name: str, select: LineSelector, change: LineEditor, timeout_s: float) -> None:
         """Change one file and reload nginx; on failure restore the file. Raises Refused or Unclear."""
-        async with self._editing:
+        async with self._edit_lock:
             try:
-                process = await self.processes()
-                self._written = None
-                written = await self.written()
-            except (NotSeen, NotRunning, api.ShellError) as problem:
+                process = await self.read_processes()
+                self._cached = None
+                config = await self.read()
+            except (UnreadableError, NotRunningError, api.ShellError) as problem:
                 raise api.Refused(f"{self._host}: {problem}; nothing was changed") from None
-            if late := self.not_loaded(process, written):
-                raise api.Refused(f"{self._host}: {said_not_loaded(late)}; nothing was changed")
-            file = self._file(pick(await self._upstream(written.files, name)).file)
+            if unloaded := self.list_unloaded_files(process, config):
+                raise api.Refused(f"{self._host}: {describe_unloaded(unloaded)}; nothing was changed")
+            file = self._make_file(select(await self._find_upstream(config.files, name)).file)
             before = await file.read()
-            after = change(before, pick(await self._upstream({**written.files, file.path: before}, name)))
+            after = change(before, select(await self._find_upstream({**config.files, file.path: before}, name)))
             if after != before:
                 await file.replace(before, after)
-                await self._take(file, within_s)
-            self._written = None
+                await self._reload_or_restore(file, timeout_s)
+            self._cached = None
 
-    async def _upstream(self, files: dict[str, str], name: str) -> Upstream:
+    async def _find_upstream(self, files: dict[str, str], name: str) -> Upstream:
         try:
-            upstream = (await asyncio.to_thread(upstreams_of, files)).get(name)
+            upstream = (await asyncio.to_thread(parse_upstreams, files)).get(name)
         except ParseError as problem:
             raise api.Refused(f"{self._host}: {problem}; nothing was changed") from None
         if upstream is None or not upstream.servers:
             raise api.Refused(f"{self._host}: no upstream '{name}' with servers")
         return upstream
 
-    async def _take(self, file: TextFile, within_s: float) -> None:
+    async def _reload_or_restore(self, file: TextFile, timeout_s: float) -> None:
         """Load the new text; if that fails, restore and load the old one."""
-        why = await self._load(within_s)
-        if not why:
+        reason = await self._reload(timeout_s)
+        if not reason:
             return
         try:
             await file.restore()
         except (api.Refused, api.Unclear) as problem:
-            raise api.Unclear(f"{self._host}: {why}; {problem}") from None
-        if not_back := await self._load(within_s):
-            raise api.Unclear(f"{self._host}: {why}; {file.path} was restored, but not loaded: {not_back}")
-        raise api.Refused(f"{self._host}: {why}; {file.path} was restored")
+            raise api.Unclear(f"{self._host}: {reason}; {problem}") from None
+        if error := await self._reload(timeout_s):
+            raise api.Unclear(f"{self._host}: {reason}; {file.path} was restored, but not loaded: {error}")
+        raise api.Refused(f"{self._host}: {reason}; {file.path} was restored")
 
-    async def _load(self, within_s: float) -> str:
+    async def _reload(self, timeout_s: float) -> str:
         """Why no new workers started; empty: they did."""
         try:
-            workers = (await self.processes()).workers
-            for words in (("-t",), ("-s", "reload")):
-                done = await self._nginx(*words)
-                if done.status:
-                    return f"`nginx {' '.join(words)}` failed: {message_of(done)}"
-            if await replaced(self._shell, self._pid_file, workers, within_s, self._deadline_s):
+            workers = (await self.read_processes()).worker_pids
+            for args in (("-t",), ("-s", "reload")):
+                result = await self._run_nginx(*args)
+                if result.status:
+                    return f"`nginx {' '.join(args)}` failed: {get_message(result)}"
+            if await wait_for_new_workers(self._shell, self._pid_file, workers, timeout_s, self._deadline_s):
                 return ""
-        except (NotSeen, NotRunning, api.ShellError) as problem:
+        except (UnreadableError, NotRunningError, api.ShellError) as problem:
             return str(problem)
-        return f"no new worker processes started within {within_s:g} s of the reload"
+        return f"no new worker processes started within {timeout_s:g} s of the reload"
 
-    def _file(self, path: str) -> TextFile:
+    def _make_file(self, path: str) -> TextFile:
         return TextFile(self._host, self._shell, path, self._sudo)
 
-    async def _changed_s(self, files: dict[str, str]) -> dict[str, float]:
+    async def _read_ctimes(self, files: dict[str, str]) -> dict[str, float]:
         # Of the inode: a file that was moved into its place keeps the time at which it was written.
-        argv = as_run((*DATED, *files), sudo=self._sudo)
-        done = await self._shell.run(argv, timeout_s=self._deadline_s)
-        lines = (line.partition(" ") for line in done.stdout.splitlines())
+        argv = with_sudo((*CTIME_COMMAND, *files), sudo=self._sudo)
+        result = await self._shell.run(argv, timeout_s=self._deadline_s)
+        lines = (line.partition(" ") for line in result.stdout.splitlines())
         try:
             return {name: float(changed) for changed, _, name in lines}
         except ValueError:
-            raise NotSeen(f"unexpected output of `stat`: {api.clean(done.stdout, SHOWN_CHARACTERS)!r}") from None
+            raise UnreadableError(
+                f"unexpected output of `stat`: {api.clean(result.stdout, MAX_EXCERPT_LENGTH)!r}"
+            ) from None
 
-    async def _nginx(self, *options: str) -> api.Completed:
-        argv = as_run((*self._program, *options), sudo=self._sudo)
-        return await self._shell.run(argv, timeout_s=CHECK_S)
+    async def _run_nginx(self, *options: str) -> api.Completed:
+        argv = with_sudo((*self._program, *options), sudo=self._sudo)
+        return await self._shell.run(argv, timeout_s=CHECK_TIMEOUT_S)
 
 
-def said_not_loaded(files: Sequence[str]) -> str:
+def describe_unloaded(files: Sequence[str]) -> str:
     """What to do about files that were changed and not loaded."""
     fix = "run `nginx -s reload`, or restore the file and reload"
     return api.Reason(f"nginx has not loaded the changes in {', '.join(files)}", fix=fix, separator=": ")

@@ -6,21 +6,29 @@ from pathlib import PurePosixPath
 
 from console.api import CONFIG_LIMIT_BYTES, Files, WrittenBalancer, WrittenFrontend, WrittenServer, parse_digits, split
 
-from .upstreams import DEFAULT_PORT, INCLUDES_DEEP, ParseError, ServerLine, Statement, statements, upstreams_of
+from .upstreams import (
+    DEFAULT_PORT,
+    MAX_INCLUDE_DEPTH,
+    ParseError,
+    ServerLine,
+    Statement,
+    parse_statements,
+    parse_upstreams,
+)
 
-EXACT_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]*")
+EXACT_NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9.-]*")
 """Not `_`, a wildcard, a regular expression or a variable."""
 
 
-class WrittenConfig:
+class ConfigReader:
     """Reads one file and its included files."""
 
     @staticmethod
     async def read(path: str, files: Files) -> WrittenBalancer:
         texts: dict[str, str] = {}
         try:
-            await _collect(path, PurePosixPath(path).parent, files, texts, 0)
-            upstreams = upstreams_of(texts)
+            await _read_with_includes(path, PurePosixPath(path).parent, files, texts, 0)
+            upstreams = parse_upstreams(texts)
         except ParseError as error:
             raise ValueError(str(error)) from None
         if not upstreams:
@@ -31,26 +39,26 @@ class WrittenConfig:
         notes: dict[str, None] = {}
         for pool, upstream in upstreams.items():
             for line in upstream.servers:
-                if why := _no_host(line):
-                    notes[f"a server of {pool} {why}, {line.words[1][0]}: add a [[nodes]] table for it"] = None
+                if reason := _check_address(line):
+                    notes[f"a server of {pool} {reason}, {line.words[1][0]}: add a [[nodes]] table for it"] = None
                     continue
                 host, _, port = line.address.rpartition(":")
                 name = host.strip("[]")
                 pools = (*servers[line.address].backends, pool) if line.address in servers else (pool,)
                 servers[line.address] = WrittenServer(name=name, address=name, port=parse_digits(port), backends=pools)
-        notes |= dict.fromkeys(_skipped(texts, upstreams))
-        here: dict[str, str] = {} if files.host else {"host": "local"}
-        if here:
+        notes |= dict.fromkeys(_list_skipped(texts, upstreams))
+        host_setting: dict[str, str] = {} if files.host else {"host": "local"}
+        if host_setting:
             notes["nginx is assumed to run on this machine: if it runs on another host, give ssh://HOST/PATH"] = None
         return WrittenBalancer(
-            settings={**here, "upstreams": tuple(upstreams)},
+            settings={**host_setting, "upstreams": tuple(upstreams)},
             servers=tuple(servers.values()),
             notes=tuple(notes),
             frontends=tuple(find_frontends(texts)),
         )
 
 
-def _no_host(line: ServerLine) -> str:
+def _check_address(line: ServerLine) -> str:
     """Why a server has no address that can be written; empty: it has one."""
     if line.address.startswith("unix:"):
         return "uses a Unix socket"
@@ -59,13 +67,13 @@ def _no_host(line: ServerLine) -> str:
     return ""
 
 
-def _skipped(texts: Mapping[str, str], upstreams: Container[str]) -> Iterator[str]:
+def _list_skipped(texts: Mapping[str, str], upstreams: Container[str]) -> Iterator[str]:
     """Servers that get requests without an upstream or are in a state file, and health checks."""
     for file, text in texts.items():
         blocks: list[str] = []
-        for statement in statements(file, text):
-            if statement.closes != ";":
-                blocks = [*blocks, statement.name] if statement.closes == "{" else blocks[:-1]
+        for statement in parse_statements(file, text):
+            if statement.terminator != ";":
+                blocks = [*blocks, statement.name] if statement.terminator == "{" else blocks[:-1]
             if statement.name == "state" and len(statement.words) == 2 and blocks[-1:] == ["upstream"]:
                 yield (
                     f"NGINX Plus keeps servers in the `state` file {statement.words[1][0]}, which is not read: "
@@ -74,23 +82,25 @@ def _skipped(texts: Mapping[str, str], upstreams: Container[str]) -> Iterator[st
                 )
             if statement.name == "health_check":
                 yield "`health_check` is not read: set the path in [health]"
-            if not statement.name.endswith("_pass") or len(statement.words) != 2 or statement.closes != ";":
+            if not statement.name.endswith("_pass") or len(statement.words) != 2 or statement.terminator != ";":
                 continue
             target = statement.words[1][0]
-            place = target.rpartition("://")[2]
-            if "$" not in place and place not in upstreams and place.partition("/")[0] not in upstreams:
+            address = target.rpartition("://")[2]
+            if "$" not in address and address not in upstreams and address.partition("/")[0] not in upstreams:
                 yield f"skipped `{statement.name} {target}`: only servers in an `upstream` can be managed"
 
 
-async def _collect(path: str, folder: PurePosixPath, files: Files, texts: dict[str, str], deep: int) -> None:
+async def _read_with_includes(
+    path: str, folder: PurePosixPath, files: Files, texts: dict[str, str], depth: int
+) -> None:
     texts[path] = await files.read(path)
     if sum(map(len, texts.values())) > CONFIG_LIMIT_BYTES:
         raise ValueError(f"{path} and the files before it are larger than {CONFIG_LIMIT_BYTES // 1024} KiB together")
-    for statement in statements(path, texts[path]):
-        if statement.name == "include" and len(statement.words) > 1 and deep < INCLUDES_DEEP:
+    for statement in parse_statements(path, texts[path]):
+        if statement.name == "include" and len(statement.words) > 1 and depth < MAX_INCLUDE_DEPTH:
             for included in await files.matching(str(folder / statement.words[1][0])):
                 if included not in texts:
-                    await _collect(included, folder, files, texts, deep + 1)
+                    await _read_with_includes(included, folder, files, texts, depth + 1)
 
 
 def find_frontends(texts: Mapping[str, str]) -> Iterator[WrittenFrontend]:
@@ -98,11 +108,11 @@ def find_frontends(texts: Mapping[str, str]) -> Iterator[WrittenFrontend]:
     blocks: list[str] = []
     directives: list[list[str]] = []
     for statement in _expand(texts, next(iter(texts)), set(), 0):
-        if statement.closes == "{":
+        if statement.terminator == "{":
             blocks.append(statement.name)
-        elif statement.closes == ";" and statement.words and "server" in blocks:
+        elif statement.terminator == ";" and statement.words and "server" in blocks:
             directives.append([word for word, _, _ in statement.words])
-        elif statement.closes == "}" and blocks and blocks.pop() == "server":
+        elif statement.terminator == "}" and blocks and blocks.pop() == "server":
             if blocks in ([], ["http"]):
                 yield from _read_server(directives)
             directives = []
@@ -113,11 +123,16 @@ def _expand(texts: Mapping[str, str], file: str, seen: set[str], depth: int) -> 
     folder = PurePosixPath(next(iter(texts))).parent
     seen.add(file)
     included = seen
-    for statement in statements(file, texts[file]):
+    for statement in parse_statements(file, texts[file]):
         yield statement
-        if statement.name == "server" and statement.closes == "{":
+        if statement.name == "server" and statement.terminator == "{":
             included = set(seen)
-        if statement.name == "include" and len(statement.words) > 1 and statement.words[1][0] and depth < INCLUDES_DEEP:
+        if (
+            statement.name == "include"
+            and len(statement.words) > 1
+            and statement.words[1][0]
+            and depth < MAX_INCLUDE_DEPTH
+        ):
             pattern = str(folder / statement.words[1][0])
             for name in texts:
                 if name not in included and PurePosixPath(name).match(pattern):
@@ -128,7 +143,7 @@ def _read_server(directives: Sequence[list[str]]) -> Iterator[WrittenFrontend]:
     if not any(words[0].endswith("_pass") for words in directives):
         return
     names = (name.removeprefix(".") for words in directives if words[0] == "server_name" for name in words[1:])
-    name = next(filter(EXACT_NAME.fullmatch, names), "")
+    name = next(filter(EXACT_NAME_PATTERN.fullmatch, names), "")
     listens = [words[1:] for words in directives if words[0] == "listen" and len(words) > 1]
     for address, *options in listens or [["*"]]:
         if not address.startswith("unix:") and not {"quic", "proxy_protocol"} & set(options):

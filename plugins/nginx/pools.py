@@ -6,39 +6,40 @@ from console.api import Admin, Backend, Health, PoolMember
 
 from .upstreams import ServerLine, Upstream
 
-DRAINS_SINCE = (1, 29, 6)
+MIN_DRAIN_VERSION = (1, 29, 6)
 """The first open-source version with `drain` and `route=`; NGINX Plus has had both for longer."""
-VERSION = re.compile(r"(?<!\w)(?:nginx|openresty)/(\d+)\.(\d+)\.(\d+)")
+VERSION_PATTERN = re.compile(r"(?<!\w)(?:nginx|openresty)/(\d+)\.(\d+)\.(\d+)")
 """Does not match forks, which have different version numbers."""
-NO_DRAIN = "nginx has no drain"
-NOTES = ("nginx reports no sessions, requests or errors per server: only the health check and latency are shown.",)
+NO_DRAIN_REASON = "nginx has no drain"
+BACKEND_NOTES = (
+    "nginx reports no sessions, requests or errors per server: only the health check and latency are shown.",
+)
 ROUTE_NOTE = "A new server gets no `route=`: set a unique one before `sticky route` can send clients back to it."
 
 
-def drains(version: str) -> bool:
-    """Whether this version of nginx has `drain`."""
-    found = VERSION.search(version)
-    return "(nginx-plus" in version or (found is not None and tuple(map(int, found.groups())) >= DRAINS_SINCE)
+def supports_drain(version: str) -> bool:
+    match = VERSION_PATTERN.search(version)
+    return "(nginx-plus" in version or (match is not None and tuple(map(int, match.groups())) >= MIN_DRAIN_VERSION)
 
 
-def refuses_drain(upstream: Upstream, version: str) -> str:
+def check_drain(upstream: Upstream, version: str) -> str:
     """Why servers of this upstream cannot be drained; empty: they can."""
-    if not drains(version):
-        return NO_DRAIN
+    if not supports_drain(version):
+        return NO_DRAIN_REASON
     if upstream.hashed_by:
         return f"`{upstream.hashed_by}` moves the clients of a drained server immediately"
     return ""
 
 
-def backend_of(upstream: Upstream, version: str) -> Backend:
-    """How a server is added: with the parameters of the first regular server, without its route."""
-    like = next((line for line in upstream.servers if not line.backup), upstream.servers[0])
-    options = without_route(like.options)
+def make_backend(upstream: Upstream, version: str) -> Backend:
+    """The backend; a new server gets the parameters of the first regular server, without its route."""
+    template = next((line for line in upstream.servers if not line.backup), upstream.servers[0])
+    options = without_route(template.options)
     return Backend(
         name=upstream.name,
-        refuses_drain=refuses_drain(upstream, version),
+        refuses_drain=check_drain(upstream, version),
         options=options,
-        notes=NOTES if options == like.options else (*NOTES, ROUTE_NOTE),
+        notes=BACKEND_NOTES if options == template.options else (*BACKEND_NOTES, ROUTE_NOTE),
         checks=False,
         lasts=True,
         all_backups=True,
@@ -50,8 +51,7 @@ def without_route(options: str) -> str:
     return " ".join(word for word in options.split() if not word.startswith("route="))
 
 
-def pool_member(balancer: str, upstream: Upstream, name: str, line: ServerLine) -> PoolMember:
-    """One server, by its line in the configuration."""
+def make_pool_member(balancer: str, upstream: Upstream, name: str, line: ServerLine) -> PoolMember:
     return PoolMember(
         balancer=balancer,
         backend=upstream.name,
@@ -65,7 +65,7 @@ def pool_member(balancer: str, upstream: Upstream, name: str, line: ServerLine) 
         address=line.address,
         sticky=upstream.sticky,
         checked=False,
-        limit=line.limit,
+        limit=line.max_connections,
         errors=None,
         requests=None,
         dynamic=False,

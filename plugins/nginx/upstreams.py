@@ -8,34 +8,36 @@ import msgspec
 
 from console.api import Immutable, parse_digits
 
-MARK = "# configuration file "
+FILE_MARKER = "# configuration file "
 """Begins the line that `nginx -T` writes before each file."""
-INCLUDES_DEEP = 10
-HASHING = frozenset({"ip_hash", "hash"})
+MAX_INCLUDE_DEPTH = 10
+HASH_DIRECTIVES = frozenset({"ip_hash", "hash"})
 """Directives that choose a client's server by a hash, and move the client when that server is drained."""
-PINNING = HASHING | {"sticky"}
+STICKY_DIRECTIVES = HASH_DIRECTIVES | {"sticky"}
 """Directives that send a client to the same server again."""
-STATES = frozenset({"down", "drain"})
+STATE_PARAMETERS = frozenset({"down", "drain"})
 """Parameters that keep new clients away from a server."""
 DEFAULT_PORT = 80
-LUA = re.compile(r"""--\[\[.*?\]\]|--[^\n]*|\[\[.*?\]\]|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[{}]""", re.DOTALL)
+LUA_TOKEN_PATTERN = re.compile(
+    r"""--\[\[.*?\]\]|--[^\n]*|\[\[.*?\]\]|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[{}]""", re.DOTALL
+)
 """Comments, strings and braces of Lua."""
 
-Word = tuple[str, int, int]
+Token = tuple[str, int, int]
 """A word, and its start and end in the file."""
 
 
 class ParseError(Exception):
-    """The text is no nginx configuration; the message says where."""
+    """Invalid nginx configuration; the message has the position."""
 
 
 class Statement(Immutable):
     """A directive, or the end of a block."""
 
-    words: tuple[Word, ...]
+    words: tuple[Token, ...]
     end: int
-    """The position after its last character, `closes`."""
-    closes: str
+    """The position after its terminator."""
+    terminator: str
     """`;`, `{` or `}`."""
 
     @property
@@ -48,7 +50,7 @@ class ServerLine(Immutable):
     """One `server` of an upstream."""
 
     file: str
-    words: tuple[Word, ...]
+    words: tuple[Token, ...]
     end: int
     """The position after its semicolon."""
 
@@ -60,10 +62,10 @@ class ServerLine(Immutable):
     @property
     def address(self) -> str:
         """host:port; port 80 if none is written."""
-        written = self.words[1][0]
-        if written.startswith("unix:") or parse_digits(written.rpartition(":")[2]) is not None:
-            return written
-        return f"{written}:{DEFAULT_PORT}"
+        text = self.words[1][0]
+        if text.startswith("unix:") or parse_digits(text.rpartition(":")[2]) is not None:
+            return text
+        return f"{text}:{DEFAULT_PORT}"
 
     @property
     def down(self) -> bool:
@@ -82,30 +84,32 @@ class ServerLine(Immutable):
 
     @property
     def weight(self) -> int:
-        """1 where none is written."""
-        return self._number("weight") or 1
+        """The weight; 1 by default."""
+        return self._get_int("weight") or 1
 
     @property
-    def limit(self) -> int | None:
-        """Most connections at once; None where there is no limit."""
-        return self._number("max_conns") or None
+    def max_connections(self) -> int | None:
+        """None: no limit."""
+        return self._get_int("max_conns") or None
 
     @property
     def options(self) -> str:
         """Its other parameters, as they are written."""
-        return " ".join(word for word in self._parameters if word not in STATES and not word.startswith("weight="))
+        return " ".join(
+            word for word in self._parameters if word not in STATE_PARAMETERS and not word.startswith("weight=")
+        )
 
     @property
     def _parameters(self) -> list[str]:
         return [word for word, _, _ in self.words[2:]]
 
-    def _number(self, name: str) -> int | None:
+    def _get_int(self, name: str) -> int | None:
         values = [word.partition("=")[2] for word in self._parameters if word.startswith(f"{name}=")]
         return parse_digits(values[-1]) if values else None
 
 
 class Upstream(msgspec.Struct):
-    """One block."""
+    """One `upstream` block."""
 
     name: str
     servers: list[ServerLine] = msgspec.field(default_factory=list)
@@ -116,15 +120,15 @@ class Upstream(msgspec.Struct):
     """`ip_hash` or `hash`, where one of them chooses the server."""
 
 
-def files_of(dump: str) -> dict[str, str]:
+def split_dump(dump: str) -> dict[str, str]:
     """The files that `nginx -T` prints, the main one first. Raises ParseError."""
     files: dict[str, str] = {}
     name, lines = "", list[str]()
     for line in dump.split("\n"):
-        if line.startswith(MARK) and line.endswith(":"):
+        if line.startswith(FILE_MARKER) and line.endswith(":"):
             if name:
                 files[name] = "\n".join(lines)
-            name, lines = line.removeprefix(MARK)[:-1], []
+            name, lines = line.removeprefix(FILE_MARKER)[:-1], []
         else:
             lines.append(line)
     if not name:
@@ -132,100 +136,100 @@ def files_of(dump: str) -> dict[str, str]:
     return {**files, name: "\n".join(lines)}
 
 
-def upstreams_of(files: Mapping[str, str]) -> dict[str, Upstream]:
-    """Every upstream block with its servers, what it includes among them. Raises ParseError."""
+def parse_upstreams(files: Mapping[str, str]) -> dict[str, Upstream]:
+    """Every upstream block with its servers, also those in included files. Raises ParseError."""
     main = next(iter(files))
     folder = PurePosixPath(main).parent
-    found: dict[str, Upstream] = {}
+    upstreams: dict[str, Upstream] = {}
 
-    def read(file: str, inside: Upstream | None, deep: int) -> None:
-        upstream, level = inside, 0
-        for statement in statements(file, files[file]):
-            level += {"{": 1, "}": -1}.get(statement.closes, 0)
+    def read(file: str, parent: Upstream | None, depth: int) -> None:
+        upstream, level = parent, 0
+        for statement in parse_statements(file, files[file]):
+            level += {"{": 1, "}": -1}.get(statement.terminator, 0)
             if upstream is None:
-                if statement.closes == "{" and statement.name == "upstream" and len(statement.words) > 1:
+                if statement.terminator == "{" and statement.name == "upstream" and len(statement.words) > 1:
                     name, level = statement.words[1][0], 0
-                    upstream = found.setdefault(name, Upstream(name))
+                    upstream = upstreams.setdefault(name, Upstream(name))
                     upstream.files.append(file)
-            elif statement.closes == "}" and level < 0:
+            elif statement.terminator == "}" and level < 0:
                 upstream = None
-            elif statement.name == "include" and len(statement.words) > 1 and deep < INCLUDES_DEEP:
+            elif statement.name == "include" and len(statement.words) > 1 and depth < MAX_INCLUDE_DEPTH:
                 pattern = str(folder / statement.words[1][0])
                 for included in sorted(name for name in files if PurePosixPath(name).match(pattern)):
                     upstream.files.append(included)
-                    read(included, upstream, deep + 1)
+                    read(included, upstream, depth + 1)
             else:
-                _directive(upstream, file, statement)
+                _apply_directive(upstream, file, statement)
 
     for file in files:
         if file == main or "upstream" in files[file]:  # skips long lists of addresses or redirects
             read(file, None, 0)
-    return found
+    return upstreams
 
 
-def _directive(upstream: Upstream, file: str, statement: Statement) -> None:
-    if statement.name == "server" and statement.closes == ";" and len(statement.words) > 1:
+def _apply_directive(upstream: Upstream, file: str, statement: Statement) -> None:
+    if statement.name == "server" and statement.terminator == ";" and len(statement.words) > 1:
         upstream.servers.append(ServerLine(file, statement.words, statement.end))
-    elif statement.name in PINNING:
+    elif statement.name in STICKY_DIRECTIVES:
         upstream.sticky = True
-        if statement.name in HASHING:
+        if statement.name in HASH_DIRECTIVES:
             upstream.hashed_by = statement.name
 
 
-def statements(file: str, text: str) -> Iterator[Statement]:
+def parse_statements(file: str, text: str) -> Iterator[Statement]:
     """Every directive and every end of a block. Raises ParseError."""
-    words: list[Word] = []
-    at = 0
-    while (at := _next(text, at)) < len(text):
-        if text[at] not in ";{}":
-            word, end = _word(file, text, at)
-            words.append((word, at, end))
-            at = end
+    words: list[Token] = []
+    pos = 0
+    while (pos := _skip_blanks(text, pos)) < len(text):
+        if text[pos] not in ";{}":
+            word, end = _read_word(file, text, pos)
+            words.append((word, pos, end))
+            pos = end
             continue
-        at += 1
-        yield Statement(tuple(words), at, text[at - 1])
-        if text[at - 1] == "{" and words and words[0][0].endswith("_by_lua_block"):
-            at = _balanced(text, at)  # code in another language; only its braces are parsed
+        pos += 1
+        yield Statement(tuple(words), pos, text[pos - 1])
+        if text[pos - 1] == "{" and words and words[0][0].endswith("_by_lua_block"):
+            pos = _find_lua_end(text, pos)  # code in another language; only its braces are parsed
         words = []
 
 
-def _next(text: str, at: int) -> int:
+def _skip_blanks(text: str, pos: int) -> int:
     """The position of the next word or mark after blanks and comments."""
-    while at < len(text):
-        if text[at] == "#":
-            end = text.find("\n", at)
-            at = len(text) if end < 0 else end
-        elif not text[at].isspace():
+    while pos < len(text):
+        if text[pos] == "#":
+            end = text.find("\n", pos)
+            pos = len(text) if end < 0 else end
+        elif not text[pos].isspace():
             break
         else:
-            at += 1
-    return at
+            pos += 1
+    return pos
 
 
-def _word(file: str, text: str, at: int) -> tuple[str, int]:
-    start, quote = at, text[at] if text[at] in "'\"" else ""
-    at += bool(quote)
-    while at < len(text):
-        letter = text[at]
-        if letter == "\\":
-            at += 1
-        elif quote and letter == quote:
-            return text[start + 1 : at], at + 1
-        elif letter == "$" and text[at + 1 : at + 2] == "{":
-            at = max(at, text.find("}", at))
-        elif not quote and (letter.isspace() or letter in ";{}"):
-            return text[start:at], at
-        at += 1
+def _read_word(file: str, text: str, pos: int) -> tuple[str, int]:
+    start, quote = pos, text[pos] if text[pos] in "'\"" else ""
+    pos += bool(quote)
+    while pos < len(text):
+        char = text[pos]
+        if char == "\\":
+            pos += 1
+        elif quote and char == quote:
+            return text[start + 1 : pos], pos + 1
+        elif char == "$" and text[pos + 1 : pos + 2] == "{":
+            pos = max(pos, text.find("}", pos))
+        elif not quote and (char.isspace() or char in ";{}"):
+            return text[start:pos], pos
+        pos += 1
     if quote:
         raise ParseError(f"{file}: unclosed quote in line {text.count(chr(10), 0, start) + 1}")
     return text[start:], len(text)
 
 
-def _balanced(text: str, at: int) -> int:
+def _find_lua_end(text: str, pos: int) -> int:
     """The position of the brace that ends a block of Lua, whose strings and comments may contain braces."""
     level = 1
-    for found in LUA.finditer(text, at):
-        level += {"{": 1, "}": -1}.get(found[0], 0)
+    for match in LUA_TOKEN_PATTERN.finditer(text, pos):
+        level += {"{": 1, "}": -1}.get(match[0], 0)
         if not level:
-            return found.start()
+            return match.start()
     return len(text)

@@ -8,22 +8,21 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from console import api
-from plugins._shared.http.api import Answer, Api, Where, said
-from plugins._shared.http.settings import Unfit
-from plugins._shared.text import named
-from plugins.nginx.edits import safe_name, safe_weight, statement
+from plugins._shared.http.api import ApiClient, ApiResponse, ApiSettings, describe_error
+from plugins._shared.http.settings import RequestError
+from plugins._shared.text import name_servers
+from plugins.nginx.edits import check_name, check_weight, format_server_line
 from plugins.nginx.pools import ROUTE_NOTE, without_route
 
-from .peers import Peer, pool_member
+from .peers import Peer, make_pool_member
 
-TRIED_EVERY_S = 30.0
-"""Seconds between checks whether the API allows changes."""
-NO_SUCH_ID = "4294967295"
+WRITE_CHECK_INTERVAL_S = 30.0
+UNUSED_SERVER_ID = "4294967295"
 """An unused server ID: changing it returns 404 if the API allows changes, and otherwise the reason."""
-DELETE_PATIENCE_S = 20.0
+DELETE_TIMEOUT_S = 20.0
 """Seconds to wait for the last connection of a server before deleting it."""
-DELETE_EVERY_S = 0.25
-STATES: Mapping[api.Admin, Mapping[str, bool]] = {
+DELETE_RETRY_INTERVAL_S = 0.25
+ADMIN_FLAGS: Mapping[api.Admin, Mapping[str, bool]] = {
     api.Admin.READY: {"down": False, "drain": False},
     api.Admin.DRAIN: {"down": False, "drain": True},
     api.Admin.MAINT: {"down": True, "drain": False},
@@ -33,7 +32,7 @@ STATES: Mapping[api.Admin, Mapping[str, bool]] = {
 class NginxPlus:
     """One NGINX Plus, controlled through its API."""
 
-    class Settings(Where, kw_only=True, forbid_unknown_fields=True):
+    class Settings(ApiSettings, kw_only=True, forbid_unknown_fields=True):
         """One `[[balancers]]` table; `url` is the base of the API, such as `http://lb1:8080/api/9`."""
 
         upstreams: tuple[str, ...] = ()
@@ -44,37 +43,37 @@ class NginxPlus:
     def __init__(self, settings: Settings, context: api.Context) -> None:
         self._settings = settings
         self._name = context.name
-        self._lines = context.lines
-        self._api = Api(settings, login=settings.login)
-        self._refuses = ""
-        self._tried_at_s = float("-inf")
+        self._nodes = context.lines
+        self._api = ApiClient(settings, credentials=settings.credentials)
+        self._refusal = ""
+        self._checked_at_s = float("-inf")
 
     async def look(self) -> api.BalancerView:
         try:
-            itself, seen = await self._api.get("nginx"), await self._api.get("http", "upstreams")
-            wanted = self._settings.upstreams or [name for name, one in seen.items() if one.get("peers")]
-            there = [name for name in wanted if name in seen]
-            peers = {name: await self._peers(name, seen[name]) for name in there}
-            missing = [name for name in wanted if name not in seen]
-            refuses = await self._refusal(there)
+            info, status = await self._api.get("nginx"), await self._api.get("http", "upstreams")
+            managed = self._settings.upstreams or [name for name, upstream in status.items() if upstream.get("peers")]
+            existing = [name for name in managed if name in status]
+            peers = {name: await self._read_peers(name, status[name]) for name in existing}
+            missing = [name for name in managed if name not in status]
+            refusal = await self._check_writable(existing)
             return api.BalancerView(
                 balancer=self._name,
                 health=api.Health.UP,
                 endpoint=self._settings.url,
                 reason=f"no upstream {', '.join(missing)} with a zone" if missing else "",
-                version=str(itself.get("version", "")),
-                process_id=int(itself.get("ppid") or itself["pid"]),
-                writable=not refuses,
-                writable_reason=refuses,
-                backends=tuple(there),
-                pools=tuple(self._backend(name, found) for name, found in peers.items()),
+                version=str(info.get("version", "")),
+                process_id=int(info.get("ppid") or info["pid"]),
+                writable=not refusal,
+                writable_reason=refusal,
+                backends=tuple(existing),
+                pools=tuple(self._make_backend(name, servers) for name, servers in peers.items()),
                 servers=tuple(
-                    pool_member(self._name, upstream, name, peer, lasts=self._settings.state_file)
-                    for upstream, found in peers.items()
-                    for name, peer in self._named(found).items()
+                    make_pool_member(self._name, upstream, name, peer, persistent=self._settings.state_file)
+                    for upstream, servers in peers.items()
+                    for name, peer in self._name_servers(servers).items()
                 ),
             )
-        except Unfit as problem:
+        except RequestError as problem:
             return api.BalancerView(balancer=self._name, health=problem.health, reason=str(problem))
         except api.MALFORMED as problem:
             reason = f"unexpected answer from the API: a value is missing or invalid ({problem})"
@@ -86,72 +85,72 @@ class NginxPlus:
             status = await self._api.get("nginx")
             now, loaded = (datetime.fromisoformat(status[key]) for key in ("timestamp", "load_timestamp"))
             reloaded_s = (now - loaded).total_seconds()
-        except (Unfit, *api.MALFORMED):
+        except (RequestError, *api.MALFORMED):
             reloaded_s = 0.0
-        return api.OldWorkers(problem="the API does not report old workers", reloaded_s=reloaded_s)
+        return api.OldWorkers(problem="the API does not report old workers", reload_age_s=reloaded_s)
 
     async def set_admin(self, backend: str, server: str, admin: api.Admin) -> None:
-        await self._patch(backend, server, STATES[admin])
+        await self._patch(backend, server, ADMIN_FLAGS[admin])
 
     def admin_command(self, backend: str, server: str, admin: api.Admin) -> str:
         """The request; the server's id is looked up when it is sent."""
-        return self._command("PATCH", backend, server, STATES[admin])
+        return self._format_request("PATCH", backend, server, ADMIN_FLAGS[admin])
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
-        await self._patch(backend, server, {"weight": safe_weight(weight)})
+        await self._patch(backend, server, {"weight": check_weight(weight)})
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
-        return self._command("PATCH", backend, server, {"weight": safe_weight(weight)})
+        return self._format_request("PATCH", backend, server, {"weight": check_weight(weight)})
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
-        safe_name(server)
-        body = _body(address, weight, options)
-        there = await self._find(backend)
-        if server in there or address in {peer.address for peer in there.values()}:
+        check_name(server)
+        body = _make_server_body(address, weight, options)
+        existing = await self._read_servers(backend)
+        if server in existing or address in {peer.address for peer in existing.values()}:
             raise api.Refused(f"{self._name}: {server} is already in upstream {backend}")
-        if server not in named(self._lines, [*(peer.address for peer in there.values()), address]):
+        if server not in name_servers(self._nodes, [*(peer.address for peer in existing.values()), address]):
             raise api.Refused(f"{self._name}: the cluster file has another address for {server} than {address}")
         await self._change("POST", "http", "upstreams", backend, "servers", body=body)
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
-        safe_name(server)
-        path = ("http", "upstreams", safe_name(backend), "servers")
-        return self._api.command("POST", *path, body=_body(address, weight, options))
+        check_name(server)
+        path = ("http", "upstreams", check_name(backend), "servers")
+        return self._api.format_request("POST", *path, body=_make_server_body(address, weight, options))
 
     async def enable_check(self, backend: str, server: str) -> None:
         """Nothing to do: nginx checks every server of an upstream with `health_check`. Raises Refused."""
-        if server not in await self._find(backend):
+        if server not in await self._read_servers(backend):
             raise api.Refused(f"{self._name}: no server {server} in upstream {backend}")
 
     def enable_check_command(self, backend: str, server: str) -> str:
-        return f"upstream {safe_name(backend)} checks server {safe_name(server)} automatically"
+        return f"upstream {check_name(backend)} checks server {check_name(server)} automatically"
 
     async def delete_server(self, backend: str, server: str) -> None:
-        safe_name(server)
-        until_s = time.monotonic() + DELETE_PATIENCE_S
-        while (peer := (await self._find(backend)).get(server)) and peer.seen.get("active"):
-            if time.monotonic() >= until_s:
-                raise api.Refused(f"{self._name}: {server} still has {peer.seen['active']} connections")
-            await asyncio.sleep(DELETE_EVERY_S)
+        check_name(server)
+        deadline_s = time.monotonic() + DELETE_TIMEOUT_S
+        while (peer := (await self._read_servers(backend)).get(server)) and peer.status.get("active"):
+            if time.monotonic() >= deadline_s:
+                raise api.Refused(f"{self._name}: {server} still has {peer.status['active']} connections")
+            await asyncio.sleep(DELETE_RETRY_INTERVAL_S)
         if peer is None:
             return
-        if peer.admin is not api.Admin.MAINT:
+        if peer.admin_state is not api.Admin.MAINT:
             raise api.Refused(
                 f"{self._name}: {server} is not in maintenance: run `maint {server}` before it is deleted"
             )
-        await self._change("DELETE", "http", "upstreams", backend, "servers", str(peer.conf["id"]))
+        await self._change("DELETE", "http", "upstreams", backend, "servers", str(peer.config["id"]))
 
     def delete_server_command(self, backend: str, server: str) -> str:
         """The request; the server's id is looked up when it is sent."""
-        return self._command("DELETE", backend, server, None)
+        return self._format_request("DELETE", backend, server, None)
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        place = urlsplit(self._settings.url).path.partition("/api")[0] + "/api"
+        path = urlsplit(self._settings.url).path.partition("/api")[0] + "/api"
         write = "" if use is api.Use.READ_ONLY else " write=on"
         return (
             api.Permission(
                 where=f"nginx.conf of {self._name}, in its server block",
-                text=f"location {place} {{ api{write}; }}",
+                text=f"location {path} {{ api{write}; }}",
                 note="Allow only this machine and its user there, with `allow`, `deny` and `auth_basic`.",
             ),
         )
@@ -159,84 +158,86 @@ class NginxPlus:
     async def close(self) -> None:
         await self._api.close()
 
-    async def _peers(self, upstream: str, seen: Mapping[str, Any]) -> list[Peer]:
-        conf = await self._api.get("http", "upstreams", upstream, "servers")
-        by_id = {peer["id"]: peer for peer in seen["peers"]}
-        return [Peer(one, by_id.get(one["id"], {})) for one in conf if "parent" not in one or one["id"] in by_id]
+    async def _read_peers(self, upstream: str, status: Mapping[str, Any]) -> list[Peer]:
+        configs = await self._api.get("http", "upstreams", upstream, "servers")
+        by_id = {peer["id"]: peer for peer in status["peers"]}
+        return [
+            Peer(item, by_id.get(item["id"], {})) for item in configs if "parent" not in item or item["id"] in by_id
+        ]
 
-    async def _find(self, backend: str) -> dict[str, Peer]:
+    async def _read_servers(self, backend: str) -> dict[str, Peer]:
         """The servers of an upstream by name. Raises Refused."""
         try:
-            seen = await self._api.get("http", "upstreams", safe_name(backend))
-            return self._named(await self._peers(backend, seen))
-        except Unfit as problem:
+            status = await self._api.get("http", "upstreams", check_name(backend))
+            return self._name_servers(await self._read_peers(backend, status))
+        except RequestError as problem:
             raise api.Refused(f"{self._name}: {problem}; nothing was changed") from None
 
     async def _patch(self, backend: str, server: str, body: Mapping[str, object]) -> None:
-        safe_name(server)
-        peer = (await self._find(backend)).get(server)
+        check_name(server)
+        peer = (await self._read_servers(backend)).get(server)
         if peer is None:
             raise api.Refused(f"{self._name}: no server {server} in upstream {backend}")
-        await self._change("PATCH", "http", "upstreams", backend, "servers", str(peer.conf["id"]), body=body)
+        await self._change("PATCH", "http", "upstreams", backend, "servers", str(peer.config["id"]), body=body)
 
     async def _change(self, method: str, *path: str, body: object = None) -> None:
-        answer = await self._api.ask(method, *path, body=body)
+        answer = await self._api.send(method, *path, body=body)
         if not answer.ok:
-            raise api.Refused(f"{self._name}: {_mended(answer)}")
+            raise api.Refused(f"{self._name}: {_explain_error(answer)}")
 
-    async def _refusal(self, upstreams: list[str]) -> str:
+    async def _check_writable(self, upstreams: list[str]) -> str:
         """Why the API cannot write, checked with a server that does not exist."""
-        if upstreams and time.monotonic() >= self._tried_at_s + TRIED_EVERY_S:
+        if upstreams and time.monotonic() >= self._checked_at_s + WRITE_CHECK_INTERVAL_S:
             try:
-                path = ("http", "upstreams", upstreams[0], "servers", NO_SUCH_ID)
-                answer = await self._api.ask("PATCH", *path, body={})
-                self._refuses = "" if answer.status == 404 else _mended(answer)
+                path = ("http", "upstreams", upstreams[0], "servers", UNUSED_SERVER_ID)
+                answer = await self._api.send("PATCH", *path, body={})
+                self._refusal = "" if answer.status == 404 else _explain_error(answer)
             except Exception as problem:  # noqa: BLE001 - any error of the dry run means that changes are not possible
-                self._refuses = str(problem)
-            self._tried_at_s = time.monotonic()
-        return self._refuses
+                self._refusal = str(problem)
+            self._checked_at_s = time.monotonic()
+        return self._refusal
 
-    def _named(self, peers: list[Peer]) -> dict[str, Peer]:
+    def _name_servers(self, peers: list[Peer]) -> dict[str, Peer]:
         by_address = {peer.address: peer for peer in peers}
-        return {name: by_address[address] for name, address in named(self._lines, by_address).items()}
+        return {name: by_address[address] for name, address in name_servers(self._nodes, by_address).items()}
 
-    def _backend(self, name: str, peers: list[Peer]) -> api.Backend:
-        like = next((peer.options for peer in peers if not peer.conf.get("backup")), "")
-        options = without_route(like)
+    def _make_backend(self, name: str, peers: list[Peer]) -> api.Backend:
+        template = next((peer.options for peer in peers if not peer.config.get("backup")), "")
+        options = without_route(template)
         return api.Backend(
             name=name,
             options=options,
-            notes=() if options == like else (ROUTE_NOTE,),
+            notes=() if options == template else (ROUTE_NOTE,),
             line="server {address} weight={weight};",
-            checks=any(peer.checked for peer in peers),
+            checks=any(peer.has_checks for peer in peers),
             lasts=self._settings.state_file,
             all_backups=True,
         )
 
-    def _command(self, method: str, backend: str, server: str, body: object) -> str:
-        path = ("http", "upstreams", safe_name(backend), "servers")
-        return self._api.command(method, *path, safe_name(server), body=body)
+    def _format_request(self, method: str, backend: str, server: str, body: object) -> str:
+        path = ("http", "upstreams", check_name(backend), "servers")
+        return self._api.format_request(method, *path, check_name(server), body=body)
 
 
-def _body(address: str, weight: int, options: str) -> dict[str, object]:
-    statement(address, weight, options)  # rejects values that could contain more than an address
+def _make_server_body(address: str, weight: int, options: str) -> dict[str, object]:
+    format_server_line(address, weight, options)  # rejects values that could contain more than an address
     values: dict[str, object] = {}
-    for key, _, value in (word.partition("=") for word in options.split()):
+    for key, _, value in (option.partition("=") for option in options.split()):
         values[key] = value if (number := api.parse_digits(value)) is None else number
     return {"server": address, "weight": weight, **values, "down": True}
 
 
-MENDS: Mapping[str, str] = {
+ERROR_FIXES: Mapping[str, str] = {
     "MethodDisabled": "add `api write=on;` to the location of the API",
     "UpstreamStatic": "the upstream has no `zone` in the nginx configuration, so its servers cannot be changed",
 }
 
 
-def _mended(answer: Answer) -> str:
+def _explain_error(answer: ApiResponse) -> str:
     """The error, with its fix if that is known."""
     error = answer.body.get("error", {}) if isinstance(answer.body, dict) else {}
-    mend = MENDS.get(str(error.get("code")), "")
-    return api.Reason(said(answer), fix=mend, separator=": ")
+    fix = ERROR_FIXES.get(str(error.get("code")), "")
+    return api.Reason(describe_error(answer), fix=fix, separator=": ")
 
 
 PROVIDES = {"balancer": NginxPlus}

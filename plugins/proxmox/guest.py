@@ -8,11 +8,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from console.api import Permission, Refused, Secret, Unclear, Use, clean
-from plugins._shared.http.api import Api, said
-from plugins._shared.http.settings import Endpoint, Unfit
+from plugins._shared.http.api import ApiClient, describe_error
+from plugins._shared.http.settings import Endpoint, RequestError
 
-TASK_EVERY_S = 0.5
-WARNINGS = re.compile(r"WARNINGS: \d+")
+TASK_POLL_INTERVAL_S = 0.5
+WARNINGS_PATTERN = re.compile(r"WARNINGS: \d+")
 """The exit status of a task that succeeded with warnings."""
 ROLES = {
     Use.READ_ONLY: ("WatchkeeperReadOnly", "VM.Audit"),
@@ -20,10 +20,10 @@ ROLES = {
     Use.ADMINISTRATOR: ("WatchkeeperAdministrator", "VM.Audit VM.PowerMgmt VM.Config.CPU VM.Config.Memory"),
 }
 """Name and privileges of the role for each use."""
-LOG_LINES = "200"
+MAX_LOG_LINES = "200"
 
 
-class Machine(Endpoint, kw_only=True, forbid_unknown_fields=True):
+class GuestSettings(Endpoint, kw_only=True, forbid_unknown_fields=True):
     """The settings common to the service and size of a virtual machine."""
 
     proxmox_node: str
@@ -44,39 +44,39 @@ class Machine(Endpoint, kw_only=True, forbid_unknown_fields=True):
 class Guest:
     """The API requests for one virtual machine."""
 
-    def __init__(self, settings: Machine) -> None:
+    def __init__(self, settings: GuestSettings) -> None:
         self._vmid, self._token_id = settings.vmid, settings.token_id
         self._node = ("api2", "json", "nodes", settings.proxmox_node)
         self._path = (*self._node, "qemu", str(settings.vmid))
         self._name = f"virtual machine {settings.vmid}"
         self._task_deadline_s = settings.task_deadline_s
         token = f"PVEAPIToken={settings.token_id}={settings.token.reveal()}"
-        self._api = Api(settings, headers={"Authorization": token})
+        self._api = ApiClient(settings, headers={"Authorization": token})
         self.warnings = ""
         """The warnings of the last task."""
 
     async def read(self, *path: str, **query: str) -> Any:
-        """The `data` of an answer. Raises Unfit."""
-        return _data(await self._api.get(*self._path, *path, **query))
+        """The `data` of an answer. Raises RequestError."""
+        return _get_data(await self._api.get(*self._path, *path, **query))
 
-    async def config(self) -> Any:
-        """The current configuration without pending changes. Raises Unfit."""
+    async def read_config(self) -> Any:
+        """The current configuration without pending changes. Raises RequestError."""
         return await self.read("config", current="1")
 
-    async def task(self, *path: str, form: Mapping[str, str]) -> None:
+    async def run_task(self, *path: str, form: Mapping[str, str]) -> None:
         """Start a change, and return when its task has succeeded. Raises Refused or Unclear."""
-        answer = await self._api.ask("POST", *self._path, *path, form=form)
-        if not answer.ok:
-            raise Refused(f"{self._name}: {said(answer)}")
-        upid = answer.body.get("data") if isinstance(answer.body, dict) else None
+        response = await self._api.send("POST", *self._path, *path, form=form)
+        if not response.ok:
+            raise Refused(f"{self._name}: {describe_error(response)}")
+        upid = response.body.get("data") if isinstance(response.body, dict) else None
         if isinstance(upid, str) and upid.startswith("UPID:"):
-            await self._ended(upid)
+            await self._wait_for_task(upid)
 
-    def command(self, *path: str, form: Mapping[str, str]) -> str:
+    def format_request(self, *path: str, form: Mapping[str, str]) -> str:
         """The request, without its credentials."""
-        return " ".join([self._api.command("POST", *self._path, *path), *(f"{k}={v}" for k, v in form.items())])
+        return " ".join([self._api.format_request("POST", *self._path, *path), *(f"{k}={v}" for k, v in form.items())])
 
-    def permissions(self, use: Use) -> tuple[Permission, ...]:
+    def list_permissions(self, use: Use) -> tuple[Permission, ...]:
         """The role of the API token on this machine."""
         role, privileges = ROLES[use]
         commands = (
@@ -89,35 +89,35 @@ class Guest:
     async def close(self) -> None:
         await self._api.close()
 
-    async def _ended(self, upid: str) -> None:
-        until_s = time.monotonic() + self._task_deadline_s
+    async def _wait_for_task(self, upid: str) -> None:
+        deadline_s = time.monotonic() + self._task_deadline_s
         while True:
             try:
-                task = _data(await self._api.get(*self._node, "tasks", upid, "status"))
-            except Unfit as problem:
+                task = _get_data(await self._api.get(*self._node, "tasks", upid, "status"))
+            except RequestError as problem:
                 raise Unclear(f"cannot read the status of task {upid}: {problem}") from None
             if task.get("status") == "stopped":
                 result = str(task.get("exitstatus") or "the task failed")
-                self.warnings = await self._warnings(upid, result) if WARNINGS.fullmatch(result) else ""
+                self.warnings = await self._read_warnings(upid, result) if WARNINGS_PATTERN.fullmatch(result) else ""
                 if result != "OK" and not self.warnings:
                     raise Refused(f"{self._name}: {result}")
                 return
-            if time.monotonic() > until_s:
+            if time.monotonic() > deadline_s:
                 raise Unclear(f"task {upid} did not finish within {self._task_deadline_s:g} s")
-            await asyncio.sleep(TASK_EVERY_S)
+            await asyncio.sleep(TASK_POLL_INTERVAL_S)
 
-    async def _warnings(self, upid: str, result: str) -> str:
+    async def _read_warnings(self, upid: str, result: str) -> str:
         """The warnings of a task that succeeded, from its log."""
         try:
-            log = _data(await self._api.get(*self._node, "tasks", upid, "log", limit=LOG_LINES))
+            log = _get_data(await self._api.get(*self._node, "tasks", upid, "log", limit=MAX_LOG_LINES))
             lines = [str(line["t"]).removeprefix("WARN: ") for line in log if str(line["t"]).startswith("WARN: ")]
-        except (Unfit, KeyError, TypeError):
+        except (RequestError, KeyError, TypeError):
             lines = []
         return clean("; ".join(lines) or f"{result} (see the log of task {upid})")
 
 
-def _data(document: Any) -> Any:
-    """The `data` of an answer. Raises Unfit if it is missing."""
+def _get_data(document: Any) -> Any:
+    """The `data` of an answer. Raises RequestError if it is missing."""
     if not isinstance(document, dict) or "data" not in document:
-        raise Unfit("the answer has no `data`")
+        raise RequestError("the answer has no `data`")
     return document["data"]

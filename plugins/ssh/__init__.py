@@ -48,23 +48,23 @@ class SSH:
         self._loaded: Hosts | None = None
 
     def on(self, host: str) -> Shell:
-        return _Shell(host, self._hosts)
+        return _Shell(host, self._get_hosts)
 
     async def route(self, host: str) -> Route:
-        return await (await self._hosts()).route(host)
+        return await (await self._get_hosts()).route(host)
 
     async def shown(self, host: str) -> HostKey:
         """The host key of a host, read through its jump hosts, which must already be trusted. Raises ShellError."""
-        return await (await self._hosts()).shown(host)
+        return await (await self._get_hosts()).shown(host)
 
     async def trust(self, key: HostKey) -> str:
-        return await (await self._hosts()).trust(key)
+        return await (await self._get_hosts()).trust(key)
 
     async def close(self) -> None:
         if self._loaded is not None:
             await self._loaded.close()
 
-    async def _hosts(self) -> "Hosts":
+    async def _get_hosts(self) -> "Hosts":
         """Import asyncssh when a host is first used, in a thread: it takes longer than most commands."""
         if self._loaded is None:
             hosts = await asyncio.to_thread(self._load)
@@ -81,7 +81,7 @@ class SSH:
                 config=Path(settings.config).expanduser(),
                 known_hosts=Path(settings.known_hosts).expanduser() if settings.known_hosts else None,
                 username=settings.username,
-                agent=settings.agent,
+                use_agent=settings.agent,
                 connect_timeout_s=settings.connect_timeout_s,
                 keepalive_s=settings.keepalive_s,
                 nodes=self._nodes,
@@ -92,15 +92,15 @@ class SSH:
 class _Shell:
     """The shell of one host."""
 
-    def __init__(self, host: str, hosts: "Callable[[], Awaitable[Hosts]]") -> None:
+    def __init__(self, host: str, get_hosts: "Callable[[], Awaitable[Hosts]]") -> None:
         self._host = host
-        self._hosts = hosts
+        self._get_hosts = get_hosts
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
-        return await (await self._hosts()).host(self._host).run(argv, timeout_s=timeout_s, stdin=stdin)
+        return await (await self._get_hosts()).get_host(self._host).run(argv, timeout_s=timeout_s, stdin=stdin)
 
     async def open_unix(self, path: str) -> tuple[StreamReader, StreamWriter]:
-        return await (await self._hosts()).host(self._host).open_unix(path)
+        return await (await self._get_hosts()).get_host(self._host).open_unix(path)
 
 
 PROVIDES = {"shell": SSH}

@@ -8,48 +8,48 @@ from collections.abc import Callable, Sequence
 from typing import cast
 
 from console.api import Completed, ShellError
-from plugins._shared.host.output import text_of
+from plugins._shared.host.output import read_output
+from plugins.ssh.errors import explain_connect_error, explain_jump_error, explain_socket_error
 
 from .keys import Client
 from .library import asyncssh
-from .problems import connect_problem, jump_problem, socket_problem
-from .target import CONNECT_TIMEOUT_S, ConnectionSettings, Target, target
+from .target import CONNECT_TIMEOUT_S, ConnectionSettings, Target, resolve_target
 
-SESSIONS_LIMIT = 8
+MAX_SESSIONS = 8
 """Concurrent sessions; sshd allows 10 per connection by default."""
 KILL_AFTER_S = 5
-GRACE_S = 2.0
+TIMEOUT_MARGIN_S = 2.0
 """Extra seconds to wait for the host, which has its own timeout and reports it more precisely."""
-BACK_OFF_S = 1.0
-BACK_OFF_LIMIT_S = 30.0
+MIN_BACKOFF_S = 1.0
+MAX_BACKOFF_S = 30.0
 
 
 class HostConnection:
     """The shell of one host; `spec` is its name, or a jump list that ends with it."""
 
-    def __init__(self, spec: str, settings: ConnectionSettings, other: Callable[[str], "HostConnection"]) -> None:
+    def __init__(self, spec: str, settings: ConnectionSettings, get_host: Callable[[str], "HostConnection"]) -> None:
         self._spec = spec
         self._name = spec.rpartition(",")[2]
         self._settings = settings
-        self._other = other
+        self._get_host = get_host
         self._connection: asyncssh.SSHClientConnection | None = None
         self._connecting: asyncio.Task[asyncssh.SSHClientConnection] | None = None
-        self._back_off_s = BACK_OFF_S
+        self._backoff_s = MIN_BACKOFF_S
         self._retry_at_s = float("-inf")
         self._problem = ""
-        self._sessions = asyncio.Semaphore(SESSIONS_LIMIT)
+        self._sessions = asyncio.Semaphore(MAX_SESSIONS)
         self._running = 0
 
     async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
         """Run one command, which the host kills after `timeout_s`. Raises ShellError."""
         # Both GNU and busybox support `-k`.
-        bounded = ["env", "LC_ALL=C", "timeout", "-k", str(KILL_AFTER_S), f"{timeout_s:g}", *argv]
+        full_argv = ["env", "LC_ALL=C", "timeout", "-k", str(KILL_AFTER_S), f"{timeout_s:g}", *argv]
         while True:
             await self._sessions.acquire()
             self._running += 1
             refused = False
             try:
-                return await self._run(argv[0], shlex.join(bounded), stdin, timeout_s)
+                return await self._run(argv[0], shlex.join(full_argv), stdin, timeout_s)
             except asyncssh.ChannelOpenError as error:
                 # MaxSessions of the host may be lower. Nothing was run; use one session less from now on.
                 refused = self._running > 1
@@ -61,11 +61,11 @@ class HostConnection:
                     self._sessions.release()
 
     async def _run(self, program: str, command: str, stdin: bytes, timeout_s: float) -> Completed:
-        connection = await self.connected()
-        began_s = time.monotonic()
+        connection = await self.get_connection()
+        started_s = time.monotonic()
         try:
-            async with asyncio.timeout(timeout_s + GRACE_S):
-                completed = await _completed(connection, command, stdin)
+            async with asyncio.timeout(timeout_s + TIMEOUT_MARGIN_S):
+                completed = await _run_command(connection, command, stdin)
         except TimeoutError:
             raise ShellError(f"{self._name}: {program} did not finish within {timeout_s:g} s") from None
         except asyncssh.ChannelOpenError:
@@ -74,22 +74,22 @@ class HostConnection:
             lost = f"the connection was lost while {program} was running: whether it took effect is unknown"
             raise ShellError(f"{self._name}: {lost}") from None
         # `timeout` exits with 124, which may also come from the command, or with 137 after SIGKILL.
-        if completed.status in (124, 137) and time.monotonic() - began_s >= timeout_s:
+        if completed.status in (124, 137) and time.monotonic() - started_s >= timeout_s:
             raise ShellError(f"{self._name}: {program} did not finish within {timeout_s:g} s and was killed")
         return completed
 
     async def open_unix(self, path: str) -> tuple[StreamReader, StreamWriter]:
-        connection = await self.connected()
+        connection = await self.get_connection()
         try:
             # This needs no session of sshd, so it does not count towards the limit.
             async with asyncio.timeout(self._settings.connect_timeout_s or CONNECT_TIMEOUT_S):
                 streams = await connection.open_unix_connection(path, encoding=None)
         except (asyncssh.Error, OSError) as error:
-            raise ShellError(f"{self._name}: {socket_problem(error, path)}") from None
+            raise ShellError(f"{self._name}: {explain_socket_error(error, path)}") from None
         # asyncssh's classes have the same methods as those of asyncio.
         return cast(tuple[StreamReader, StreamWriter], streams)
 
-    async def connected(self) -> asyncssh.SSHClientConnection:
+    async def get_connection(self) -> asyncssh.SSHClientConnection:
         """The shared connection; opened if there is none. Raises ShellError."""
         if self._connection and not self._connection.is_closed():
             return self._connection
@@ -97,7 +97,7 @@ class HostConnection:
             if time.monotonic() < self._retry_at_s:
                 raise ShellError(self._problem)
             self._connecting = asyncio.create_task(self._connect())
-            self._connecting.add_done_callback(_retrieved)
+            self._connecting.add_done_callback(_consume_error)
         try:
             # If one caller times out, the others must still get the connection.
             return await asyncio.shield(self._connecting)
@@ -106,10 +106,10 @@ class HostConnection:
                 raise ShellError(f"{self._name}: connection closed") from None
             raise
 
-    def retry(self) -> None:
+    def reset_backoff(self) -> None:
         """The problem may be solved: let the next caller connect without waiting."""
         self._retry_at_s = float("-inf")
-        self._back_off_s = BACK_OFF_S
+        self._backoff_s = MIN_BACKOFF_S
 
     async def close(self) -> None:
         if self._connecting:
@@ -125,36 +125,36 @@ class HostConnection:
             self._connection = await self._dial()
         except ShellError as problem:
             self._problem = str(problem)
-            self._retry_at_s = time.monotonic() + self._back_off_s
-            self._back_off_s = min(self._back_off_s * 2, BACK_OFF_LIMIT_S)
+            self._retry_at_s = time.monotonic() + self._backoff_s
+            self._backoff_s = min(self._backoff_s * 2, MAX_BACKOFF_S)
             raise
-        self._back_off_s = BACK_OFF_S
+        self._backoff_s = MIN_BACKOFF_S
         return self._connection
 
     async def _dial(self) -> asyncssh.SSHClientConnection:
         client = Client()
-        found: Target | None = None
+        target: Target | None = None
         try:
-            found = await target(self._spec, self._settings)
-            tunnel = await self._other(found.jump).connected() if found.jump else None
-            async with asyncio.timeout(found.timeout_s), found.keys.offered() as offer:
+            target = await resolve_target(self._spec, self._settings)
+            tunnel = await self._get_host(target.proxy_jump).get_connection() if target.proxy_jump else None
+            async with asyncio.timeout(target.timeout_s), target.keys.load() as offer:
                 client = Client(offer)
-                return await asyncssh.connect(**found.options, tunnel=tunnel, client_factory=lambda: client)
+                return await asyncssh.connect(**target.options, tunnel=tunnel, client_factory=lambda: client)
         except ShellError as problem:
-            raise ShellError(jump_problem(problem, self._name, found)) from None
+            raise ShellError(explain_jump_error(problem, self._name, target)) from None
         except (asyncssh.Error, OSError, ValueError) as error:
-            raise ShellError(connect_problem(error, self._name, found, client, self._settings)) from None
+            raise ShellError(explain_connect_error(error, self._name, target, client, self._settings)) from None
 
 
-async def _completed(connection: asyncssh.SSHClientConnection, command: str, stdin: bytes) -> Completed:
+async def _run_command(connection: asyncssh.SSHClientConnection, command: str, stdin: bytes) -> Completed:
     """The result of the command. Raises the errors of asyncssh, and OSError if there was no exit status."""
-    reads = asyncssh.PIPE if stdin else asyncssh.DEVNULL
-    process = await connection.create_process(command, stdin=reads, encoding=None, request_pty=False)
+    source = asyncssh.PIPE if stdin else asyncssh.DEVNULL
+    process = await connection.create_process(command, stdin=source, encoding=None, request_pty=False)
     try:
         if stdin:
             process.stdin.write(stdin)
             process.stdin.write_eof()
-        stdout, stderr = await asyncio.gather(text_of(process.stdout), text_of(process.stderr))
+        stdout, stderr = await asyncio.gather(read_output(process.stdout), read_output(process.stderr))
         await process.wait_closed()
     finally:
         process.close()
@@ -165,7 +165,7 @@ async def _completed(connection: asyncssh.SSHClientConnection, command: str, std
     return Completed(status=status if status >= 0 else 128 - status, stdout=stdout, stderr=stderr)
 
 
-def _retrieved(task: "asyncio.Task[asyncssh.SSHClientConnection]") -> None:
+def _consume_error(task: "asyncio.Task[asyncssh.SSHClientConnection]") -> None:
     """Mark the error as retrieved: without a waiting caller, asyncio would log it."""
     if not task.cancelled():
         task.exception()

@@ -11,9 +11,9 @@ from console.api import Immutable, Reason, read_limited
 
 from .library import asyncssh
 
-LIMIT_BYTES = 64 * 1024
-"""Of a key file; the largest keys need a quarter of it."""
-OTHERS_MAY_READ = 0o077
+MAX_KEY_FILE_BYTES = 64 * 1024
+"""The largest keys need a quarter of this."""
+GROUP_OTHER_MODE_MASK = 0o077
 
 
 class KeyFile(Immutable, kw_only=True):
@@ -22,13 +22,13 @@ class KeyFile(Immutable, kw_only=True):
     path: Path
     pairs: tuple[asyncssh.SSHKeyPair, ...] = ()
     """The private key, with its certificate first; empty if it cannot be used."""
-    public: bytes = b""
+    public_key: bytes = b""
     """The public key, to find the same key in an agent."""
     problem: str = ""
     """Why it cannot be used, with the fix."""
 
 
-class Offer(Immutable, kw_only=True):
+class OfferedKeys(Immutable, kw_only=True):
     """The keys for one login."""
 
     pairs: Sequence[asyncssh.SSHKeyPair] = ()
@@ -36,116 +36,122 @@ class Offer(Immutable, kw_only=True):
     files: Sequence[KeyFile] = ()
 
     def __str__(self) -> str:
-        held = {pair.key_public_data for pair in self.pairs if pair.get_key_type() == "agent"}
-        files = [short(file.path) for file in self.files if file.pairs and file.public not in held]
+        loaded = {pair.key_public_data for pair in self.pairs if pair.get_key_type() == "agent"}
+        files = [shorten_path(file.path) for file in self.files if file.pairs and file.public_key not in loaded]
         return ", ".join(
             [
                 *(files or ["no key file"]),
-                f"{len(held)} key{'s' * (len(held) > 1)} from the SSH agent" if held else "no key in the SSH agent",
+                f"{len(loaded)} key{'s' * (len(loaded) > 1)} from the SSH agent"
+                if loaded
+                else "no key in the SSH agent",
             ]
         )
 
     @property
-    def unused(self) -> str:
+    def unused_reason(self) -> str:
         """Why a key file is not used, with the fix; empty if an agent has the key, or all are used."""
-        publics = {pair.key_public_data for pair in self.pairs}
-        return next((file.problem for file in self.files if file.problem and file.public not in publics), "")
+        offered = {pair.key_public_data for pair in self.pairs}
+        return next((file.problem for file in self.files if file.problem and file.public_key not in offered), "")
 
 
-class Keys(Immutable, kw_only=True):
+class KeySources(Immutable, kw_only=True):
     """The sources of keys for one host."""
 
     paths: Sequence[Path]
     """Key files; missing ones are skipped, as in OpenSSH."""
     certificates: Sequence[Path] = ()
-    agent: str = ""
+    agent_socket: str = ""
     """The socket of the SSH agent; empty: none."""
-    only_files: bool = False
+    identities_only: bool = False
     """IdentitiesOnly: use only those keys of the agent that are also in the files."""
-    pkcs11: str = ""
+    pkcs11_provider: str = ""
     """A library for smart cards."""
 
     @asynccontextmanager
-    async def offered(self) -> AsyncIterator[Offer]:
+    async def load(self) -> AsyncIterator[OfferedKeys]:
         """Read the keys, and keep the agent connected for signatures; an agent without an answer has no keys."""
-        certificates = await asyncio.to_thread(_certificates, self.certificates)
-        files = await asyncio.to_thread(_files, self.paths, certificates)
-        cards = await asyncio.to_thread(asyncssh.load_pkcs11_keys, self.pkcs11) if self.pkcs11 else ()
+        certificates = await asyncio.to_thread(_load_certificates, self.certificates)
+        files = await asyncio.to_thread(_load_key_files, self.paths, certificates)
+        cards = await asyncio.to_thread(asyncssh.load_pkcs11_keys, self.pkcs11_provider) if self.pkcs11_provider else ()
         agent: asyncssh.SSHAgentClient | None = None
-        held: Sequence[asyncssh.SSHKeyPair] = ()
+        loaded: Sequence[asyncssh.SSHKeyPair] = ()
         try:
-            if self.agent:
-                agent = await asyncssh.connect_agent(self.agent)
-                held = await agent.get_keys()
+            if self.agent_socket:
+                agent = await asyncssh.connect_agent(self.agent_socket)
+                loaded = await agent.get_keys()
         except (OSError, ValueError, asyncssh.Error):
-            held = ()
+            loaded = ()
         try:
-            yield Offer(pairs=self._ordered([*cards, *held], files, certificates), files=files)
+            yield OfferedKeys(pairs=self._order_keys([*cards, *loaded], files, certificates), files=files)
         finally:
             if agent:
                 agent.close()
 
-    def _ordered(
+    def _order_keys(
         self,
-        held: Sequence[asyncssh.SSHKeyPair],
+        loaded: Sequence[asyncssh.SSHKeyPair],
         files: Sequence[KeyFile],
         certificates: Sequence[asyncssh.SSHCertificate],
     ) -> list[asyncssh.SSHKeyPair]:
-        by_public = {pair.key_public_data: pair for pair in held}
-        named = [by_public.pop(file.public) for file in files if file.public in by_public]
-        agents = [*named, *(() if self.only_files else by_public.values())]
+        by_public = {pair.key_public_data: pair for pair in loaded}
+        named = [by_public.pop(file.public_key) for file in files if file.public_key in by_public]
+        agent_keys = [*named, *(() if self.identities_only else by_public.values())]
         certified = []
         for certificate in certificates:
-            for pair in agents:
+            for pair in agent_keys:
                 if pair.key_public_data == certificate.key.public_data:
                     certified.append(copy(pair))  # the key alone is offered as well
                     certified[-1].set_certificate(certificate)
         used = {pair.key_public_data for pair in named}
-        return [*certified, *agents, *(pair for file in files if file.public not in used for pair in file.pairs)]
+        return [
+            *certified,
+            *agent_keys,
+            *(pair for file in files if file.public_key not in used for pair in file.pairs),
+        ]
 
 
-def _certificates(paths: Sequence[Path]) -> list[asyncssh.SSHCertificate]:
+def _load_certificates(paths: Sequence[Path]) -> list[asyncssh.SSHCertificate]:
     """The certificates in these files; invalid files are skipped, as in OpenSSH."""
     found: list[asyncssh.SSHCertificate] = []
     for path in paths:
         with suppress(OSError, ValueError):
-            read_limited(path, LIMIT_BYTES)
+            read_limited(path, MAX_KEY_FILE_BYTES)
             found += asyncssh.load_certificates(path)
     return found
 
 
-def _files(paths: Sequence[Path], certificates: Sequence[asyncssh.SSHCertificate]) -> list[KeyFile]:
-    return [file for path in paths if (file := _file(path, certificates))]
+def _load_key_files(paths: Sequence[Path], certificates: Sequence[asyncssh.SSHCertificate]) -> list[KeyFile]:
+    return [file for path in paths if (file := _load_key_file(path, certificates))]
 
 
-def _file(path: Path, certificates: Sequence[asyncssh.SSHCertificate]) -> KeyFile | None:
-    shown = short(path)
+def _load_key_file(path: Path, certificates: Sequence[asyncssh.SSHCertificate]) -> KeyFile | None:
+    label = shorten_path(path)
     try:
         status = path.stat()
-        private = b"PRIVATE KEY" in read_limited(path, LIMIT_BYTES)
+        private = b"PRIVATE KEY" in read_limited(path, MAX_KEY_FILE_BYTES)
     except PermissionError:
-        return KeyFile(path=path, problem=f"this user cannot read {shown}")
+        return KeyFile(path=path, problem=f"this user cannot read {label}")
     except OSError:
         return None
     except ValueError as error:
-        return KeyFile(path=path, problem=f"{shown} is not used: {error}")
-    public = _public(path)
+        return KeyFile(path=path, problem=f"{label} is not used: {error}")
+    public = _read_public_key(path)
     if not private:
-        return KeyFile(path=path, public=public)  # the public half of a key that an agent has
-    if status.st_uid == os.geteuid() and status.st_mode & OTHERS_MAY_READ:
-        fix = Reason(f"{shown} is not used because other users can read it", fix=f"run: chmod 600 {shown}")
-        return KeyFile(path=path, public=public, problem=fix)
+        return KeyFile(path=path, public_key=public)  # the public half of a key that an agent has
+    if status.st_uid == os.geteuid() and status.st_mode & GROUP_OTHER_MODE_MASK:
+        fix = Reason(f"{label} is not used because other users can read it", fix=f"run: chmod 600 {label}")
+        return KeyFile(path=path, public_key=public, problem=fix)
     try:
         pairs = tuple(asyncssh.load_keypairs([path], certlist=certificates))
     except (ValueError, OSError) as error:
         # asyncssh has no separate error for this.
         encrypted = str(error).startswith("Passphrase")
-        fix = Reason(f"{shown} is encrypted and not loaded in the SSH agent", fix=f"run: ssh-add {shown}")
-        return KeyFile(path=path, public=public, problem=fix if encrypted else f"{shown} is not used: {error}")
-    return KeyFile(path=path, pairs=pairs, public=pairs[0].key_public_data if pairs else public)
+        fix = Reason(f"{label} is encrypted and not loaded in the SSH agent", fix=f"run: ssh-add {label}")
+        return KeyFile(path=path, public_key=public, problem=fix if encrypted else f"{label} is not used: {error}")
+    return KeyFile(path=path, pairs=pairs, public_key=pairs[0].key_public_data if pairs else public)
 
 
-def _public(path: Path) -> bytes:
+def _read_public_key(path: Path) -> bytes:
     """The public key, from the key file (also if encrypted) or its `.pub` file."""
     for file in (path, path.with_name(f"{path.name}.pub")):
         try:
@@ -155,7 +161,7 @@ def _public(path: Path) -> bytes:
     return b""
 
 
-def short(path: Path) -> str:
+def shorten_path(path: Path) -> str:
     """The path as typed in a shell."""
     home = Path.home()
     return f"~/{path.relative_to(home)}" if path.is_relative_to(home) else str(path)
@@ -164,12 +170,12 @@ def short(path: Path) -> str:
 class Client(asyncssh.SSHClient):
     """Offers each key once, and rejects host keys that are not in known_hosts."""
 
-    def __init__(self, offer: Offer | None = None) -> None:
-        self.offer = offer or Offer()
-        self.refused: asyncssh.SSHKey | None = None
+    def __init__(self, offered_keys: OfferedKeys | None = None) -> None:
+        self.offered_keys = offered_keys or OfferedKeys()
+        self.rejected_key: asyncssh.SSHKey | None = None
         """The unknown key that the host presented."""
         self.connection: asyncssh.SSHClientConnection | None = None
-        self._left = list(self.offer.pairs)
+        self._remaining = list(self.offered_keys.pairs)
 
     def connection_made(self, conn: asyncssh.SSHClientConnection) -> None:
         """Keep the connection, which has the host key."""
@@ -177,10 +183,10 @@ class Client(asyncssh.SSHClient):
 
     def validate_host_public_key(self, host: str, addr: str, port: int, key: asyncssh.SSHKey) -> bool:
         """Called only for a key that is not in known_hosts."""
-        self.refused = key
+        self.rejected_key = key
         return False
 
     def public_key_auth_requested(self) -> list[asyncssh.SSHKeyPair] | None:
         """Return all keys on the first call, then None."""
-        pairs, self._left = self._left, []
+        pairs, self._remaining = self._remaining, []
         return pairs or None

@@ -15,74 +15,74 @@ from .library import asyncssh
 LOG = logging.getLogger(__name__)
 MARKERS = ("@cert-authority", "@revoked")
 SSH_PORT = 22
-LIMIT_BYTES = 16 * 2**20
+MAX_FILE_BYTES = 16 * 2**20
 """Enough for some 100,000 hosts."""
 
 
-class Known(Immutable, kw_only=True):
+class KnownKeys(Immutable, kw_only=True):
     """The known keys of one host."""
 
     name: str
     """The name of the host in these files: its HostKeyAlias, or `[address]:port`."""
     keys: tuple[asyncssh.SSHKey, ...] = ()
     """The keys under exactly this name."""
-    without_port: tuple[asyncssh.SSHKey, ...] = ()
+    portless_keys: tuple[asyncssh.SSHKey, ...] = ()
     """The keys listed for the address only; OpenSSH accepts them, but does not report a different key as changed."""
     authorities: tuple[asyncssh.SSHKey, ...] = ()
     """The keys that sign host certificates."""
     revoked: tuple[asyncssh.SSHKey, ...] = ()
 
     @property
-    def trusted(self) -> tuple[tuple[asyncssh.SSHKey, ...], ...]:
+    def key_lists(self) -> tuple[tuple[asyncssh.SSHKey, ...], ...]:
         """In the form that asyncssh takes: host keys, authorities, revoked keys."""
-        return (*self.keys, *self.without_port), self.authorities, self.revoked
+        return (*self.keys, *self.portless_keys), self.authorities, self.revoked
 
-    def algorithms(self, allowed: Iterable[str]) -> list[str]:
+    def order_algorithms(self, allowed: Iterable[str]) -> list[str]:
         """The host key algorithms in an order that makes the host present a known key, if it has one."""
         certificates = [name for name in allowed if "-cert-v" in name]
         plain = [name for name in allowed if "-cert-v" not in name]
-        known = {name.decode() for key in self.trusted[0] for name in key.sig_algorithms}
+        known = {name.decode() for key in self.key_lists[0] for name in key.sig_algorithms}
         plain.sort(key=lambda name: name not in known)
         # Without an authority, certificates cannot be verified, but the plain host key can.
         return [*(certificates if self.authorities else ()), *plain]
 
 
-def read(files: Iterable[Path], address: str, port: int, alias: str) -> Known:
+def read(files: Iterable[Path], address: str, port: int, alias: str) -> KnownKeys:
     """The entries for a host; invalid lines are skipped. Raises OSError, ValueError."""
     bare = (alias or address).lower()
     name = bare if alias or port == SSH_PORT else f"[{bare}]:{port}"
-    found: dict[str, list[asyncssh.SSHKey]] = {"": [], "bare": [], "@cert-authority": [], "@revoked": []}
+    keys: dict[str, list[asyncssh.SSHKey]] = {"": [], "bare": [], "@cert-authority": [], "@revoked": []}
     for file in files:
-        for marker, names, key in _entries(file, (name, bare)):
+        for marker, names, key in _read_entries(file, (name, bare)):
             kind = marker or ("" if _matches(names, name) else "bare")
-            found[kind].append(key)
-    return Known(
+            keys[kind].append(key)
+    return KnownKeys(
         name=name,
-        keys=tuple(found[""]),
-        without_port=tuple(found["bare"]),
-        authorities=tuple(found["@cert-authority"]),
-        revoked=tuple(found["@revoked"]),
+        keys=tuple(keys[""]),
+        portless_keys=tuple(keys["bare"]),
+        authorities=tuple(keys["@cert-authority"]),
+        revoked=tuple(keys["@revoked"]),
     )
 
 
-def _entries(file: Path, wanted: tuple[str, ...]) -> Iterator[tuple[str, str, asyncssh.SSHKey]]:
-    """Marker, names and key of each line about one of the wanted names."""
+def _read_entries(file: Path, hosts: tuple[str, ...]) -> Iterator[tuple[str, str, asyncssh.SSHKey]]:
+    """Marker, names and key of each line about one of these hosts."""
     if not file.is_file():
         return
     try:
-        lines = BytesIO(read_limited(file, LIMIT_BYTES))
+        lines = BytesIO(read_limited(file, MAX_FILE_BYTES))
     except ValueError as problem:
         raise ValueError(f"{file}: {problem}") from None
     for number, line in enumerate(lines, 1):
-        words = line.decode("utf-8", "replace").split(maxsplit=4)
-        if not words or words[0].startswith("#"):
+        fields = line.decode("utf-8", "replace").split(maxsplit=4)
+        if not fields or fields[0].startswith("#"):
             continue
-        marker = words.pop(0) if words[0].startswith("@") else ""
+        marker = fields.pop(0) if fields[0].startswith("@") else ""
         try:
-            if len(words) < 3 or marker not in ("", *MARKERS):
+            if len(fields) < 3 or marker not in ("", *MARKERS):
                 raise ValueError("expected: [@marker] names type key")
-            if any(_matches(words[0], name) for name in wanted):
-                yield marker, words[0], asyncssh.import_public_key(f"{words[1]} {words[2]}")
+            if any(_matches(fields[0], name) for name in hosts):
+                yield marker, fields[0], asyncssh.import_public_key(f"{fields[1]} {fields[2]}")
         except ValueError as problem:
             LOG.debug("%s line %d is skipped: %s", file, number, problem)
 
@@ -94,14 +94,14 @@ def _matches(names: str, name: str) -> bool:
         return hmac.compare_digest(hmac.digest(b64decode(salt), name.encode(), "sha1"), b64decode(digest))
     matched = False
     for pattern in names.lower().split(","):
-        if _fits(pattern.removeprefix("!"), name):
+        if _matches_pattern(pattern.removeprefix("!"), name):
             if pattern.startswith("!"):
                 return False
             matched = True
     return matched
 
 
-def _fits(pattern: str, name: str) -> bool:
+def _matches_pattern(pattern: str, name: str) -> bool:
     if not {"*", "?"} & set(pattern):  # true for nearly all lines, and some files have thousands
         return pattern == name
     return re.fullmatch(re.escape(pattern).replace(r"\*", ".*").replace(r"\?", "."), name) is not None

@@ -11,14 +11,14 @@ with import_quietly():
     from asyncssh.mac import get_mac_algs
     from asyncssh.public_key import get_certificate_algs, get_default_public_key_algs
 
-__all__ = ["CIPHERS", "HOST_KEYS", "KEY_EXCHANGES", "MACS", "asyncssh"]
+__all__ = ["CIPHERS", "HOST_KEY_ALGORITHMS", "KEY_EXCHANGES", "MACS", "asyncssh"]
 
 
-def _names(algorithms: Iterable[bytes]) -> tuple[str, ...]:
+def _decode_names(algorithms: Iterable[bytes]) -> tuple[str, ...]:
     return tuple(algorithm.decode() for algorithm in algorithms)
 
 
-CIPHERS = _names(get_encryption_algs())
-KEY_EXCHANGES = _names(get_kex_algs())
-MACS = _names(get_mac_algs())
-HOST_KEYS = _names([*get_certificate_algs(), *get_default_public_key_algs()])
+CIPHERS = _decode_names(get_encryption_algs())
+KEY_EXCHANGES = _decode_names(get_kex_algs())
+MACS = _decode_names(get_mac_algs())
+HOST_KEY_ALGORITHMS = _decode_names([*get_certificate_algs(), *get_default_public_key_algs()])

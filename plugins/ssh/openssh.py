@@ -9,53 +9,53 @@ from pathlib import Path
 
 from console.api import copy_safe_environment
 
-from .configuration import Configuration, home
+from .configuration import Configuration, get_home
 
-DEADLINE_S = 5.0
+COMMAND_TIMEOUT_S = 5.0
 """`Match exec` runs commands, and CanonicalizeHostname asks the name servers."""
-NOISE = "Pseudo-terminal will not be allocated"
-DEFAULT = Path(".ssh/config")
+IGNORED_WARNING = "Pseudo-terminal will not be allocated"
+DEFAULT_CONFIG = Path(".ssh/config")
 
 
-async def read(
+async def read_config(
     program: str, host: str, config: Path, *, user: str = "", port: int | None = None, address: str = ""
 ) -> Configuration:
     """The configuration of a host; `address` is its HostName if the file has none.
 
     Raises ValueError with the error of ssh.
     """
-    argv = [program, "-G", *_file(config)]
+    argv = [program, "-G", *_make_config_option(config)]
     argv += ["-l", user] if user else []
     argv += ["-p", str(port)] if port else []
     argv += ["-o", f"HostName={address.replace('%', '%%')}"] if address else []
     status, stdout, stderr = await _run([*argv, host])
     if status:
-        complaints = [line for line in stderr.splitlines() if line.strip() and NOISE not in line]
+        errors = [line for line in stderr.splitlines() if line.strip() and IGNORED_WARNING not in line]
         # The line with the position in the file is the most useful one.
-        placed = [line for line in complaints if " line " in line]
-        said = next(iter([*placed, *complaints]), f"ssh -G exited with status {status}")
-        raise ValueError(said.removeprefix(f"{config} ") + _fix(complaints))
-    return Configuration(host, lines_of(stdout))
+        with_position = [line for line in errors if " line " in line]
+        message = next(iter([*with_position, *errors]), f"ssh -G exited with status {status}")
+        raise ValueError(message.removeprefix(f"{config} ") + _suggest_fix(errors))
+    return Configuration(host, parse_options(stdout))
 
 
-def lines_of(text: str) -> dict[str, tuple[str, ...]]:
+def parse_options(text: str) -> dict[str, tuple[str, ...]]:
     """The values by keyword, from the output of `ssh -G`."""
-    lines: dict[str, tuple[str, ...]] = {}
+    options: dict[str, tuple[str, ...]] = {}
     for line in text.splitlines():
         keyword, _, value = line.partition(" ")
-        lines[keyword.lower()] = (*lines.get(keyword.lower(), ()), value)
-    return lines
+        options[keyword.lower()] = (*options.get(keyword.lower(), ()), value)
+    return options
 
 
-def _file(config: Path) -> list[str]:
+def _make_config_option(config: Path) -> list[str]:
     """The option for the file; without `-F`, ssh also reads the system-wide configuration."""
-    if config == home() / DEFAULT:
+    if config == get_home() / DEFAULT_CONFIG:
         return []
     return ["-F", str(config) if config.is_file() else "none"]
 
 
-def _fix(complaints: list[str]) -> str:
-    return "; run: chmod go-w on that file" if any("Bad owner or permissions" in line for line in complaints) else ""
+def _suggest_fix(errors: list[str]) -> str:
+    return "; run: chmod go-w on that file" if any("Bad owner or permissions" in line for line in errors) else ""
 
 
 async def _run(argv: list[str]) -> tuple[int | None, str, str]:
@@ -64,14 +64,17 @@ async def _run(argv: list[str]) -> tuple[int | None, str, str]:
         *argv, stdin=DEVNULL, stdout=PIPE, stderr=PIPE, start_new_session=True, env=copy_safe_environment()
     )
     try:
-        async with asyncio.timeout(DEADLINE_S):
+        async with asyncio.timeout(COMMAND_TIMEOUT_S):
             stdout, stderr = await process.communicate()
-    except BaseException as stopped:
+    except BaseException as error:
         with suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
         await process.wait()
-        if isinstance(stopped, TimeoutError):
-            late = f"ssh -G did not finish within {DEADLINE_S:g} s; check `Match exec` commands and the name servers"
-            raise ValueError(late) from None
+        if isinstance(error, TimeoutError):
+            message = (
+                f"ssh -G did not finish within {COMMAND_TIMEOUT_S:g} s; "
+                "check `Match exec` commands and the name servers"
+            )
+            raise ValueError(message) from None
         raise
     return process.returncode, os.fsdecode(stdout), os.fsdecode(stderr)

@@ -7,18 +7,18 @@ from typing import Any
 from console.api import copy_safe_environment
 
 from .configuration import Configuration
-from .known_hosts import Known
-from .library import CIPHERS, HOST_KEYS, KEY_EXCHANGES, MACS
+from .known_hosts import KnownKeys
+from .library import CIPHERS, HOST_KEY_ALGORITHMS, KEY_EXCHANGES, MACS
 
-FAMILIES = {"inet": socket.AF_INET, "inet6": socket.AF_INET6}
-ALGORITHMS = {
+ADDRESS_FAMILIES = {"inet": socket.AF_INET, "inet6": socket.AF_INET6}
+ALGORITHM_OPTIONS = {
     "kex_algs": ("kexalgorithms", KEY_EXCHANGES),
     "encryption_algs": ("ciphers", CIPHERS),
     "mac_algs": ("macs", MACS),
 }
-TEXTS = {"host_key_alias": "hostkeyalias", "preferred_auth": "preferredauthentications"}
-LISTS = {"env": "setenv", "send_env": "sendenv"}
-AS_SHELL = 'exec "$0" -c "exec $1" 3>&2 2>/dev/null'
+TEXT_OPTIONS = {"host_key_alias": "hostkeyalias", "preferred_auth": "preferredauthentications"}
+LIST_OPTIONS = {"env": "setenv", "send_env": "sendenv"}
+PROXY_SCRIPT = 'exec "$0" -c "exec $1" 3>&2 2>/dev/null'
 """A ProxyCommand runs in the user's shell.
 
 asyncssh treats stderr as data of the connection, and the end of any pipe as its end: so stderr is discarded, and its
@@ -26,59 +26,61 @@ pipe stays open.
 """
 
 
-def connection_options(
-    found: Configuration, known: Known, *, direct: bool, timeout_s: float, keepalive_s: float
+def make_connect_options(
+    config: Configuration, known: KnownKeys, *, direct: bool, timeout_s: float, keepalive_s: float
 ) -> dict[str, Any]:
     """The arguments of `asyncssh.connect`; `direct` means without a jump host."""
     options: dict[str, Any] = {
-        "host": found.host,
-        "port": found.port,
-        "username": found.user,
+        "host": config.host,
+        "port": config.port,
+        "username": config.user,
         "config": None,
         "client_keys": None,  # the client object offers the keys, in the order of OpenSSH
-        "known_hosts": known.trusted,
-        "server_host_key_algs": known.algorithms(found.algorithms("hostkeyalgorithms", HOST_KEYS) or HOST_KEYS),
-        "family": FAMILIES.get(found.value("addressfamily"), socket.AF_UNSPEC),
-        "tcp_keepalive": found.value("tcpkeepalive") != "no",
-        "gss_auth": found.enabled("gssapiauthentication"),
-        "gss_kex": found.enabled("gssapikeyexchange"),
-        "gss_delegate_creds": found.enabled("gssapidelegatecredentials"),
-        "agent_forwarding": agent_of(found) if found.value("forwardagent") in ("yes", "true") else False,
+        "known_hosts": known.key_lists,
+        "server_host_key_algs": known.order_algorithms(
+            config.get_algorithms("hostkeyalgorithms", HOST_KEY_ALGORITHMS) or HOST_KEY_ALGORITHMS
+        ),
+        "family": ADDRESS_FAMILIES.get(config.get("addressfamily"), socket.AF_UNSPEC),
+        "tcp_keepalive": config.get("tcpkeepalive") != "no",
+        "gss_auth": config.is_enabled("gssapiauthentication"),
+        "gss_kex": config.is_enabled("gssapikeyexchange"),
+        "gss_delegate_creds": config.is_enabled("gssapidelegatecredentials"),
+        "agent_forwarding": find_agent_socket(config) if config.get("forwardagent") in ("yes", "true") else False,
         "connect_timeout": timeout_s,
         "login_timeout": timeout_s,
         "keepalive_interval": keepalive_s,
-        "keepalive_count_max": int(found.value("serveralivecountmax") or 3),
+        "keepalive_count_max": int(config.get("serveralivecountmax") or 3),
         "x509_trusted_certs": None,  # OpenSSH does not support X.509 either
         "x509_trusted_cert_paths": (),
     }
-    for option, (keyword, supported) in ALGORITHMS.items():
-        if names := found.algorithms(keyword, supported):
+    for option, (keyword, supported) in ALGORITHM_OPTIONS.items():
+        if names := config.get_algorithms(keyword, supported):
             options[option] = names
-    if direct and (command := found.value("proxycommand")):
+    if direct and (command := config.get("proxycommand")):
         shell = os.environ.get("SHELL") or "/bin/sh"
         secrets = os.environ.keys() - copy_safe_environment().keys()
-        without = [word for name in sorted(secrets) for word in ("-u", name)]
-        options["proxy_command"] = ["env", *without, "/bin/sh", "-c", AS_SHELL, shell, found.expanded(command)]
-    if found.enabled("compression"):
+        unset = [arg for name in sorted(secrets) for arg in ("-u", name)]
+        options["proxy_command"] = ["env", *unset, "/bin/sh", "-c", PROXY_SCRIPT, shell, config.expand(command)]
+    if config.is_enabled("compression"):
         options["compression_algs"] = ["zlib@openssh.com", "zlib", "none"]
-    if bound := found.value("bindaddress"):
-        options["local_addr"] = (bound, 0)
-    for option, keyword in TEXTS.items():
-        if text := found.value(keyword):
+    if address := config.get("bindaddress"):
+        options["local_addr"] = (address, 0)
+    for option, keyword in TEXT_OPTIONS.items():
+        if text := config.get(keyword):
             options[option] = text
-    for option, keyword in LISTS.items():
-        if texts := found.values(keyword):
+    for option, keyword in LIST_OPTIONS.items():
+        if texts := config.get_all(keyword):
             options[option] = list(texts)
     return options
 
 
-def agent_of(found: Configuration) -> str:
+def find_agent_socket(config: Configuration) -> str:
     """The socket of the SSH agent; empty: none."""
-    if "none" in found.lines.get("identityagent", ()):
+    if "none" in config.options.get("identityagent", ()):
         return ""
-    named = found.value("identityagent")
-    if named in ("", "SSH_AUTH_SOCK"):
+    value = config.get("identityagent")
+    if value in ("", "SSH_AUTH_SOCK"):
         return os.environ.get("SSH_AUTH_SOCK", "")
-    if named.startswith("$"):
-        return os.environ.get(named[1:].strip("{}"), "")
-    return str(found.files("identityagent")[0])
+    if value.startswith("$"):
+        return os.environ.get(value[1:].strip("{}"), "")
+    return str(config.get_paths("identityagent")[0])

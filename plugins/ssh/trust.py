@@ -8,15 +8,15 @@ from contextlib import suppress
 from pathlib import Path
 
 from console.api import HostKey, Refused, ShellError
+from plugins.ssh.errors import explain_connect_error, explain_jump_error, format_removal_command
 
 from .keys import Client
 from .library import asyncssh
-from .problems import connect_problem, forget, jump_problem
-from .target import ConnectionSettings, Target, target
+from .target import ConnectionSettings, Target, resolve_target
 
-Connected = Callable[[str], Awaitable[asyncssh.SSHClientConnection]]
-"""The connection to a jump host."""
-NO_LOGIN = {
+JumpConnector = Callable[[str], Awaitable[asyncssh.SSHClientConnection]]
+"""Returns the connection to a jump host."""
+NO_LOGIN_OPTIONS = {
     "public_key_auth": False,
     "password_auth": False,
     "kbdint_auth": False,
@@ -27,74 +27,74 @@ NO_LOGIN = {
 """The host presents its key before the login, so no login is attempted."""
 
 
-async def shown(spec: str, settings: ConnectionSettings, jump: Connected) -> HostKey:
+async def fetch_host_key(spec: str, settings: ConnectionSettings, connect_jump: JumpConnector) -> HostKey:
     """The key of a host, verified as for any other connection. Raises ShellError."""
     name = spec.rpartition(",")[2]
-    found: Target | None = None
+    target: Target | None = None
     client = Client()
     try:
-        found = await target(spec, settings)
-        tunnel = await jump(found.jump) if found.jump else None
+        target = await resolve_target(spec, settings)
+        tunnel = await connect_jump(target.proxy_jump) if target.proxy_jump else None
         try:
-            async with asyncio.timeout(found.timeout_s):
+            async with asyncio.timeout(target.timeout_s):
                 connection = await asyncssh.connect(
-                    **{**found.options, **NO_LOGIN}, tunnel=tunnel, client_factory=lambda: client
+                    **{**target.options, **NO_LOGIN_OPTIONS}, tunnel=tunnel, client_factory=lambda: client
                 )
             connection.abort()
         except asyncssh.PermissionDenied:
             pass  # its key had been accepted
         except asyncssh.HostKeyNotVerifiable:
-            if client.refused is None:  # a certificate, or a revoked key
+            if client.rejected_key is None:  # a certificate, or a revoked key
                 raise
     except ShellError as problem:
-        raise ShellError(jump_problem(problem, name, found)) from None
+        raise ShellError(explain_jump_error(problem, name, target)) from None
     except (asyncssh.Error, OSError, ValueError) as error:
-        raise ShellError(connect_problem(error, name, found, client, settings)) from None
+        raise ShellError(explain_connect_error(error, name, target, client, settings)) from None
     accepted = client.connection.get_server_host_key() if client.connection else None
-    key = accepted if client.refused is None else client.refused
+    key = accepted if client.rejected_key is None else client.rejected_key
     if key is None:
         raise ShellError(f"{name} authenticates without a host key, so there is no key to trust")
-    return _host_key(spec, found, key, known=client.refused is None)
+    return _make_host_key(spec, target, key, known=client.rejected_key is None)
 
 
-def _host_key(spec: str, found: Target, key: asyncssh.SSHKey, *, known: bool) -> HostKey:
-    changed = not known and bool(found.known.keys)
-    fix = f"find out why; only if the change is expected, run: {forget(found.known)}"
+def _make_host_key(spec: str, target: Target, key: asyncssh.SSHKey, *, known: bool) -> HostKey:
+    changed = not known and bool(target.known_keys.keys)
+    fix = f"find out why; only if the change is expected, run: {format_removal_command(target.known_keys)}"
     return HostKey(
         host=spec,
         kind=key.get_algorithm(),
         fingerprint=key.get_fingerprint(),
         public=key.export_public_key().decode().strip(),
         trust="known" if known else "changed" if changed else "unknown",
-        says=f"{found.name} had a different key before: {fix}" if changed else "",
+        says=f"{target.name} had a different key before: {fix}" if changed else "",
     )
 
 
-async def trust(key: HostKey, settings: ConnectionSettings) -> str:
+async def trust_host_key(key: HostKey, settings: ConnectionSettings) -> str:
     """Append the key to known_hosts. Raises Refused if a different key is known or the file cannot be written."""
-    found = await target(key.host, settings)
+    target = await resolve_target(key.host, settings)
     public = asyncssh.import_public_key(key.public)
-    path = _file(found)
-    if public in found.known.revoked:
-        raise Refused(f"known_hosts revokes this key of {found.name}; nothing was changed")
-    if public in found.known.keys:
+    path = _find_known_hosts(target)
+    if public in target.known_keys.revoked:
+        raise Refused(f"known_hosts revokes this key of {target.name}; nothing was changed")
+    if public in target.known_keys.keys:
         return str(path)
-    if found.known.keys:
-        raise Refused(_host_key(key.host, found, public, known=False).says)
+    if target.known_keys.keys:
+        raise Refused(_make_host_key(key.host, target, public, known=False).says)
     kind, data = key.public.split()[:2]
     try:
-        _append(path, f"{found.known.name} {kind} {data}\n")
+        _append(path, f"{target.known_keys.name} {kind} {data}\n")
     except OSError as error:
         raise Refused(f"cannot write {path}: {error.strerror}; nothing was changed") from None
     return str(path)
 
 
-def _file(found: Target) -> Path:
+def _find_known_hosts(target: Target) -> Path:
     """The first known_hosts file of the user, as in OpenSSH. Raises Refused if it stores nothing."""
-    path = found.known_hosts_files[0]
+    path = target.known_hosts_files[0]
     if path.exists() and not path.is_file():
         raise Refused(
-            f"known_hosts of {found.name} is {path}, which stores nothing: "
+            f"known_hosts of {target.name} is {path}, which stores nothing: "
             "set UserKnownHostsFile to a file, or `known_hosts` in the [shell] table"
         )
     return path.resolve()  # keep a symbolic link
@@ -106,19 +106,19 @@ def _append(path: Path, line: str) -> None:
     before = path.read_bytes() if path.exists() else b""
     if before and not before.endswith(b"\n"):
         before += b"\n"
-    descriptor, part = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.")
+    descriptor, temp_path = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.")
     try:
         with os.fdopen(descriptor, "wb") as file:
             file.write(before + line.encode())
             if path.exists():
-                there = path.stat()
-                os.fchmod(file.fileno(), there.st_mode & 0o7777)
-                if (there.st_uid, there.st_gid) != (os.geteuid(), os.getegid()):
-                    os.fchown(file.fileno(), there.st_uid, there.st_gid)
+                status = path.stat()
+                os.fchmod(file.fileno(), status.st_mode & 0o7777)
+                if (status.st_uid, status.st_gid) != (os.geteuid(), os.getegid()):
+                    os.fchown(file.fileno(), status.st_uid, status.st_gid)
             file.flush()
             os.fsync(file.fileno())
-        Path(part).replace(path)
+        Path(temp_path).replace(path)
     except BaseException:
         with suppress(FileNotFoundError):
-            Path(part).unlink()
+            Path(temp_path).unlink()
         raise

@@ -5,27 +5,27 @@ import math
 from msgspec.structs import replace
 
 from console.api import Context, Permission, Refused, Size, SizeView, Unclear, Use, parse_digits
-from plugins._shared.host.cgroups import Meter, Usage, filled, whole_host
-from plugins._shared.host.node_commands import Commands, Unread
-from plugins._shared.host.sizes import example, require_from_outside
-from plugins._shared.host.sudo import Needed, literal
+from plugins._shared.host.cgroups import CgroupMeter, Usage, get_effective_size, read_host_size
+from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.sizes import make_example_size, reject_config_fields
+from plugins._shared.host.sudo import SudoCommand, escape_regex
 
-from .units import Unit, shown
+from .units import UnitSettings, read_properties
 
-LIMITS = ("LoadState", "ActiveState", "ControlGroup", "MainPID", "MemoryMax", "CPUQuotaPerSecUSec")
+LIMIT_PROPERTIES = ("LoadState", "ActiveState", "ControlGroup", "MainPID", "MemoryMax", "CPUQuotaPerSecUSec")
 UNLIMITED = "infinity"
-SECONDS = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "min": 60.0}
+SECONDS_PER_UNIT = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "min": 60.0}
 """The parts of a systemd time span, such as `1min 30s`."""
-DROP_INS, RUNTIME_DROP_INS = "/etc/systemd/system.control", "/run/systemd/system.control"
+DROP_IN_DIR, RUNTIME_DROP_IN_DIR = "/etc/systemd/system.control", "/run/systemd/system.control"
 """The directory in which `set-property` saves its settings."""
-ANY_SIZE = "( (MemoryMax|CPUQuota)=[a-z0-9.%]*)+"
+LIMITS_PATTERN = "( (MemoryMax|CPUQuota)=[a-z0-9.%]*)+"
 """A regular expression for the limits of any size; short enough for a message."""
 
 
 class SystemdSize:
     """The memory and CPU limits of one unit, now and for later starts."""
 
-    class Settings(Unit, kw_only=True, forbid_unknown_fields=True):
+    class Settings(UnitSettings, kw_only=True, forbid_unknown_fields=True):
         """The `size` table of a node."""
 
         live: bool = True
@@ -36,105 +36,105 @@ class SystemdSize:
     def __init__(self, settings: Settings, context: Context) -> None:
         self._settings = settings
         self._unit = settings.unit
-        self._commands = Commands(context, settings.deadline_s, sudo=settings.sudo)
-        self._meter = Meter(self._commands)
-        self._host = Size()
+        self._commands = CommandRunner(context, settings.deadline_s, sudo=settings.sudo)
+        self._meter = CgroupMeter(self._commands)
+        self._host_size = Size()
         """The size of the whole host, which applies to a unit without limits."""
 
     async def look(self) -> SizeView:
         """The limits of a running unit in the kernel, or the configured ones of a stopped unit."""
         node, live = self._commands.node, self._settings.live
         try:
-            unit = await shown(self._commands, self._unit, LIMITS)
-            self._host = await whole_host(self._commands)
+            unit = await read_properties(self._commands, self._unit, LIMIT_PROPERTIES)
+            self._host_size = await read_host_size(self._commands)
             if unit["ActiveState"] == "active" and unit["ControlGroup"]:
                 usage = await self._meter.read(unit["ControlGroup"])
                 if usage.memory_bytes is None:
-                    usage = replace(usage, memory_bytes=await self._resident_bytes(unit["MainPID"]))
+                    usage = replace(usage, memory_bytes=await self._read_rss_bytes(unit["MainPID"]))
             else:
-                usage = Usage(_configured(unit), memory_bytes=0)
-            size = filled(usage.size, self._host)
-            forbidden = await self._commands.forbidden([self._words(size)], self._any_size)
-        except (Unread, ValueError) as problem:
+                usage = Usage(_parse_limits(unit), memory_bytes=0)
+            size = get_effective_size(usage.size, self._host_size)
+            forbidden = await self._commands.check_sudo([self._make_argv(size)], self._args_pattern)
+        except (ReadError, ValueError) as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
         return SizeView(
             node=node,
             size=size,
             in_use_bytes=usage.memory_bytes,
             cpus_used=usage.cpus,
-            most=self._host,
+            most=self._host_size,
             live=live,
             forbidden=forbidden,
         )
 
     async def resize(self, size: Size) -> None:
         """Change the size. Raises Refused with the error of systemd, or if the size was not saved; or Unclear."""
-        words, node = self._words(size), self._commands.node
+        argv, node = self._make_argv(size), self._commands.node
         try:
-            unit = await shown(self._commands, self._unit, ("Id", *LIMITS))
-            before = filled(_configured(unit), await whole_host(self._commands))
-        except (Unread, ValueError) as problem:
+            unit = await read_properties(self._commands, self._unit, ("Id", *LIMIT_PROPERTIES))
+            before = get_effective_size(_parse_limits(unit), await read_host_size(self._commands))
+        except (ReadError, ValueError) as problem:
             raise Refused(f"{node}: {problem}; nothing was changed") from None
-        await self._commands.change(words)
+        await self._commands.run_change(argv)
         # systemd reports success even if it could not write its drop-in; such a limit is lost at the next reload.
-        if lost := await self._not_kept(unit["Id"], size):
-            await self._commands.change(self._words(before.only(size)))
-            raise Refused(f"{node}: {lost}; the previous size was restored")
+        if reason := await self._check_saved(unit["Id"], size):
+            await self._commands.run_change(self._make_argv(before.only(size)))
+            raise Refused(f"{node}: {reason}; the previous size was restored")
 
-    async def _not_kept(self, unit: str, size: Size) -> str:
+    async def _check_saved(self, unit: str, size: Size) -> str:
         """Why the new size was not saved; empty: it was. Raises Unclear."""
-        folder = f"{DROP_INS if self._settings.persistent else RUNTIME_DROP_INS}/{unit}.d"
-        for limit in self._limits(size):
+        folder = f"{DROP_IN_DIR if self._settings.persistent else RUNTIME_DROP_IN_DIR}/{unit}.d"
+        for limit in self._format_limits(size):
             name, _, value = limit.partition("=")
             path = f"{folder}/50-{name}.conf"
             try:
-                kept = (await self._commands.read(["cat", path], statuses=(0, 1))).splitlines()
-            except Unread as problem:
+                lines = (await self._commands.read(["cat", path], statuses=(0, 1))).splitlines()
+            except ReadError as problem:
                 raise Unclear(
                     f"{self._commands.node}: {name} was set, but whether it persists is unknown: {problem}"
                 ) from None
-            if not any(_is_saved_as(value, line.partition("=")[2]) for line in kept if line.startswith(f"{name}=")):
+            if not any(_is_saved_as(value, line.partition("=")[2]) for line in lines if line.startswith(f"{name}=")):
                 return f"{limit} was not saved in {path}, and systemd reported no error: check for a full disk"
         return ""
 
     def resize_command(self, size: Size) -> str:
-        return self._commands.line(self._words(size))
+        return self._commands.format(self._make_argv(size))
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
         if use is not Use.ADMINISTRATOR:
             return ()
-        size = example((await self.look()).size)
-        return await self._commands.permissions([Needed(self._words(size), self._any_size)])
+        size = make_example_size((await self.look()).size)
+        return await self._commands.list_permissions([SudoCommand(self._make_argv(size), self._args_pattern)])
 
     @property
-    def _any_size(self) -> str:
+    def _args_pattern(self) -> str:
         """A regular expression for the arguments that set any size."""
-        return literal(" ".join(self._set_property())) + ANY_SIZE
+        return escape_regex(" ".join(self._make_base_args())) + LIMITS_PATTERN
 
-    async def _resident_bytes(self, main_pid: str) -> int | None:
+    async def _read_rss_bytes(self, main_pid: str) -> int | None:
         """Usage of the main process and its children, if the kernel does not count it for the unit."""
-        done = await self._commands.completed(["ps", "-o", "rss=", "--pid", main_pid, "--ppid", main_pid])
-        words = done.stdout.split()
-        kib = [number for word in words if (number := parse_digits(word)) is not None]
-        return sum(kib) * 1024 if kib and len(kib) == len(words) else None
+        result = await self._commands.run_unchecked(["ps", "-o", "rss=", "--pid", main_pid, "--ppid", main_pid])
+        fields = result.stdout.split()
+        kib = [number for part in fields if (number := parse_digits(part)) is not None]
+        return sum(kib) * 1024 if kib and len(kib) == len(fields) else None
 
-    def _words(self, size: Size) -> list[str]:
-        require_from_outside(size, self._commands.node, "a unit")
-        return ["systemctl", *self._set_property(), *self._limits(size)]
+    def _make_argv(self, size: Size) -> list[str]:
+        reject_config_fields(size, self._commands.node, "a unit")
+        return ["systemctl", *self._make_base_args(), *self._format_limits(size)]
 
-    def _set_property(self) -> list[str]:
+    def _make_base_args(self) -> list[str]:
         return ["set-property", *([] if self._settings.persistent else ["--runtime"]), self._unit]
 
-    def _limits(self, size: Size) -> list[str]:
-        words = []
+    def _format_limits(self, size: Size) -> list[str]:
+        limits = []
         if size.memory_bytes is not None:
-            most = self._host.memory_bytes
-            limit = UNLIMITED if most is not None and size.memory_bytes >= most else str(size.memory_bytes)
-            words.append(f"MemoryMax={limit}")
+            maximum = self._host_size.memory_bytes
+            limit = UNLIMITED if maximum is not None and size.memory_bytes >= maximum else str(size.memory_bytes)
+            limits.append(f"MemoryMax={limit}")
         if size.cpus is not None:
-            whole = self._host.cpus is not None and size.cpus >= self._host.cpus
-            words.append("CPUQuota=" if whole else f"CPUQuota={size.cpus * 100:g}%")
-        return words
+            unlimited = self._host_size.cpus is not None and size.cpus >= self._host_size.cpus
+            limits.append("CPUQuota=" if unlimited else f"CPUQuota={size.cpus * 100:g}%")
+        return limits
 
 
 def _is_saved_as(value: str, saved: str) -> bool:
@@ -145,20 +145,20 @@ def _is_saved_as(value: str, saved: str) -> bool:
     return saved in (f"{percent:.0f}%", f"{percent:.2f}%")
 
 
-def _configured(unit: dict[str, str]) -> Size:
+def _parse_limits(unit: dict[str, str]) -> Size:
     memory, quota = unit["MemoryMax"], unit["CPUQuotaPerSecUSec"]
     return Size(
-        cpus=None if quota in (UNLIMITED, "") else _seconds(quota),
+        cpus=None if quota in (UNLIMITED, "") else _parse_seconds(quota),
         memory_bytes=parse_digits(memory),
     )
 
 
-def _seconds(text: str) -> float:
+def _parse_seconds(text: str) -> float:
     """Seconds of a time span such as `1min 30s` or `500ms`. Raises ValueError."""
     total = 0.0
-    for word in text.split():
-        number = word.rstrip("abcdefghijklmnopqrstuvwxyz")
-        total += float(number) * SECONDS.get(word[len(number) :], math.nan)
+    for part in text.split():
+        number = part.rstrip("abcdefghijklmnopqrstuvwxyz")
+        total += float(number) * SECONDS_PER_UNIT.get(part[len(number) :], math.nan)
     if math.isnan(total):
         raise ValueError(f"{text!r} is not a systemd time span")
     return total

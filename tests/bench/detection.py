@@ -86,7 +86,7 @@ def paused_secondary(listener: Listener, name: str, state_dir: Path, status: dic
 def _mend(name: str, state_dir: Path, node: str) -> None:
     """Heal, and let the listener see it before the next fault."""
     lab.heal(name, state_dir, node)
-    lab.await_green(name, state_dir)
+    lab.wait_until_healthy(name, state_dir)
     time.sleep(4)
 
 

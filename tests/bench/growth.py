@@ -60,7 +60,7 @@ def _measure_journals(folder: Path, record_counts: Sequence[int]) -> Rows:
         argv = cases[f"{count:,} records"] = (*CONSOLE, "--cluster", str(file), "--state-dir", str(state_dir))
         _measure_command((*argv, *DRAIN))
         with closing(Journal.open(state_dir, "")) as journal:
-            bodies = [record.body for record in journal.records()]
+            bodies = [record.body for record in journal.read_records()]
             # An old interrupted run: the console has started when it shows it.
             repeat_run(journal.path, [{**bodies[0], "target.name": "app3"}], 1)
             repeat_run(journal.path, bodies, count)

@@ -5,7 +5,7 @@ import statistics
 from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from console.ports.watch.attention import RESTS_AFTER_S
+from console.ports.watch.attention import IDLE_AFTER_S
 from tests.bench.terminal import Terminal
 
 OTHERS = ("htop", "posting", "harlequin")
@@ -27,7 +27,7 @@ def _measured(argv: Sequence[str]) -> str:
     try:
         terminal.read(STARTED_S)
         first = _median(terminal)
-        terminal.read(RESTS_AFTER_S)
+        terminal.read(IDLE_AFTER_S)
         return f"{first}; after a minute {_median(terminal)}"
     finally:
         terminal.close()

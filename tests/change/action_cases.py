@@ -34,12 +34,12 @@ class Example:
     async def prepare(self, session: Session, action: str) -> Plan:
         """Bring the cluster into the state before the action; return its plan."""
         for node in self.stopped:
-            await session.reach.service(node).turn("stop")
+            await session.plugins.get_service(node).turn("stop")
         while (await read_all(session)).replica_set.primary is None and len(self.stopped) == 1:  # noqa: ASYNC110
             await asyncio.sleep(0.05)  # the election
         if self.after:
-            await complete(session, session.plan(self.after, self.target))
-        plan = session.plan(action, self.target, self.parameters)
+            await complete(session, session.make_plan(self.after, self.target))
+        plan = session.make_plan(action, self.target, self.parameters)
         assert plan.steps, "an example must change something"
         return plan
 
@@ -79,18 +79,20 @@ def parametrize_examples(tier: str = "") -> pytest.MarkDecorator:
 
 async def read_all(session: Session) -> Snapshot:
     """A new snapshot with all services and sizes."""
-    return await session.look(*(node.name for node in session.file.table.nodes))
+    return await session.refresh(*(node.name for node in session.file.table.nodes))
 
 
 def start_confirmed(session: Session, plan: Plan) -> Run:
     """Start a plan with whatever confirmation it needs."""
     without_lease = session.snapshot.replica_set.primary is None
-    typed = session.cluster if without_lease else plan.confirm_words
-    return session.start(plan, Confirmation("a test", words=typed, again=True, without_lease=without_lease))
+    typed = session.cluster if without_lease else plan.confirm_text
+    return session.start(
+        plan, Confirmation("a test", typed_name=typed, skip_cooldown=True, without_lease=without_lease)
+    )
 
 
 async def complete(session: Session, plan: Plan) -> Snapshot:
     """Run a plan, which must succeed; return the snapshot afterwards."""
     run = start_confirmed(session, plan)
-    assert await run.finished() is Outcome.DONE, run.events[-1].says
+    assert await run.wait() is Outcome.DONE, run.events[-1].message
     return await read_all(session)

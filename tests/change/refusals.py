@@ -6,9 +6,9 @@ from console.change.model.plan import Plan
 def refusal(made: Plan) -> str:
     """Every failed check with its value and limit. Raises AssertionError if there is none."""
     assert made.refusals, "the plan was not refused"
-    return "; ".join(f"{c.says}: {c.value} / {c.requirement}" for c in made.refusals)
+    return "; ".join(f"{c.name}: {c.value} / {c.requirement}" for c in made.refusals)
 
 
 def warned(made: Plan) -> str:
     """Every failed check that is only a warning."""
-    return "; ".join(f"{c.says}: {c.value}" for c in made.checks if c.warns and not c.ok)
+    return "; ".join(f"{c.name}: {c.value}" for c in made.checks if c.only_warns and not c.ok)

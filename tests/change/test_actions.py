@@ -10,10 +10,10 @@ from msgspec.structs import replace
 
 from console.change.model.action import Action
 from console.change.model.events import Outcome
-from console.change.model.operation import Op, Wait
-from console.change.nodes.operations import TurnService
-from console.change.planning.planner import make_plan, way_back
-from console.change.planning.registry import ACTIONS, action_named
+from console.change.model.operation import Operation, Wait
+from console.change.nodes.operations import ControlService
+from console.change.planning.planner import find_reversal, make_plan
+from console.change.planning.registry import ACTIONS, find_action
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Activity, Effect
 from console.ports.instances import PluginInstances
@@ -46,15 +46,15 @@ def test_every_action_has_a_case(action: Action) -> None:
 
 @parametrize_examples()
 async def test_effect_and_reverse_are_as_declared(tmp_path: Path, action: str, example: Example) -> None:
-    effect, target = action_named(action).effect, example.target
+    effect, target = find_action(action).effect, example.target
     async with memory_session(tmp_path) as (session, _):
         plan = await example.prepare(session, action)
-        reverse = way_back(plan, session.snapshot)
+        reverse = find_reversal(plan, session.snapshot)
         assert (reverse and str(reverse)) == example.reverse
-        assert effect.stops_service == any(step.op == TurnService(target, "stop") for step in plan.steps)
+        assert effect.stops_service == any(step.op == ControlService(target, "stop") for step in plan.steps)
         assert effect.takes_out != is_in_service(await complete(session, plan), target)
         assert session.journal
-        records = [record for record in session.journal.records() if record.plan_hash == plan.hash]
+        records = [record for record in session.journal.read_records() if record.plan_hash == plan.hash]
         assert {record.body["event.effect"] for record in records} == {effect}
 
 
@@ -68,7 +68,7 @@ async def test_a_refusal_of_the_last_operation_rolls_back(
         *earlier, last = (step for step in plan.steps if not isinstance(step.op, Wait))
         apply, to_refuse = type(last.op).apply, [last.op]
 
-        async def refuse_once(operation: Op, plugins: PluginInstances) -> None:
+        async def refuse_once(operation: Operation, plugins: PluginInstances) -> None:
             if operation in to_refuse:
                 to_refuse.clear()
                 raise Refused("not now")
@@ -77,7 +77,7 @@ async def test_a_refusal_of_the_last_operation_rolls_back(
         monkeypatch.setattr(type(last.op), "apply", refuse_once)
         run = start_confirmed(session, plan)
         expected = Outcome.FAILED if all(step.undo for step in earlier) else Outcome.UNKNOWN
-        assert await run.finished() is expected, run.events[-1].says
+        assert await run.wait() is expected, run.events[-1].message
         assert things_of(await read_all(session)) == before
 
 
@@ -87,11 +87,11 @@ async def test_a_plugin_without_a_declared_capability_refuses_the_plan(
 ) -> None:
     async with memory_session(tmp_path) as (session, _):
         assert not (await example.prepare(session, action)).refusals
-        for protocol in action_named(action).capabilities:
+        for protocol in find_action(action).capabilities:
             plugins = replace(
-                session.reach,
-                replica_set=hide_methods(session.reach.replica_set, protocol),
-                balancers={name: hide_methods(port, protocol) for name, port in session.reach.balancers.items()},
+                session.plugins,
+                replica_set=hide_methods(session.plugins.replica_set, protocol),
+                balancers={name: hide_methods(port, protocol) for name, port in session.plugins.balancers.items()},
             )
             [refusal] = make_plan(plugins, session.snapshot, action, example.target, example.parameters).refusals
             assert refusal.value.startswith(f"Cannot {CAPABILITIES[protocol].task} on ")
@@ -101,12 +101,12 @@ async def test_a_plugin_without_a_declared_capability_refuses_the_plan(
 async def test_a_backend_without_a_declared_capability_refuses_the_plan(
     tmp_path: Path, action: str, example: Example
 ) -> None:
-    unsupported = {CAPABILITIES[protocol].name: "too old" for protocol in action_named(action).capabilities}
+    unsupported = {CAPABILITIES[protocol].name: "too old" for protocol in find_action(action).capabilities}
     async with memory_session(tmp_path) as (session, _):
         await example.prepare(session, action)
         first, second = session.snapshot.balancers
         second = replace(second, pools=(replace(second.pools[0], unsupported=unsupported), *second.pools[1:]))
-        plan = session.plan_in(
+        plan = session.plan_on_snapshot(
             replace(session.snapshot, balancers=(first, second)), action, example.target, example.parameters
         )
     assert [check.value for check in plan.refusals] == list(unsupported.values())
@@ -114,7 +114,7 @@ async def test_a_backend_without_a_declared_capability_refuses_the_plan(
 
 async def test_the_lease_names_action_target_and_effect(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        run = start_confirmed(session, session.plan("remove-server", "app2"))
+        run = start_confirmed(session, session.make_plan("remove-server", "app2"))
         async with aclosing(run.follow()) as events:
             await anext(events)
         assert session.lease_store
@@ -124,7 +124,7 @@ async def test_the_lease_names_action_target_and_effect(tmp_path: Path) -> None:
 
 
 def test_an_incomplete_operation_cannot_be_defined() -> None:
-    methods = {"apply": Wait.apply, "command": Wait.command}
+    methods = {"apply": Wait.apply, "format_command": Wait.format_command}
     with pytest.raises(TypeError, match="Typo must define causes_election, predict"):
-        type("Typo", (Op,), {**methods, "causes_elections": True})
+        type("Typo", (Operation,), {**methods, "causes_elections": True})
     gc.collect()  # until then, the rejected class counts as a subclass

@@ -15,7 +15,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from console.cli.common.codes import code_of
+from console.cli.common.exit_codes import run_for_exit_code
 from console.cli.root import root
 from plugins.memory import WORLDS, cluster_file
 
@@ -32,7 +32,7 @@ def watchkeeper(tmp_path: Path, *words: str, typed: str = "") -> tuple[int, str,
     """Exit code, stdout and stderr of a command; clusters in memory are new, as in a process of its own."""
     WORLDS.clear()
     with CliRunner().isolation(input=typed, env={**dict.fromkeys(os.environ), **environment(tmp_path)}) as streams:
-        code = code_of(lambda: root.main(list(words), standalone_mode=False))
+        code = run_for_exit_code(lambda: root.main(list(words), standalone_mode=False))
         out, err = (stream.getvalue().decode() for stream in streams[:2])
     return code, out, err
 

@@ -6,7 +6,7 @@ import sys
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from console.change.journal import FILE, Journal, Record, verify
+from console.change.journal import JOURNAL_FILE, Journal, Record, verify_chain
 from plugins.memory import cluster_file
 
 NAME = "shop"
@@ -17,7 +17,7 @@ from console.cli import main
 
 sent = open(sys.argv.pop(1), "a", buffering=1)
 for name, balancer in world("shop").balancers.items():
-    balancer.before = lambda command, name=name: print(name, command, file=sent)
+    balancer.before_command = lambda command, name=name: print(name, command, file=sent)
 {before}
 main()
 """
@@ -70,9 +70,9 @@ class ConsoleProcess:
 
     def records(self) -> list[Record]:
         """The journal, whose chain must be whole."""
-        assert verify(self.state / FILE).ok
+        assert verify_chain(self.state / JOURNAL_FILE).ok
         journal = Journal.open(self.state, NAME, read_only=True)
         try:
-            return list(journal.records())
+            return list(journal.read_records())
         finally:
             journal.close()

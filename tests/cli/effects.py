@@ -11,12 +11,12 @@ from textual.pilot import Pilot
 from textual.widgets import Button, Input
 
 from console.change.engine.run import Run
-from console.cli.commands.plain import plain
+from console.cli.commands.plain import run_plain_mode
 from console.cli.common.settings import Settings
 from console.cli.output import tables
 from console.cli.root import root
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from console.tui.app import Console
 from console.tui.themes import ThemeLibrary
@@ -58,7 +58,7 @@ class Screens:
 
     async def run(self) -> Run:
         """The change that was confirmed, when its screen is open."""
-        await self.until(lambda: getattr(self.app.screen, "where", "") == "progress")
+        await self.until(lambda: getattr(self.app.screen, "key_scope", "") == "progress")
         run = self.app.feed.session.run
         assert run is not None
         return run
@@ -69,7 +69,7 @@ class Screens:
         screen = self.app.screen
         lines = [line.plain for block in screen.query(TextBlock) for line in block._lines]
         lines += [
-            " ".join(cell.text for cell in row.cells) for table in screen.query(Table) for row in table._sheet.rows
+            " ".join(cell.text for cell in row.cells) for table in screen.query(Table) for row in table._data.rows
         ]
         lines += [line.text for pager in screen.query(Pager) for line in pager._lines]
         return " ".join(" ".join(lines).split())
@@ -79,16 +79,16 @@ def by_keys(folder: Path, name: str, use: Callable[[Screens], Awaitable[None]]) 
     """Use the console on a world until its change has ended."""
 
     folder.mkdir(exist_ok=True)
-    themes, file = ThemeLibrary.of([bundled("themes")]), _file(folder, name)
+    themes, file = ThemeLibrary.from_folders([find_bundled_dir("themes")]), _file(folder, name)
 
     async def run() -> None:
         app = Console(name, lambda: Session.open(file, folder), folder, themes, config_dir=folder, live=False)
         async with app.run_test(size=(160, 60)) as pilot:
             screens = Screens(pilot)
-            await screens.until(lambda: app.feed.connected and app.feed.noting)
+            await screens.until(lambda: app.feed.connected and app.feed.is_recording)
             await use(screens)
             if change := app.feed.session.run:
-                await change.finished()
+                await change.wait()
 
     asyncio.run(run())
 
@@ -115,13 +115,13 @@ def by_lines(folder: Path, name: str, lines: list[str], patched: pytest.MonkeyPa
     with patched.context() as now:
         for name_of, stream in {"stdin": Typed(), "stdout": out, "stderr": out}.items():
             now.setattr(sys, name_of, stream)
-        for changed in ("out", "linear"):  # plain mode prints lines instead of tables from then on
+        for changed in ("stdout", "plain_lines"):  # plain mode prints lines instead of tables from then on
             now.setattr(tables, changed, getattr(tables, changed))
-        plain(_file(folder, name), Settings(state=folder), root, keep_going=True)
+        run_plain_mode(_file(folder, name), Settings(state_dir_option=folder), root, keep_going=True)
     return outputs[1:]
 
 
 def _file(folder: Path, name: str) -> ClusterFile:
     path = folder / f"{name}.toml"
     path.write_text(cluster_file(name))
-    return ClusterFile.read(path, Plugins((bundled("plugins"),)))
+    return ClusterFile.read(path, PluginLoader((find_bundled_dir("plugins"),)))

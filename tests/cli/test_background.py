@@ -11,12 +11,12 @@ import click
 import pytest
 
 from console.cli.common.background import BackgroundLoop
-from console.cli.common.signals import Signals
+from console.cli.common.signals import SignalHandler
 
 
 @pytest.fixture
 def beside() -> Iterator[BackgroundLoop]:
-    signals = Signals()
+    signals = SignalHandler()
     beside = BackgroundLoop(signals)
     yield beside
     beside.close()
@@ -71,8 +71,8 @@ def test_ctrl_c_asks_what_to_do_with_a_change(beside: BackgroundLoop) -> None:
         await asyncio.to_thread(stopped.wait)
         return "came to its end"
 
-    beside.stops.append(stop)
-    beside.interrupted = lambda: beside.stops[-1]("SIGINT")
+    beside.stop_callbacks.append(stop)
+    beside.on_interrupt = lambda: beside.stop_callbacks[-1]("SIGINT")
     assert beside.run(work()) == "came to its end"
     assert told == ["SIGINT"]
 
@@ -94,6 +94,6 @@ def test_unfinished_work_and_what_it_starts_end_before_the_loop_is_closed() -> N
         finally:
             tasks.append(asyncio.create_task(asyncio.sleep(3600)))
 
-    with closing(Signals()) as signals, closing(BackgroundLoop(signals)) as background:
-        background.begin(wait_for_node())
+    with closing(SignalHandler()) as signals, closing(BackgroundLoop(signals)) as background:
+        background.submit(wait_for_node())
     assert [task.cancelled() for task in tasks] == [True]

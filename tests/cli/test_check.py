@@ -6,12 +6,12 @@ from pathlib import Path
 import click
 from click.testing import CliRunner
 
-from console.cli.commands.status import look
+from console.cli.commands.status import read_snapshot
 from console.cli.common.settings import Settings
 from console.cli.root import root
-from console.cluster.assessment.next_step import next_step
+from console.cluster.assessment.next_step import suggest_next_step
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from plugins.memory import cluster_file, world
 
 
@@ -19,11 +19,13 @@ def test_a_stopped_service_is_found_so_that_the_next_step_is_to_start_it(tmp_pat
     there = world("stopped")
     there.stopped.add("app1")
     there.kill("app1")
-    file = ClusterFile.decode(cluster_file("stopped"), Path("memory.toml"), Plugins((bundled("plugins"),)))
-    with click.Context(root, obj=Settings(state=tmp_path)).scope():
-        snapshot = asyncio.run(look(file, faults=True))
+    file = ClusterFile.decode(
+        cluster_file("stopped"), Path("memory.toml"), PluginLoader((find_bundled_dir("plugins"),))
+    )
+    with click.Context(root, obj=Settings(state_dir_option=tmp_path)).scope():
+        snapshot = asyncio.run(read_snapshot(file, faults=True))
     [down] = [finding for finding in snapshot.findings if finding.code == "server-down"]
-    assert next_step(down, snapshot).says == "start app1"
+    assert suggest_next_step(down, snapshot).label == "start app1"
 
 
 def test_the_status_names_the_member_to_start_when_a_majority_is_stopped(tmp_path: Path) -> None:

@@ -29,8 +29,8 @@ def loaded(code: str) -> set[str]:
 EVERY_VERB = """
 import sys
 from console.cli.root import root
-from console.cli.command_list import VERBS
-assert all(root.get_command(None, verb).name == verb for verb in VERBS)
+from console.cli.command_list import COMMAND_MODULES
+assert all(root.get_command(None, verb).name == verb for verb in COMMAND_MODULES)
 """
 
 

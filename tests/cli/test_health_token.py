@@ -7,16 +7,16 @@ import pytest
 
 from console.cluster.snapshot import Health
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
-from console.ports.inspection.raw import without
+from console.ports.inspection.raw import redact
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.system.query_secrets import find_query_secrets
 from console.session import Session
 from tests.cli.test_init import begun, written
 from tests.plugins.support.http_server import answer, serving
 
 TOKEN = "EXAMPLE%2BSECRET"
-PLUGINS = Plugins((bundled("plugins"),))
+PLUGINS = PluginLoader((find_bundled_dir("plugins"),))
 CLUSTER_FILE = "watchkeeper/clusters/prod.toml"
 
 
@@ -39,7 +39,7 @@ async def test_init_writes_a_reference_and_the_same_request_is_sent(tmp_path: Pa
     table, done = await asyncio.to_thread(written, tmp_path, *configure(tmp_path, path))
     assert table["health"]["plugin"] == plugin
     assert "SECRET" not in done.output + (tmp_path / CLUSTER_FILE).read_text()
-    check = PluginInstances.of(ClusterFile.read(tmp_path / CLUSTER_FILE, PLUGINS)).check("app1")
+    check = PluginInstances.from_file(ClusterFile.read(tmp_path / CLUSTER_FILE, PLUGINS)).get_health_check("app1")
     assert check
     seen: list[bytes] = []
     async with serving(answer(b'{"states": {"mongodb": "ok"}}', seen=seen)) as port:
@@ -72,19 +72,19 @@ async def test_a_token_in_an_existing_file_is_hidden_in_state_raw_output_and_jou
     async with serving(echo) as port, Session.open(existing_file(f"/?token={TOKEN}", port), tmp_path) as session:
         assert session.journal
         record = await session.journal.append("note", reason=f"curl /?token={TOKEN} fails")
-        for shown in (await session.look("app1"), await session.raw("app1"), record):
+        for shown in (await session.refresh("app1"), await session.read_raw("app1"), record):
             assert "***" in str(shown)
             assert "SECRET" not in str(shown)
 
 
 def test_an_error_in_the_path_does_not_show_the_token() -> None:
     with pytest.raises(ClusterFileError, match=r"'health\?token=\*\*\*' must begin"):
-        PluginInstances.of(existing_file(f"health?token={TOKEN}"))
+        PluginInstances.from_file(existing_file(f"health?token={TOKEN}"))
 
 
 def test_a_token_in_a_log_is_hidden_even_if_the_cluster_file_does_not_have_it() -> None:
-    assert without((), f'"GET /?token={TOKEN}&full=1 HTTP/1.1" 200') == '"GET /?token=***&full=1 HTTP/1.1" 200'
+    assert redact((), f'"GET /?token={TOKEN}&full=1 HTTP/1.1" 200') == '"GET /?token=***&full=1 HTTP/1.1" 200'
 
 
 def test_a_short_token_does_not_hide_the_names_of_nodes() -> None:
-    assert without(list(find_query_secrets("/?token=app")), "app1: /?token=app") == "app1: /?***"
+    assert redact(list(find_query_secrets("/?token=app")), "app1: /?token=app") == "app1: /?***"

@@ -117,7 +117,7 @@ async def test_a_changed_key_is_never_replaced(hosts: Hosts) -> None:
 async def test_trusted_keys_are_recorded_in_the_journal(hosts: Hosts) -> None:
     await hosts.answering("trust", "bastion", answers=b"y\n")
     journal = Journal.open(hosts.network.folder / "state", "c")
-    [record] = [record for record in journal.records() if record.kind == "host.key_accepted"]
+    [record] = [record for record in journal.read_records() if record.kind == "host.key_accepted"]
     journal.close()
     assert record.target == "bastion"
     assert record.detail["says"].endswith(f"ssh-ed25519 {hosts.bastion.key.get_fingerprint()}")

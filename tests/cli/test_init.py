@@ -11,7 +11,7 @@ from click.testing import CliRunner, Result
 from console.cli.root import root
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 
 HAPROXY = """
 # a balancer as Debian installs it
@@ -55,7 +55,7 @@ def written(folder: Path, *options: str) -> tuple[dict[str, Any], Result]:
     path = folder / "watchkeeper" / "clusters" / "prod.toml"
     assert path.stat().st_mode & 0o777 == 0o600
     if "ann" not in options[-1]:  # the environment variable of the secret is not set yet
-        PluginInstances.of(ClusterFile.read(path, Plugins((bundled("plugins"),))))
+        PluginInstances.from_file(ClusterFile.read(path, PluginLoader((find_bundled_dir("plugins"),))))
     return tomllib.loads(path.read_text()), done
 
 

@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 from click.testing import CliRunner, Result
 
-from console.cli.commands.configuration_sources import _ssh_command
+from console.cli.commands.configuration_sources import _format_ssh_command
 from console.cli.root import root
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from tests.cli.test_init import HAPROXY, NGINX, UPSTREAM
 from tests.plugins.support.ssh_server import Network
 
@@ -36,7 +36,7 @@ class Begins:
         done = await self(*options)
         assert done.exit_code == 0, done.output
         path = self.folder / "watchkeeper" / "clusters" / "prod.toml"
-        PluginInstances.of(ClusterFile.read(path, Plugins((bundled("plugins"),))))
+        PluginInstances.from_file(ClusterFile.read(path, PluginLoader((find_bundled_dir("plugins"),))))
         return tomllib.loads(path.read_text()), done
 
 
@@ -138,4 +138,4 @@ def test_an_invalid_address_is_reported_with_what_was_expected(tmp_path: Path, s
     ],
 )
 def test_the_command_that_adds_a_host_key_works_with_openssh(host: str, typed: str) -> None:
-    assert _ssh_command(host) == typed
+    assert _format_ssh_command(host) == typed

@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from console.cluster.identity import Nodes
+from console.cluster.identity import NodeIndex
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from tests.cli.test_init import written
 
 
@@ -14,8 +14,8 @@ def match(folder: Path, plugin: str, text: str, *addresses: str) -> list[str | N
     """The node of each address in the file that `init` writes."""
     (folder / "balancer.conf").write_text(text)
     written(folder, f"--{plugin}", str(folder / "balancer.conf"))
-    file = ClusterFile.read(folder / "watchkeeper/clusters/prod.toml", Plugins((bundled("plugins"),)))
-    return [node.name if node else None for node in map(Nodes(file.layout.nodes).at, addresses)]
+    file = ClusterFile.read(folder / "watchkeeper/clusters/prod.toml", PluginLoader((find_bundled_dir("plugins"),)))
+    return [node.name if node else None for node in map(NodeIndex(file.layout.nodes).find, addresses)]
 
 
 @pytest.mark.parametrize(

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.config.init_template import Host, InitTemplate, text_of
-from console.ports.plugins import Plugins, bundled
+from console.ports.config.init_template import BalancerHost, InitTemplate, render_template
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.protocols.written import WrittenBalancer, WrittenFrontend
 from tests.cli.test_init import begun, written
 
@@ -61,7 +61,7 @@ def activate(text: str) -> list[dict[str, Any]]:
     """The proposed frontends; the file must be valid without the `#` before them."""
     assert "probes" not in tomllib.loads(text)
     text = re.sub(r"(?m)^# (?=\[\[probes|(url|name|balancer|host) =)", "", text)
-    ClusterFile.decode(text, Path("prod.toml"), Plugins((bundled("plugins"),)))
+    ClusterFile.decode(text, Path("prod.toml"), PluginLoader((find_bundled_dir("plugins"),)))
     return list(tomllib.loads(text)["probes"])
 
 
@@ -85,10 +85,12 @@ def test_the_forwarding_servers_of_nginx_are_proposed(tmp_path: Path) -> None:
 
 def test_an_address_of_several_load_balancers_belongs_to_none() -> None:
     frontends = tuple(WrittenFrontend(address=address, port=80) for address in ("10.0.0.5", "*", "127.0.0.1"))
-    hosts = {name: Host(address=f"{name}.example", shell=name) for name in ("lb1", "lb2")}
+    hosts = {name: BalancerHost(address=f"{name}.example", shell_name=name) for name in ("lb1", "lb2")}
     balancers = [(name, "haproxy", WrittenBalancer(settings={}, servers=(), frontends=frontends)) for name in hosts]
-    template = InitTemplate(name="a", environment="", balancers=balancers, replica_set=None, hosts=hosts, shell="ssh")
-    assert activate(text_of(template)) == [
+    template = InitTemplate(
+        name="a", environment="", balancers=balancers, replica_set=None, balancer_hosts=hosts, shell_plugin="ssh"
+    )
+    assert activate(render_template(template)) == [
         {"url": "http://10.0.0.5:80/"},
         *({"url": f"http://{name}.example:80/", "balancer": name} for name in hosts),
     ]

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from console.change.journal import FILE, Journal, anchor
+from console.change.journal import JOURNAL_FILE, Journal, anchor
 from tests.cli.conftest import watchkeeper
 from tests.cli.console_process import NAME, ConsoleProcess
 
@@ -45,10 +45,10 @@ def test_a_linked_journal_refuses_a_change_and_the_status_is_still_shown(tmp_pat
     linked = ConsoleProcess(tmp_path)
     linked.state.mkdir(0o700)
     (tmp_path / "elsewhere").touch(0o600)
-    (linked.state / FILE).symlink_to(tmp_path / "elsewhere")
+    (linked.state / JOURNAL_FILE).symlink_to(tmp_path / "elsewhere")
     code, out = linked.change("drain", "app2")
     assert code == 3
-    assert str(linked.state / FILE) in out
+    assert str(linked.state / JOURNAL_FILE) in out
     assert linked.sent == []
     assert (tmp_path / "elsewhere").read_bytes() == b""
     code, out = linked.run("status")
@@ -66,6 +66,6 @@ def test_only_a_changed_journal_is_reported_as_changed(tmp_path: Path) -> None:
     journal.close()
     code, out, _ = watchkeeper(tmp_path, "journal", "verify")
     assert (code, out) == (0, "3 records, unchanged\n")
-    (state / anchor.FILE).unlink()
+    (state / anchor.ANCHOR_FILE).unlink()
     code, out, _ = watchkeeper(tmp_path, "journal", "verify")
     assert (code, out.splitlines()[-1]) == (3, "3 records, unchanged")

@@ -180,5 +180,5 @@ def test_a_lost_terminal_at_the_confirmation_changes_nothing(typing: Typing, tmp
     typist.master = os.open(os.devnull, os.O_RDONLY)  # the fixture closes it
     assert code == 129
     journal = Journal.open(tmp_path / "state", "w", read_only=True)
-    assert list(journal.records()) == []
+    assert list(journal.read_records()) == []
     journal.close()

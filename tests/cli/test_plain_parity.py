@@ -12,10 +12,10 @@ import pytest
 from textual.widgets import OptionList
 
 from console.change.planning.registry import ACTIONS
-from console.cli.commands.plain_commands import VERBS, Here, understood
+from console.cli.commands.plain_commands import PLAIN_COMMANDS, PromptContext, parse_line
 from console.session import Session
 from console.tui.commands import COMMANDS, Command
-from console.tui.screens.node.actions import SORTED_S
+from console.tui.screens.node.actions import IGNORE_ENTER_AFTER_SORT_S
 from plugins.memory import WORLDS, World
 from tests.change.engine.test_interrupted import sent, tell, whole, written
 from tests.cli.effects import Screens, by_keys, by_lines
@@ -98,38 +98,38 @@ PLAIN = {
 
 def of_the_screen(command: Command) -> bool:
     name = command.id.partition(".")[2]
-    return command.where in PLACES or name in SCREEN or name.startswith("sort-")
+    return command.scope in PLACES or name in SCREEN or name.startswith("sort-")
 
 
 class _Actions:
     actions = ACTIONS
 
 
-HERE = cast(Here, type("HereOnly", (), {"session": cast(Session, _Actions)}))
+HERE = cast(PromptContext, type("HereOnly", (), {"session": cast(Session, _Actions)}))
 
 
 @pytest.mark.parametrize("command", [c for c in COMMANDS if not of_the_screen(c)], ids=lambda c: c.id)
 def test_every_function_of_the_console_has_a_command(command: Command) -> None:
     assert command.id in PLAIN, f"add '{command.help}' to PLAIN with its command in plain mode, or to SCREEN"
-    act, words = understood(HERE, PLAIN[command.id])
+    act, words = parse_line(HERE, PLAIN[command.id])
     assert act is not None or words
 
 
 def test_every_action_is_a_command() -> None:
     for action in ACTIONS:
-        assert understood(HERE, f"{action.name} db1") == (None, ["run", action.name, "db1"])
+        assert parse_line(HERE, f"{action.name} db1") == (None, ["run", action.name, "db1"])
 
 
 def test_aliases_of_the_command_line_are_commands() -> None:
-    for verb in VERBS:
-        act, words = understood(HERE, verb.name if verb.name != "events" else "events on")
-        assert act is verb.act or words[0] == (shlex.split(verb.short_for) or [verb.name])[0]
+    for verb in PLAIN_COMMANDS:
+        act, words = parse_line(HERE, verb.name if verb.name != "events" else "events on")
+        assert act is verb.handler or words[0] == (shlex.split(verb.short_for) or [verb.name])[0]
 
 
 @pytest.fixture(autouse=True)
 def dead_console(monkeypatch: pytest.MonkeyPatch) -> None:
     """The console that was interrupted no longer runs."""
-    monkeypatch.setattr("console.change.journal.unfinished.alive", lambda body: False)
+    monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)
 
 
 VIEWS = {
@@ -157,12 +157,12 @@ def test_a_view_and_its_line_show_the_same_and_a_change_is_the_same(
     async def use(screens: Screens) -> None:
         await screens.press("a")
         await screens.until(lambda: bool(screens.app.screen.query(OptionList)))
-        await asyncio.sleep(SORTED_S)
+        await asyncio.sleep(IGNORE_ENTER_AFTER_SORT_S)
         options = screens.app.screen.query_one(OptionList)
         options.highlighted = options.get_option_index("drain")
         await screens.press("enter")
         await screens.confirm()
-        await (await screens.run()).finished()
+        await (await screens.run()).wait()
         for key, _, words in VIEWS.values():
             await screens.press("escape", "1", *key.split())
             await screens.see(words)
@@ -211,7 +211,7 @@ def test_an_answer_to_a_running_change_is_an_option_of_its_line(
     WORLDS["parity"] = world = World()
     world.set_sessions("app2", 2)
     if choice in ("wait", "extend"):  # the other choices need the sessions until the deadline
-        world.balancers["lb1"].before = lambda _: asyncio.get_running_loop().call_later(
+        world.balancers["lb1"].before_command = lambda _: asyncio.get_running_loop().call_later(
             3, world.set_sessions, "app2", 0
         )
     by_lines(
@@ -241,12 +241,12 @@ def test_an_interrupted_run_is_ended_the_same_way(
         await screens.see(run)
         await screens.press(key)
         await screens.confirm(why="x")
-        await screens.until(lambda: not screens.app.feed.session.unfinished())
+        await screens.until(lambda: not screens.app.feed.session.list_unfinished_runs())
 
     by_key = interrupted(tmp_path / "keys")
     by_keys(tmp_path / "keys", done.world, use)
     by_line = interrupted(tmp_path / "lines")
     yes = "" if verb == "close" else " --yes"
     output = by_lines(tmp_path / "lines", done.world, [f"{verb} {run} --reason x{yes}", "unfinished"], monkeypatch)
-    assert (by_line.commands, by_line.admins("app2")) == (by_key.commands, by_key.admins("app2"))
+    assert (by_line.commands, by_line.get_admin_states("app2")) == (by_key.commands, by_key.get_admin_states("app2"))
     assert run not in output[1]

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from console.ports.plugins import PluginError, Plugins, bundled
+from console.ports.plugins import PluginError, PluginLoader, find_bundled_dir
 from plugins.memory import cluster_file
 from tests.cli.test_cli import watchkeeper
 
@@ -163,11 +163,11 @@ def test_an_installed_package_provides_plugins_by_entry_points(tmp_path: Path, m
         "[watchkeeper.plugins]\nrunit = brought\ntorn = torn_one\nhttp = torn_one\n"
     )
     monkeypatch.syspath_prepend(str(tmp_path))
-    plugins = Plugins((bundled("plugins"),))
-    assert {"runit", "torn"} <= set(plugins.names())
+    plugins = PluginLoader((find_bundled_dir("plugins"),))
+    assert {"runit", "torn"} <= set(plugins.list_names())
     assert plugins.load("runit", "service").__name__ == "Service"
-    assert plugins.place("runit") == "package brought"
+    assert plugins.describe_origin("runit") == "package brought"
     with pytest.raises(PluginError, match="plugin 'torn' failed to load from package brought: RuntimeError: oops"):
         plugins.load("torn", "service")
-    assert plugins.place("http") == "bundled", "a package does not silently replace one"
+    assert plugins.describe_origin("http") == "bundled", "a package does not silently replace one"
     sys.modules.pop("brought", None)

@@ -17,7 +17,7 @@ def use_all(command):
                 hog.append(bytearray(size))
         except MemoryError:
             pass
-world("shop").balancers["lb1"].before = use_all
+world("shop").balancers["lb1"].before_command = use_all
 """
 
 

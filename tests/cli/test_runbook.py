@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from console.change.journal import Journal
-from console.change.runbook.library import runbook_named
-from console.cli.commands.runbook_run import choose_unattended
+from console.change.runbook.library import load_runbook
+from console.cli.commands.runbook_run import adapt_to_unattended
 from plugins.memory import cluster_file
 from tests.cli.conftest import Typing
 from tests.cli.test_cli import watchkeeper
@@ -366,5 +366,5 @@ def test_rolling_patch_without_a_terminal_restarts_the_nodes(tmp_path: Path, mem
 
 def test_rolling_patch_at_a_terminal_waits_for_patches(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("sys.stdin.isatty", lambda: True)
-    runbook = runbook_named("rolling-patch", tmp_path)
-    assert choose_unattended(runbook) is runbook
+    runbook = load_runbook("rolling-patch", tmp_path)
+    assert adapt_to_unattended(runbook) is runbook

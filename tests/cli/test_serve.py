@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from console.change.journal.record import writer
+from console.change.journal.record import identify_writer
 from console.cli.root import root
 
 CLUSTER = """
@@ -54,8 +54,8 @@ def test_a_port_in_use_is_reported_with_the_fix(tmp_path: Path) -> None:
 
 
 def test_the_journal_shows_a_login_from_the_browser(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert "web.login" not in writer()
-    writer.cache_clear()
+    assert "web.login" not in identify_writer()
+    identify_writer.cache_clear()
     monkeypatch.setenv("WATCHKEEPER_WEB_LOGIN", "link from 127.0.0.1")
-    assert writer()["web.login"] == "link from 127.0.0.1"
-    writer.cache_clear()
+    assert identify_writer()["web.login"] == "link from 127.0.0.1"
+    identify_writer.cache_clear()

@@ -14,15 +14,15 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from console.cli.common.signals import Leaves, Signals
+from console.cli.common.signals import SignalExit, SignalHandler
 from tests.cli.conftest import Typing
 
 ROUNDS = 100
 
 
 @pytest.fixture
-def signals() -> Iterator[Signals]:
-    signals = Signals()
+def signals() -> Iterator[SignalHandler]:
+    signals = SignalHandler()
     yield signals
     signals.close()
 
@@ -60,7 +60,7 @@ def wait() -> Iterator[Callable[[], object]]:
 
 @pytest.mark.usefixtures("load")
 def test_ctrl_c_ends_a_wait_whenever_it_arrives(
-    signals: Signals, other_thread: int, wait: Callable[[], object]
+    signals: SignalHandler, other_thread: int, wait: Callable[[], object]
 ) -> None:
     chance = random.Random(1)
     for _ in range(ROUNDS):
@@ -68,36 +68,38 @@ def test_ctrl_c_ends_a_wait_whenever_it_arrives(
         sender = threading.Thread(target=lambda s=delay_s: (time.sleep(s), os.kill(other_thread, signal.SIGINT)))
         sender.start()
         with pytest.raises(KeyboardInterrupt):
-            signals.interruptible(wait)
+            signals.run_interruptible(wait)
         sender.join()
 
 
-def test_ctrl_c_between_two_commands_takes_effect_at_the_next(signals: Signals, wait: Callable[[], object]) -> None:
+def test_ctrl_c_between_two_commands_takes_effect_at_the_next(
+    signals: SignalHandler, wait: Callable[[], object]
+) -> None:
     os.kill(os.getpid(), signal.SIGINT)
     with pytest.raises(KeyboardInterrupt):
-        signals.interruptible(wait)
+        signals.run_interruptible(wait)
 
 
-def test_ctrl_c_is_delayed_where_an_exception_would_be_lost(signals: Signals, wait: Callable[[], object]) -> None:
+def test_ctrl_c_is_delayed_where_an_exception_would_be_lost(signals: SignalHandler, wait: Callable[[], object]) -> None:
     def completes() -> str:
         os.kill(os.getpid(), signal.SIGINT)
         return "completed"
 
     def reads() -> object:
-        assert signals.during(completes, None) == "completed"
+        assert signals.run_with_handler(completes, None) == "completed"
         return wait()
 
     with pytest.raises(KeyboardInterrupt):
-        signals.interruptible(reads)
+        signals.run_interruptible(reads)
 
 
 def test_the_first_sigterm_quits_and_later_ones_do_not_disturb_the_shutdown(
-    signals: Signals, wait: Callable[[], object]
+    signals: SignalHandler, wait: Callable[[], object]
 ) -> None:
     os.kill(os.getpid(), signal.SIGTERM)
-    with pytest.raises(Leaves, match=str(128 + signal.SIGTERM)):
-        signals.interruptible(wait)
-    assert signals.interruptible(lambda: os.kill(os.getpid(), signal.SIGTERM) or "closed") == "closed"
+    with pytest.raises(SignalExit, match=str(128 + signal.SIGTERM)):
+        signals.run_interruptible(wait)
+    assert signals.run_interruptible(lambda: os.kill(os.getpid(), signal.SIGTERM) or "closed") == "closed"
 
 
 def test_only_a_script_keeps_ignoring_signals_ignored_at_its_start() -> None:
@@ -105,10 +107,10 @@ def test_only_a_script_keeps_ignoring_signals_ignored_at_its_start() -> None:
     mode = termios.tcgetattr(terminal)
     before = signal.signal(signal.SIGHUP, signal.SIG_IGN)  # as with nohup
     try:
-        signals = Signals()
+        signals = SignalHandler()
         assert signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
         signals.close()
-        signals = Signals(terminal)
+        signals = SignalHandler(terminal)
         assert signal.getsignal(signal.SIGHUP) != signal.SIG_IGN
         signals.close()
         assert signal.getsignal(signal.SIGHUP) == signal.SIG_IGN

@@ -1,6 +1,6 @@
 """The text output of the lab's test traffic."""
 
-from console.cli.output.traffic import details, summary
+from console.cli.output.traffic import describe_failures, summarize_traffic
 
 REPORT = {
     "requests": 2621,
@@ -15,7 +15,7 @@ REPORT = {
 
 
 def test_the_results_are_one_line_and_one_for_each_kind_of_failure() -> None:
-    assert summary(REPORT) == (
+    assert summarize_traffic(REPORT) == (
         "2621 requests, 1 failed; 1717 writes acknowledged, 0 lost; longest time without a write: 0.7 s"
     )
-    assert list(details(REPORT)) == ["failed requests by load balancer: lb1 1"]
+    assert list(describe_failures(REPORT)) == ["failed requests by load balancer: lb1 1"]

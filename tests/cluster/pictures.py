@@ -4,7 +4,7 @@ from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from console.cluster.merging.observation_store import judged
+from console.cluster.merging.observation_store import judge_snapshot
 from console.cluster.snapshot import (
     Admin,
     AppServer,
@@ -39,7 +39,7 @@ HOUR = timedelta(hours=1)
 def calm() -> Snapshot:
     """Three application servers, two balancers with two backends each, three members, no findings."""
     members = tuple(_member(number, primary=1) for number in (1, 2, 3))
-    return judged(
+    return judge_snapshot(
         Snapshot(
             cluster="passwork-prod",
             environment="production",
@@ -82,7 +82,7 @@ def failing(*servers: str) -> Snapshot:
     snapshot = calm()
     for name in servers:
         snapshot = with_pools(
-            snapshot, name, backend="app", fault=Fault.ERRORS, traffic=Traffic(failed=200, over_s=5.0)
+            snapshot, name, backend="app", fault=Fault.ERRORS, traffic=Traffic(failed=200, window_s=5.0)
         )
     for name in ("lb1", "lb2"):
         snapshot = with_balancer(snapshot, name, facts=_facts(failed=200 * len(servers)))
@@ -113,7 +113,7 @@ def with_spares(snapshot: Snapshot) -> Snapshot:
     )
     return replace(
         snapshot,
-        spare_servers=(replace(_app_server(4), pools=()),),
+        spare_servers=(replace(_app_server(4), entries=()),),
         spare_members=(
             SpareMember(
                 name="db4",
@@ -138,7 +138,7 @@ def unknown() -> Snapshot:
     """A configured cluster in which no source has answered for longer than the limit."""
     was, reason = calm(), "last seen 42 s ago"
     lost: dict[str, Any] = {"health": Health.UNKNOWN, "reason": reason, "age_s": 42.0}
-    return judged(
+    return judge_snapshot(
         replace(
             was,
             app_servers=tuple(
@@ -146,9 +146,9 @@ def unknown() -> Snapshot:
                     server,
                     **lost,
                     latency_ms=None,
-                    database=Health.UNKNOWN,
-                    pools=tuple(
-                        replace(pool, check=Health.UNKNOWN, check_says=reason, known=False) for pool in server.pools
+                    database_health=Health.UNKNOWN,
+                    entries=tuple(
+                        replace(pool, check=Health.UNKNOWN, check_says=reason, known=False) for pool in server.entries
                     ),
                 )
                 for server in was.app_servers
@@ -158,7 +158,7 @@ def unknown() -> Snapshot:
             ),
             replica_set=replace(
                 was.replica_set,
-                operable=None,
+                can_operate=None,
                 members=tuple(
                     Member(name=m.name, address=m.address, domain=m.domain, votes=1, priority=1.0, **lost)
                     for m in was.replica_set.members
@@ -177,10 +177,10 @@ def begun() -> Snapshot:
     lost: dict[str, Any] = {"health": Health.UNKNOWN, "reason": "not read yet", "age_s": None}
     was = unknown()
     lb: dict[str, Any] = {**lost, "version": "", "uptime_s": None, "pools": ()}
-    return judged(
+    return judge_snapshot(
         replace(
             was,
-            app_servers=tuple(replace(server, **lost, database=None, pools=()) for server in was.app_servers),
+            app_servers=tuple(replace(server, **lost, database_health=None, entries=()) for server in was.app_servers),
             balancers=tuple(replace(balancer, **lb) for balancer in was.balancers),
             replica_set=ReplicaSet(),
             nodes=tuple(replace(node, **lost) for node in was.nodes),
@@ -190,14 +190,14 @@ def begun() -> Snapshot:
 
 def empty() -> Snapshot:
     """A cluster file that contains only a name."""
-    return judged(Snapshot(cluster="passwork-prod", environment="production", at=AT))
+    return judge_snapshot(Snapshot(cluster="passwork-prod", environment="production", at=AT))
 
 
 def large(app_servers: int = 200) -> Snapshot:
     """The healthy cluster with many application servers."""
     numbers = range(1, app_servers + 1)
     was = calm()
-    return judged(
+    return judge_snapshot(
         replace(
             was,
             app_servers=tuple(_app_server(number) for number in numbers),
@@ -211,9 +211,9 @@ def large(app_servers: int = 200) -> Snapshot:
 
 def with_spare_server(snapshot: Snapshot, **changes: Any) -> Snapshot:
     """The snapshot with app4, healthy and in no pool."""
-    spare = replace(_app_server(4), pools=(), **changes)
+    spare = replace(_app_server(4), entries=(), **changes)
     node = replace(_node("app", 4), spare=True)
-    return judged(replace(snapshot, spare_servers=(spare,), nodes=(*snapshot.nodes, node)))
+    return judge_snapshot(replace(snapshot, spare_servers=(spare,), nodes=(*snapshot.nodes, node)))
 
 
 def with_backend(snapshot: Snapshot, balancer: str, backend: str, /, **changes: Any) -> Snapshot:
@@ -227,24 +227,24 @@ def with_backend(snapshot: Snapshot, balancer: str, backend: str, /, **changes: 
 def with_server(snapshot: Snapshot, name: str, /, **changes: Any) -> Snapshot:
     """The snapshot with other values of one application server."""
     servers = tuple(replace(s, **changes) if s.name == name else s for s in snapshot.app_servers)
-    return judged(replace(snapshot, app_servers=servers))
+    return judge_snapshot(replace(snapshot, app_servers=servers))
 
 
 def with_pools(snapshot: Snapshot, name: str, /, balancer: str = "", backend: str = "", **changes: Any) -> Snapshot:
     """The snapshot with other values of one server's pool entries, in one backend of one balancer or in all."""
     server = snapshot.app_server(name)
     assert server
-    pools = tuple(
+    entries = tuple(
         replace(pool, **changes) if balancer in ("", pool.balancer) and backend in ("", pool.backend) else pool
-        for pool in server.pools
+        for pool in server.entries
     )
-    return with_server(snapshot, name, pools=pools)
+    return with_server(snapshot, name, entries=entries)
 
 
 def with_balancer(snapshot: Snapshot, name: str, /, **changes: Any) -> Snapshot:
     """The snapshot with other values of one balancer."""
     balancers = tuple(replace(b, **changes) if b.name == name else b for b in snapshot.balancers)
-    return judged(replace(snapshot, balancers=balancers))
+    return judge_snapshot(replace(snapshot, balancers=balancers))
 
 
 def with_member(snapshot: Snapshot, name: str, /, **changes: Any) -> Snapshot:
@@ -255,7 +255,7 @@ def with_member(snapshot: Snapshot, name: str, /, **changes: Any) -> Snapshot:
 
 def with_members(snapshot: Snapshot, *members: Member) -> Snapshot:
     """The snapshot with other members; votes and majority are adapted."""
-    return judged(replace(snapshot, replica_set=_replica_set(*members, term=snapshot.replica_set.term)))
+    return judge_snapshot(replace(snapshot, replica_set=_replica_set(*members, term=snapshot.replica_set.term)))
 
 
 def with_spare(snapshot: Snapshot, /, **changes: Any) -> Snapshot:
@@ -281,7 +281,7 @@ def with_spare(snapshot: Snapshot, /, **changes: Any) -> Snapshot:
 def with_node(snapshot: Snapshot, name: str, /, **changes: Any) -> Snapshot:
     """The snapshot with other values of one node."""
     nodes = tuple(replace(n, **changes) if n.name == name else n for n in snapshot.nodes)
-    return judged(replace(snapshot, nodes=nodes))
+    return judge_snapshot(replace(snapshot, nodes=nodes))
 
 
 def _numbers(role: str) -> tuple[int, ...]:
@@ -301,8 +301,8 @@ def _app_server(number: int) -> AppServer:
         health=Health.UP,
         latency_ms=4.0 + number % 5,
         age_s=0.4,
-        database=Health.UP,
-        pools=tuple(
+        database_health=Health.UP,
+        entries=tuple(
             PoolMember(
                 balancer=balancer,
                 backend=backend,
@@ -355,7 +355,7 @@ def _facts(failed: int = 0) -> BalancerFacts:
         name="app",
         requests_s=120.0,
         errors_s=failed / 5,
-        traffic=Traffic(succeeded=600 - failed, failed=failed, over_s=5.0, succeeded_per_s=(600 - failed) / 5),
+        traffic=Traffic(succeeded=600 - failed, failed=failed, window_s=5.0, succeeded_per_s=(600 - failed) / 5),
         fault=Fault.ERRORS if failed else None,
     )
     return BalancerFacts(frontends=(replace(backend, name="https", sessions=42, limit=2000),), backends=(backend,))
@@ -414,7 +414,7 @@ def _replica_set(*members: Member, term: int | None) -> ReplicaSet:
         votes=votes,
         majority=votes // 2 + 1,
         members=members,
-        operable=True,
+        can_operate=True,
     )
 
 
@@ -438,7 +438,7 @@ def _node(role: str, number: int) -> Node:
         has_size=True,
         size=Size(cpus=8.0, memory_bytes=16 * GIB, **({"cache_bytes": 7 * GIB} if role == "member" else {})),
         size_age_s=4.0,
-        in_use_bytes=6 * GIB,
+        service_memory_bytes=6 * GIB,
         age_s=4.0,
     )
 

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from typing import Any
 
-from console.cluster.merging.observation_store import judged
+from console.cluster.merging.observation_store import judge_snapshot
 from console.cluster.snapshot import Health, MemberState, PeerView, Snapshot, WriteConcern
 from tests.cluster.pictures import calm, with_member, with_members
 
@@ -28,7 +28,7 @@ def build_set(voters: int, non_voters: int = 0) -> Snapshot:
 def with_default(snapshot: Snapshot, w: int | str, **mode: int) -> Snapshot:
     """With this default write concern. Apply it last: the other variations reset it."""
     concern = WriteConcern(w=w, explicit=True, mode=tuple(mode.items()))
-    return judged(replace(snapshot, replica_set=replace(snapshot.replica_set, write_concern=concern)))
+    return judge_snapshot(replace(snapshot, replica_set=replace(snapshot.replica_set, write_concern=concern)))
 
 
 def with_view(snapshot: Snapshot, peer: str, name: str, **changes: Any) -> Snapshot:

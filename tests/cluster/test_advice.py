@@ -4,24 +4,24 @@ from typing import Any
 import pytest
 
 from console.cluster.advice import Advice, advise
-from console.cluster.advice.advice import SAFER
-from console.cluster.advice.headroom import headroom, servers_needed
-from console.cluster.analysis.whatif import without_left, without_member
+from console.cluster.advice.advice import SCALE_OUT_REASON
+from console.cluster.advice.headroom import count_needed_servers, measure_headroom
+from console.cluster.analysis.whatif import with_member_down, with_server_removed
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.sizing import GB
 from console.cluster.snapshot import AppServer, Health, Load, Node, ServerLoad, Size, Snapshot, SpareMember
 from console.cluster.views import HostView, SizeView
-from plugins.passwork import SIZING
+from plugins.passwork import SIZING_GUIDE
 from tests.cluster.pictures import AT, calm, draining, empty, unknown, with_member, with_members, with_node, with_pools
 
 PEAK = Load(
-    over_s=900.0,
-    requests_s=60.0,
-    errors_s=0.0,
-    peak_requests_s=90.0,
+    window_s=900.0,
+    requests_per_s=60.0,
+    errors_per_s=0.0,
+    peak_requests_per_s=90.0,
     peak_sessions=60,
-    servers=tuple(ServerLoad(server=f"app{n}", peak_requests_s=31.0, peak_sessions=20) for n in (1, 2, 3)),
+    servers=tuple(ServerLoad(server=f"app{n}", peak_requests_per_s=31.0, peak_sessions=20) for n in (1, 2, 3)),
 )
 
 
@@ -36,7 +36,7 @@ def busy(
 
 
 def says(snapshot: Snapshot, users: int | None = None) -> list[str]:
-    return [advice.says for advice in advise(snapshot, SIZING if users else None, users)]
+    return [advice.message for advice in advise(snapshot, SIZING_GUIDE if users else None, users)]
 
 
 def first(snapshot: Snapshot) -> Advice:
@@ -45,16 +45,16 @@ def first(snapshot: Snapshot) -> Advice:
 
 def test_a_cluster_with_enough_reserve_is_confirmed_with_its_peak() -> None:
     (only,) = advise(busy())
-    assert only.says == "This is enough for the peak."
-    assert only.because == ("the peak was 90 requests/s and 60 sessions, watched for 15 min",)
+    assert only.message == "This is enough for the peak."
+    assert only.reasons == ("the peak was 90 requests/s and 60 sessions, watched for 15 min",)
 
 
 @pytest.mark.parametrize(
     ("load", "expected"),
     [
-        ({"over_s": 40.0}, "Watch for longer, with --for: this is too little data."),
-        ({"peak_requests_s": 0.0}, "No traffic was seen: it is unknown whether this is enough."),
-        ({"peak_requests_s": None}, "No peak has been seen yet: it is unknown whether this is enough."),
+        ({"window_s": 40.0}, "Watch for longer, with --for: this is too little data."),
+        ({"peak_requests_per_s": 0.0}, "No traffic was seen: it is unknown whether this is enough."),
+        ({"peak_requests_per_s": None}, "No peak has been seen yet: it is unknown whether this is enough."),
     ],
 )
 def test_without_observed_traffic_the_capacity_is_unknown(load: dict[str, Any], expected: str) -> None:
@@ -63,14 +63,14 @@ def test_without_observed_traffic_the_capacity_is_unknown(load: dict[str, Any], 
 
 def test_servers_are_added_until_the_peak_fits_with_one_lost() -> None:
     tight = busy(limit=6)  # in each of four places: 24 sessions a server, of which 19 leave room
-    assert servers_needed(tight) == 5
+    assert count_needed_servers(tight) == 5
     spare = AppServer(name="app4", address="10.0.1.14:8080")
     advice = first(replace(tight, spare_servers=(spare,)))
-    assert (advice.says, advice.action) == ("Add 2 application servers.", "add-server app4")
-    assert advice.because == (
+    assert (advice.message, advice.action) == ("Add 2 application servers.", "add-server app4")
+    assert advice.reasons == (
         "with one lost, each of 2 would hold 30 sessions at the peak of 60; "
         "more than 80% of their limit leaves no reserve",
-        SAFER,
+        SCALE_OUT_REASON,
     )
     assert says(busy(limit=9)) == ["Add one application server.", "This advice is based on the peak seen so far."]
     assert says(busy(limit=10)) == ["This is enough for the peak."]
@@ -85,11 +85,11 @@ def test_the_load_average_of_a_shared_machine_is_ignored() -> None:
 
 def test_servers_are_added_if_cpu_use_is_too_high_with_one_lost() -> None:
     advice = first(busy(limit=None, cpus_used=4.0))  # 12 of 24 CPUs at 60 requests/s: 18 at the peak of 90
-    assert advice.says == "Add one application server, or give each 1.4 times the CPUs."
-    assert advice.because == (
+    assert advice.message == "Add one application server, or give each 1.4 times the CPUs."
+    assert advice.reasons == (
         "with one lost, the others would use an estimated 112% of their CPUs at the peak",
         "app1, app2 and app3 use 12.0 of 24 CPUs at 60 requests/s; the peak was 90 requests/s",
-        SAFER,
+        SCALE_OUT_REASON,
     )
 
 
@@ -99,28 +99,28 @@ def test_one_busy_server_is_no_reason_for_more_servers() -> None:
 
 
 def test_cpu_use_far_below_the_peak_is_not_extrapolated() -> None:
-    quiet = busy(cpus_used=1.0, requests_s=2.0)  # mostly background work, which does not grow with the traffic
-    assert first(quiet).says.startswith("Run this again at a busier time")
+    quiet = busy(cpus_used=1.0, requests_per_s=2.0)  # mostly background work, which does not grow with the traffic
+    assert first(quiet).message.startswith("Run this again at a busier time")
     assert not any("Add" in text for text in says(quiet))
-    assert says(busy(cpus_used=0.05, requests_s=2.0)) == ["This is enough for the peak."]
+    assert says(busy(cpus_used=0.05, requests_per_s=2.0)) == ["This is enough for the peak."]
 
 
 def test_unknown_cpu_use_gives_advice_on_how_to_measure_it() -> None:
     blind = with_node(busy(), "app2", cpus_used=None, cpus_used_reason="its host also runs app9")
     measure, last = advise(replace(blind, load=PEAK))
-    assert measure.says == "Measure the CPU use of app2: it is unknown, so there is no advice on CPUs."
-    assert measure.because[0] == "app2: its host also runs app9"
-    assert "`size` table" in measure.because[1]
-    assert last.says == "This advice is based on the peak seen so far."
-    row = next(one for one in headroom(replace(blind, load=PEAK)) if one.what.startswith("CPU use"))
-    assert (row.now, row.one_less, row.holds) == ("unknown", "unknown", None)
+    assert measure.message == "Measure the CPU use of app2: it is unknown, so there is no advice on CPUs."
+    assert measure.reasons[0] == "app2: its host also runs app9"
+    assert "`size` table" in measure.reasons[1]
+    assert last.message == "This advice is based on the peak seen so far."
+    row = next(one for one in measure_headroom(replace(blind, load=PEAK)) if one.label.startswith("CPU use"))
+    assert (row.current, row.after_loss, row.sufficient) == ("unknown", "unknown", None)
 
 
 def test_a_single_server_gets_a_second_one_instead_of_more_cpus() -> None:
-    alone = busy(without_left(without_left(calm(), "app2"), "app3"))
+    alone = busy(with_server_removed(with_server_removed(calm(), "app2"), "app3"))
     advice = first(alone)
-    assert advice.says == "Add one application server."
-    assert advice.because[0] == "2 are needed to tolerate the loss of one, the cluster has 1"
+    assert advice.message == "Add one application server."
+    assert advice.reasons[0] == "2 are needed to tolerate the loss of one, the cluster has 1"
 
 
 def test_servers_out_of_service_are_returned_before_new_ones_are_added() -> None:
@@ -131,7 +131,7 @@ def test_two_members_become_three() -> None:
     two = replace(with_members(busy(), *busy().replica_set.members[:2]), load=PEAK)
     spare = SpareMember(name="db4", address="10.0.2.14:27017")
     advice = first(replace(two, spare_members=(spare,)))
-    assert (advice.says, advice.action) == (
+    assert (advice.message, advice.action) == (
         "Add one data-bearing member in other failure domains.",
         "add-secondary db4",
     )
@@ -141,8 +141,8 @@ def test_an_even_number_of_votes_is_made_odd() -> None:
     members = [*calm().replica_set.members, replace(calm().replica_set.members[2], name="db4", address="db4:27017")]
     four = replace(with_members(busy(), *members), load=PEAK)
     advice = first(four)
-    assert advice.says == "Add one voting member."
-    assert advice.because[0].startswith("4 votes tolerate only as many losses as 3")
+    assert advice.message == "Add one voting member."
+    assert advice.reasons[0].startswith("4 votes tolerate only as many losses as 3")
 
 
 def test_a_domain_with_the_majority_is_named() -> None:
@@ -151,36 +151,36 @@ def test_a_domain_with_the_majority_is_named() -> None:
 
 
 def test_a_member_that_is_down_is_restored_first() -> None:
-    dead = replace(without_member(busy(), "db2"), load=PEAK)
+    dead = replace(with_member_down(busy(), "db2"), load=PEAK)
     advice = first(dead)
-    assert advice.says == "Bring db2 back before you add anything."
-    assert advice.because == ("2 of 3 votes are known to be up; a majority needs 2",)
+    assert advice.message == "Bring db2 back before you add anything."
+    assert advice.reasons == ("2 of 3 votes are known to be up; a majority needs 2",)
 
 
 def test_a_full_host_and_a_small_cache_are_enlarged() -> None:
     full = with_node(busy(), "db1", memory_bytes=8 * GB, memory_used_bytes=int(7.6 * GB), size=Size(cpus=4))
     full = replace(with_member(full, "db2", data_bytes=30 * GB, cache_bytes=4 * GB), load=PEAK)
     found = {advice.subject: advice for advice in advise(full)}
-    assert (found["db1"].says, found["db1"].action) == ("Give db1 9.5 GB of memory.", "resize db1")
-    assert found["db2"].says == "If db2 reads much from disk, give it a cache of up to 30 GB."
-    assert found["db2"].because[0] == "its cache holds 4 GB of 30 GB of data"
+    assert (found["db1"].message, found["db1"].action) == ("Give db1 9.5 GB of memory.", "resize db1")
+    assert found["db2"].message == "If db2 reads much from disk, give it a cache of up to 30 GB."
+    assert found["db2"].reasons[0] == "its cache holds 4 GB of 30 GB of data"
     assert found["db2"].action == "resize db2"
 
 
 def test_a_lagging_member_needs_faster_hardware() -> None:
     late = replace(with_member(busy(), "db3", lag_s=42.0), load=PEAK)
-    assert first(late).says.startswith("Give db3 faster disks or more CPUs")
-    assert first(late).because[0] == "db3 is 42 s behind"
+    assert first(late).message.startswith("Give db3 faster disks or more CPUs")
+    assert first(late).reasons[0] == "db3 is 42 s behind"
 
 
 def test_every_node_is_compared_with_the_vendors_table() -> None:
     assert says(busy(), users=400) == ["This is enough for the peak."]
     short = with_node(busy(), "app1", cpus=4, memory_bytes=8 * GB, size=None)
-    found = advise(replace(short, load=PEAK), SIZING, users=400)
-    assert [(a.subject, a.says) for a in found[:-1]] == [
+    found = advise(replace(short, load=PEAK), SIZING_GUIDE, users=400)
+    assert [(a.subject, a.message) for a in found[:-1]] == [
         ("app1", "Enlarge app1: it has 4 of 8 CPUs, 8 GB of 12 GB memory.")
     ]
-    assert found[0].because == (
+    assert found[0].reasons == (
         "the vendor requires this for up to 500 users: passwork.pro/tech-guides/technical-requirements",
     )
 
@@ -192,7 +192,7 @@ def test_every_node_is_compared_with_the_vendors_table() -> None:
 def test_the_first_row_that_is_large_enough_is_used(
     users: int, app_cpus: int, app_gb: int, member_gb: int, disk_gb: int
 ) -> None:
-    row = SIZING.row(users)
+    row = SIZING_GUIDE.row(users)
     assert row is not None
     assert (row.app.cpus, row.app.memory_bytes // GB, row.member.memory_bytes // GB) == (app_cpus, app_gb, member_gb)
     assert row.member.disk_bytes == disk_gb * GB
@@ -200,7 +200,7 @@ def test_the_first_row_that_is_large_enough_is_used(
 
 def test_without_users_or_beyond_the_table_there_is_no_comparison() -> None:
     assert says(busy(), users=10001)[0] == "Ask the vendor: the table ends at 10000 users."
-    assert advise(busy(), SIZING)[0].says.startswith("Give --users N")
+    assert advise(busy(), SIZING_GUIDE)[0].message.startswith("Give --users N")
 
 
 def test_an_unreadable_size_is_not_called_enough() -> None:
@@ -214,7 +214,7 @@ def test_the_size_of_a_service_takes_precedence_over_its_host() -> None:
 
 
 def test_headroom_is_shown_with_one_node_lost() -> None:
-    rows = {one.what: (one.now, one.one_less, one.holds) for one in headroom(busy())}
+    rows = {one.label: (one.current, one.after_loss, one.sufficient) for one in measure_headroom(busy())}
     assert rows == {
         "application servers in service": ("3", "2", True),
         "requests/s on the busiest server at the peak": ("30", "45", None),
@@ -227,17 +227,17 @@ def test_headroom_is_shown_with_one_node_lost() -> None:
 
 
 def test_missing_headroom_is_shown() -> None:
-    alone = busy(without_left(without_left(calm(), "app2"), "app3"))
-    rows = {one.what: (one.now, one.one_less, one.holds) for one in headroom(alone)}
+    alone = busy(with_server_removed(with_server_removed(calm(), "app2"), "app3"))
+    rows = {one.label: (one.current, one.after_loss, one.sufficient) for one in measure_headroom(alone)}
     assert rows["application servers in service"] == ("1", "0", False)
     assert rows["requests/s on the busiest server at the peak"] == ("90", "none left", False)
     assert rows["sessions at the peak, of one server's limit"][1:] == ("none left", False)
 
 
 def test_unknown_values_are_neither_enough_nor_too_little() -> None:
-    assert {one.holds for one in headroom(unknown())} == {None}
-    assert {one.holds for one in headroom(empty())} == {False}
-    told = [advice.says for advice in advise(unknown())]
+    assert {one.sufficient for one in measure_headroom(unknown())} == {None}
+    assert {one.sufficient for one in measure_headroom(empty())} == {False}
+    told = [advice.message for advice in advise(unknown())]
     assert told[0] == "Check db1, db2 and db3 first: the state is unknown."
     assert told[1] == "Check app1, app2 and app3 first: the state is unknown."
     assert not any(says.startswith("Bring") for says in told)
@@ -245,8 +245,8 @@ def test_unknown_values_are_neither_enough_nor_too_little() -> None:
 
 def test_without_any_data_nothing_is_enough() -> None:
     for snapshot in (unknown(), empty()):
-        assert not any(one.holds for one in headroom(snapshot))
-        assert advise(snapshot)[-1].says == "No peak has been seen yet: it is unknown whether this is enough."
+        assert not any(one.sufficient for one in measure_headroom(snapshot))
+        assert advise(snapshot)[-1].message == "No peak has been seen yet: it is unknown whether this is enough."
 
 
 HOST = HostView(node="app1", health=Health.UP, cpus=8, load1=60.0, cpus_used=2.5)
@@ -259,7 +259,7 @@ def merged(*views: HostView | SizeView, beside: str = "10.0.1.12", after_s: floa
     board = ObservationStore(Layout(cluster="small", nodes=lines))
     for view in views:
         board.put(view, 100.0)
-    return board.snapshot(100.0 + after_s, AT).nodes[0]
+    return board.make_snapshot(100.0 + after_s, AT).nodes[0]
 
 
 def test_the_cpu_use_of_a_service_takes_precedence_over_its_host() -> None:

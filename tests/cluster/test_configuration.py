@@ -4,18 +4,26 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.configuration import Lines, configuration, difference, mended, moved
+from console.cluster.configuration import (
+    MemberConfigs,
+    difference,
+    list_changed_addresses,
+    list_member_configs,
+    rebase_config,
+)
 from console.cluster.views import MemberConfig
 from tests.cluster.pictures import calm, with_member
 
 A, B, C = (MemberConfig(address=name, options=(f"_id={number}",)) for number, name in enumerate("abc"))
 NEW = MemberConfig(address="d", votes=0, priority=0.0)
-ABC: Lines = (A, B, C)
+ABC: MemberConfigs = (A, B, C)
 
 
 def test_an_unknown_address_has_no_entry() -> None:
-    assert [line.address for line in configuration(calm().replica_set)] == [f"10.0.2.1{n}:27017" for n in (1, 2, 3)]
-    assert len(configuration(with_member(calm(), "db3", configured=False).replica_set)) == 2
+    assert [line.address for line in list_member_configs(calm().replica_set)] == [
+        f"10.0.2.1{n}:27017" for n in (1, 2, 3)
+    ]
+    assert len(list_member_configs(with_member(calm(), "db3", configured=False).replica_set)) == 2
 
 
 @pytest.mark.parametrize(
@@ -30,7 +38,7 @@ def test_an_unknown_address_has_no_entry() -> None:
         ((A, replace(B, options=("_id=1", 'tags.dc="x"')), C), 'b has options _id=1 tags.dc="x" instead of _id=1'),
     ],
 )
-def test_differences_are_described_and_server_defaults_are_ignored(found: Lines, words: str) -> None:
+def test_differences_are_described_and_server_defaults_are_ignored(found: MemberConfigs, words: str) -> None:
     assert difference(ABC, found) == words
 
 
@@ -41,13 +49,13 @@ def test_unknown_defaults_of_a_new_entry_are_not_compared() -> None:
 def test_a_change_is_reverted_and_another_one_is_kept() -> None:
     joined = replace(NEW, options=("_id=3",))
     theirs = replace(A, priority=3.0)
-    assert moved((*ABC, NEW), ABC) == ("d",)
-    assert mended((*ABC, NEW), ABC, (theirs, B, C, joined)) == (theirs, B, C)
-    assert mended((A, B), ABC, (theirs, B)) == (theirs, B, C)
+    assert list_changed_addresses((*ABC, NEW), ABC) == ("d",)
+    assert rebase_config((*ABC, NEW), ABC, (theirs, B, C, joined)) == (theirs, B, C)
+    assert rebase_config((A, B), ABC, (theirs, B)) == (theirs, B, C)
 
 
 def test_an_entry_that_was_changed_again_is_not_reverted() -> None:
     raised = replace(B, priority=2.0)
     theirs = replace(B, priority=5.0)
-    assert mended((A, raised, C), ABC, (A, theirs, C)) == (A, theirs, C)
-    assert mended((*ABC, NEW), ABC, ABC) == ABC
+    assert rebase_config((A, raised, C), ABC, (A, theirs, C)) == (A, theirs, C)
+    assert rebase_config((*ABC, NEW), ABC, ABC) == ABC

@@ -6,11 +6,11 @@ from dataclasses import replace
 import pytest
 
 from console.cluster.advice import advise
-from console.cluster.analysis.assumptions import without_member, without_server
-from console.cluster.analysis.whatif import impact
-from console.cluster.diagnoses.requirements import check
+from console.cluster.analysis.simulation import with_member_down, with_server_in_maint
+from console.cluster.analysis.whatif import assess_impact
+from console.cluster.diagnoses.requirements import check_requirements
 from console.cluster.snapshot import Health, Load, Snapshot
-from tests.cluster.pictures import calm, judged, with_member, with_members, with_server
+from tests.cluster.pictures import calm, judge_snapshot, with_member, with_members, with_server
 
 WRONG = re.compile(
     r"\b1 of \d+( [a-z]+)* (are|stay|have)\b"
@@ -22,22 +22,25 @@ WRONG = re.compile(
 def small(number: int, up: int) -> Snapshot:
     """So many servers, load balancers and members, of which so many are up; one session at the peak."""
     snapshot = with_members(calm(), *calm().replica_set.members[:number])
-    load = Load(over_s=900.0, requests_s=1.0, errors_s=0.0, peak_requests_s=1.0, peak_sessions=1)
+    load = Load(window_s=900.0, requests_per_s=1.0, errors_per_s=0.0, peak_requests_per_s=1.0, peak_sessions=1)
     snapshot = replace(
         snapshot, app_servers=snapshot.app_servers[:number], balancers=snapshot.balancers[:number], load=load
     )
     for part in range(up + 1, number + 1):
         snapshot = with_server(snapshot, f"app{part}", health=Health.DOWN)
         snapshot = with_member(snapshot, f"db{part}", health=Health.DOWN, seen_by=())
-    return judged(snapshot)
+    return judge_snapshot(snapshot)
 
 
 @pytest.mark.parametrize(("number", "up"), [(1, 0), (1, 1), (2, 0), (2, 1), (2, 2), (3, 0), (3, 1), (3, 2), (3, 3)])
 def test_texts_agree_with_their_numbers(number: int, up: int) -> None:
     snapshot = small(number, up)
-    texts = [finding.says for finding in (*snapshot.findings, *check(snapshot))]
-    for after, tier in ((without_server(snapshot, "app1"), "app"), (without_member(snapshot, "db1"), "replica_set")):
-        weighed = impact(snapshot, after, tier=tier)
-        texts += [weighed.says, *weighed.weighed]
-    texts += [text for advice in advise(snapshot) for text in (advice.says, *advice.because)]
+    texts = [finding.message for finding in (*snapshot.findings, *check_requirements(snapshot))]
+    for after, tier in (
+        (with_server_in_maint(snapshot, "app1"), "app"),
+        (with_member_down(snapshot, "db1"), "replica_set"),
+    ):
+        weighed = assess_impact(snapshot, after, tier=tier)
+        texts += [weighed.summary, *weighed.considerations]
+    texts += [text for advice in advise(snapshot) for text in (advice.message, *advice.reasons)]
     assert [text for text in texts if WRONG.search(text)] == []

@@ -4,7 +4,7 @@ from cProfile import Profile
 
 import pytest
 
-from console.cluster.events.changes import changes
+from console.cluster.events.changes import diff_snapshots
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Admin, Health, PoolMember
@@ -51,11 +51,11 @@ def calls(before: list[View], after: list[View]) -> int:
     board = ObservationStore(Layout(cluster="growing", nodes=nodes))
     for view in before:
         board.put(view, 1.0)
-    first = board.snapshot(1.0, AT)
+    first = board.make_snapshot(1.0, AT)
     with Profile() as profile:
         for view in after:
             board.put(view, 2.0)
-        changes(first, board.snapshot(2.0, AT))
+        diff_snapshots(first, board.make_snapshot(2.0, AT))
     return sum(one.callcount for one in profile.getstats())
 
 

@@ -3,7 +3,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from console.cluster.snapshot import Health
-from console.cluster.text import clean, cleaned
+from console.cluster.text import clean, sanitize
 from console.cluster.views import HealthView
 
 
@@ -40,5 +40,5 @@ def test_a_cleaned_text_is_printable_short_and_stable(text: str, limit: int) -> 
 
 def test_every_text_of_an_observation_is_cleaned_and_keeps_its_type() -> None:
     view = HealthView(server="app\x1b1", health=Health.DOWN, reason="no\nanswer")
-    assert cleaned(view) == HealthView(server=r"app\x1b1", health=Health.DOWN, reason="no answer")
-    assert cleaned(view).health is Health.DOWN
+    assert sanitize(view) == HealthView(server=r"app\x1b1", health=Health.DOWN, reason="no answer")
+    assert sanitize(view).health is Health.DOWN

@@ -6,9 +6,9 @@
 import json
 import sys
 
-from console.change.model.operation import Op
+from console.change.model.operation import Operation
 from console.change.model.proof import Proof
-from console.change.planning.plan_storage import encoded, list_tagged
+from console.change.planning.plan_storage import encode_plan, index_by_tag
 from console.ports import protocols
 from tests.change.planning.test_plan_storage import built, plan_with
 from tests.compat.conftest import RELEASED, read_released
@@ -19,9 +19,9 @@ from tests.compat.state import record_state
 def steps() -> dict[str, list[object]]:
     """Every op and every proof as it is stored, with no field at its default."""
     found: dict[str, list[object]] = {}
-    for field, port, method in (("op", Op, "apply"), ("proof", Proof, "look")):
-        kinds = [kind for kind in list_tagged(port).values() if hasattr(kind, method)]
-        found[field] = [encoded(plan_with(**{field: built(kind)}))["steps"][0][field] for kind in kinds]
+    for field, port, method in (("op", Operation, "apply"), ("proof", Proof, "look")):
+        kinds = [kind for kind in index_by_tag(port).values() if hasattr(kind, method)]
+        found[field] = [encode_plan(plan_with(**{field: built(kind)}))["steps"][0][field] for kind in kinds]
     return found
 
 

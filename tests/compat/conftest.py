@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 import plugins
-from console.cli.common.codes import code_of
+from console.cli.common.exit_codes import run_for_exit_code
 from console.cli.root import root
 from plugins.memory import WORLDS
 
@@ -78,7 +78,7 @@ def watchkeeper(user: Path) -> Command:
         WORLDS.clear()
         with io.TextIOWrapper(io.BytesIO(), "utf-8") as out, io.StringIO() as err:
             with redirect_stdout(out), redirect_stderr(err):
-                code = code_of(lambda: root.main(list(words), standalone_mode=False))
+                code = run_for_exit_code(lambda: root.main(list(words), standalone_mode=False))
             out.flush()
             return Done(code, out.buffer.getvalue().decode(), err.getvalue())  # type: ignore[attr-defined]
 

@@ -16,7 +16,7 @@ from click.testing import CliRunner
 
 from console.change.planning.registry import ACTIONS
 from console.cli.root import root
-from console.ports.plugins import PORTS, PluginError, Plugins, bundled
+from console.ports.plugins import PORT_NAMES, PluginError, PluginLoader, find_bundled_dir
 
 Described = dict[str, Any]
 
@@ -34,7 +34,7 @@ def interface(api: Iterable[str]) -> Described:
             one["name"]: runbook_parameters(Path(one["path"])) for one in printed("runbook", "list", "--json")
         },
         "keys": {one["id"]: one["keys"].split() for one in printed("keys", "--json")},
-        "themes": sorted(path.stem for path in bundled("themes").glob("*.toml")),
+        "themes": sorted(path.stem for path in find_bundled_dir("themes").glob("*.toml")),
     }
 
 
@@ -135,9 +135,9 @@ def call(function: Any) -> Described:
 
 def plugin_settings() -> Iterator[tuple[str, Described]]:
     """What the cluster file may contain for each bundled plugin."""
-    plugins = Plugins((bundled("plugins"),))
-    for name in plugins.names():
-        for port in PORTS:
+    plugins = PluginLoader((find_bundled_dir("plugins"),))
+    for name in plugins.list_names():
+        for port in PORT_NAMES:
             try:
                 settings = plugins.load(name, port).Settings
             except (PluginError, AttributeError):

@@ -12,7 +12,7 @@ from typing import Any
 
 from console.change.journal import Journal
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from console.tui import last_state
 from tests.compat.conftest import RELEASED
@@ -59,6 +59,6 @@ def run_until(folder: Path, command: str, is_last: Callable[[dict[str, Any]], bo
 
 
 async def write_last_state(folder: Path) -> None:
-    file = ClusterFile.read(USER / "as-lab.toml", Plugins((bundled("plugins"),)))
+    file = ClusterFile.read(USER / "as-lab.toml", PluginLoader((find_bundled_dir("plugins"),)))
     async with Session.open(file, folder, read_only=True) as session:
-        last_state.write(folder, await session.look())
+        last_state.write(folder, await session.refresh())

@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from console.change.planning.plan_storage import decoded
-from console.change.planning.registry import action_named
-from console.cluster.events.changes import changes
+from console.change.planning.plan_storage import decode_plan
+from console.change.planning.registry import find_action
+from console.cluster.events.changes import diff_snapshots
 from console.cluster.snapshot import Health, Lease
 from console.cluster.snapshot.activity import Activity, Effect, read_effect
-from plugins.mongodb.lease_documents import state_of
+from plugins.mongodb.lease_documents import parse_state
 from tests.cluster.pictures import calm, with_member
 from tests.compat.test_stored_data import stored
 
@@ -22,7 +22,7 @@ RELEASED_ACTIONS = (
 
 @pytest.mark.parametrize("action", RELEASED_ACTIONS.split())
 def test_the_fallback_finds_the_effect_of_each_released_action(action: str) -> None:
-    assert read_effect(None, action) is action_named(action).effect
+    assert read_effect(None, action) is find_action(action).effect
 
 
 def test_a_stored_effect_counts_even_if_it_is_unknown() -> None:
@@ -31,9 +31,11 @@ def test_a_stored_effect_counts_even_if_it_is_unknown() -> None:
 
 
 def test_released_plans_get_their_effects(user: Path) -> None:
-    plans = [decoded(record["detail"]["plan"]) for record in stored(user) if record["event.kind"] == "plan.confirmed"]
+    plans = [
+        decode_plan(record["detail"]["plan"]) for record in stored(user) if record["event.kind"] == "plan.confirmed"
+    ]
     assert plans
-    assert [plan.effect for plan in plans] == [action_named(plan.action).effect for plan in plans]
+    assert [plan.effect for plan in plans] == [find_action(plan.action).effect for plan in plans]
 
 
 @pytest.mark.parametrize(
@@ -52,14 +54,14 @@ def test_released_plans_get_their_effects(user: Path) -> None:
 def test_the_title_of_a_lease_counts_only_without_an_activity(text: str, activity: Activity | None, cause: str) -> None:
     lease = Lease(owner="ann", run="1a", says=text, activity=activity, reason="", left_s=9, fence=1)
     after = replace(with_member(calm(), "db2", health=Health.DOWN), lease=lease)
-    assert [change.by for change in changes(calm(), after) if change.kind == "health"] == [cause]
+    assert [change.stopped_by for change in diff_snapshots(calm(), after) if change.kind == "health"] == [cause]
 
 
 def test_the_activity_that_an_old_console_leaves_in_the_lease_is_ignored() -> None:
     activity = {"action": "stop", "target": "db2", "effect": "stop", "rid": "first"}
-    assert state_of({"rid": "first", "activity": activity}).activity == Activity("stop", "db2", Effect.STOP)
-    assert state_of({"rid": "second", "activity": activity}).activity is None
-    assert state_of({"rid": "second"}).activity is None
+    assert parse_state({"rid": "first", "activity": activity}).activity == Activity("stop", "db2", Effect.STOP)
+    assert parse_state({"rid": "second", "activity": activity}).activity is None
+    assert parse_state({"rid": "second"}).activity is None
 
 
 @pytest.mark.parametrize(
@@ -68,4 +70,4 @@ def test_the_activity_that_an_old_console_leaves_in_the_lease_is_ignored() -> No
 )
 def test_the_event_of_a_lease_has_its_target(text: str, activity: Activity | None) -> None:
     lease = Lease(owner="ann", run="1a", says=text, activity=activity, reason="", left_s=9, fence=1)
-    assert [change.target for change in changes(calm(), replace(calm(), lease=lease))] == ["db1"]
+    assert [change.target for change in diff_snapshots(calm(), replace(calm(), lease=lease))] == ["db1"]

@@ -10,7 +10,7 @@ import pytest
 
 from console.change.journal import Journal, database, record
 from console.tui import last_state
-from console.tui.themes import read_theme, remembered
+from console.tui.themes import read_saved_theme, read_theme
 from tests.compat.conftest import RELEASED, Command, read_released
 
 CONFIRMED = ("--reason", "compatibility", "--confirm", "db3", "--cluster", "as-lab.toml")
@@ -69,7 +69,7 @@ def test_the_journal_is_continued(
 
 def test_a_journal_of_an_older_schema_is_continued(user: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     for module in (database, record):
-        monkeypatch.setattr(module, "SCHEMA", record.SCHEMA + 1)
+        monkeypatch.setattr(module, "SCHEMA_VERSION", record.SCHEMA_VERSION + 1)
     with closing(Journal.open(user / "state", "lab")) as journal:
         assert journal.append_now("note").seq == len(stored(user))
 
@@ -95,7 +95,7 @@ def test_the_keys_of_the_user_are_in_use(watchkeeper: Command) -> None:
 
 def test_the_theme_of_the_user_is_in_use(user: Path) -> None:
     config = user / "config" / "watchkeeper"
-    name = remembered(config, "memory")
+    name = read_saved_theme(config, "memory")
     assert read_theme(config / "themes" / f"{name}.toml").background == "#0b1d2a"
 
 

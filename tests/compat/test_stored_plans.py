@@ -11,15 +11,14 @@ from typing import Any
 import pytest
 
 import console.change
-from console.change.journal import Journal, confirmed_plan
-from console.change.model.operation import Op
+from console.change.journal import Journal, find_confirmed_plan
+from console.change.model.operation import Operation
 from console.change.model.proof import Proof
-from console.change.planning import plan_storage as stored
-from console.change.planning.plan_storage import decoded, encoded, list_tagged
+from console.change.planning.plan_storage import decode_plan, encode_plan, index_by_tag
 from tests.compat.conftest import RELEASES, read_released
 from tests.compat.test_stored_data import stored as records
 
-OPERATIONS, PROOFS = list_tagged(Op), list_tagged(Proof)
+OPERATIONS, PROOFS = index_by_tag(Operation), index_by_tag(Proof)
 STEPS = [
     (release, field, part)
     for release in RELEASES
@@ -53,35 +52,33 @@ def test_released_plans_are_read_and_written_as_the_released_version_did(
 ) -> None:
     assert len(plans) == read_released(release, "runs")["plans"]
     for plan in plans:
-        assert lost(plan, json.loads(json.dumps(encoded(decoded(plan))))) == []
+        assert lost(plan, json.loads(json.dumps(encode_plan(decode_plan(plan))))) == []
 
 
 @pytest.mark.parametrize(("release", "field", "part"), STEPS, ids=named)
 def test_every_released_op_and_proof_is_read(plans: list[dict[str, Any]], field: str, part: dict[str, Any]) -> None:
     plans[0]["steps"][0][field] = part
-    assert lost(part, encoded(decoded(plans[0]))["steps"][0][field]) == []
+    assert lost(part, encode_plan(decode_plan(plans[0]))["steps"][0][field]) == []
 
 
 def test_a_class_can_be_renamed(plans: list[dict[str, Any]]) -> None:
-    before = [decoded(plan) for plan in plans]
+    before = [decode_plan(plan) for plan in plans]
     names = {kind: kind.__name__ for kind in (*OPERATIONS.values(), *PROOFS.values())}
     try:
         for kind, name in names.items():
             kind.__name__ = f"New{name}"
-        assert [lost(old, encoded(plan)) for old, plan in zip(plans, before, strict=True)] == [[]] * len(plans)
-        assert [decoded(plan) for plan in plans] == before
+        assert [lost(old, encode_plan(plan)) for old, plan in zip(plans, before, strict=True)] == [[]] * len(plans)
+        assert [decode_plan(plan) for plan in plans] == before
     finally:
         for kind, name in names.items():
             kind.__name__ = name
 
 
-def test_an_attribute_can_be_renamed(plans: list[dict[str, Any]], monkeypatch: pytest.MonkeyPatch) -> None:
-    plan = decoded(plans[0])
-    # As if `patience_s` had been stored as `timeout` before it was renamed.
-    monkeypatch.setattr(stored, "ATTRIBUTES", {"Step": {"patience_s": "timeout"}})
-    data = encoded(plan)
-    assert [step["timeout"] for step in data["steps"]] == [step.patience_s for step in plan.steps]
-    assert decoded(json.loads(json.dumps(data))) == plan
+def test_an_attribute_can_be_renamed(plans: list[dict[str, Any]]) -> None:
+    plan = decode_plan(plans[0])
+    data = encode_plan(plan)
+    assert [step["patience_s"] for step in data["steps"]] == [step.timeout_s for step in plan.steps]
+    assert decode_plan(json.loads(json.dumps(data))) == plan
 
 
 def test_a_plan_that_was_too_large_for_its_record_is_not_used(user: Path) -> None:
@@ -89,22 +86,22 @@ def test_a_plan_that_was_too_large_for_its_record_is_not_used(user: Path) -> Non
     with closing(Journal.open(user / "state", "lab")) as journal:
         for run, plan in (("whole", {"steps": steps[:1]}), ("cut", {"steps": steps})):
             journal.append_now("plan.confirmed", run=run, detail={"plan": plan})
-        assert confirmed_plan(journal.records(), "whole") == {"steps": steps[:1]}
-        assert confirmed_plan(journal.records(), "cut") is None
+        assert find_confirmed_plan(journal.read_records(), "whole") == {"steps": steps[:1]}
+        assert find_confirmed_plan(journal.read_records(), "cut") is None
 
 
 def test_every_op_and_proof_has_a_fixed_name() -> None:
     modules = [import_module(found.name) for found in walk_packages(console.change.__path__, "console.change.")]
     classes = {kind for module in modules for kind in vars(module).values() if is_dataclass(kind)}
     own = {kind for kind in classes if isinstance(kind, type) and kind.__module__.startswith("console.change.")}
-    own = {kind for kind in own if hasattr(kind, "apply") or hasattr(kind, "look")}
+    own = {kind for kind in own if hasattr(kind, "apply") or hasattr(kind, "evaluate")}
     tagged = {kind for tag, kind in (*OPERATIONS.items(), *PROOFS.items()) if tag}
-    assert own == tagged, "each needs the base class Op or Proof, and a `tag` of its own"
+    assert own == tagged, "each needs the base class Operation or Proof, and a `tag` of its own"
 
 
 def test_a_stored_plan_keeps_the_hash_in_its_records(release: str, user: Path) -> None:
     confirmed = [record for record in records(user) if record["event.kind"] == "plan.confirmed"]
-    plans = [decoded(record["detail"]["plan"]) for record in confirmed]
+    plans = [decode_plan(record["detail"]["plan"]) for record in confirmed]
     assert {plan.hash_version for plan in plans} == {1}
     if release != "efd75af":  # its proofs had another wording
         assert [plan.hash for plan in plans] == [record["plan.hash"] for record in confirmed]

@@ -6,7 +6,7 @@ import pytest
 from console import lab as labs
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from plugins.memory import cluster_file
 from tests.contract.table import table
 
@@ -18,10 +18,10 @@ async def reach(request: pytest.FixtureRequest) -> AsyncIterator[PluginInstances
         text, path = cluster_file("contract"), Path("memory.toml")
     else:
         lab = request.getfixturevalue("lab")
-        labs.await_green(lab.name, lab.state_dir)
+        labs.wait_until_healthy(lab.name, lab.state_dir)
         path = Path(lab.status.cluster_file)
         text = path.read_text()
-    made = PluginInstances.of(ClusterFile.decode(text, path, Plugins((bundled("plugins"),))))
+    made = PluginInstances.from_file(ClusterFile.decode(text, path, PluginLoader((find_bundled_dir("plugins"),))))
     yield made
     await made.close()
 

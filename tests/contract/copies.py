@@ -17,8 +17,8 @@ from console.contract.journal import JournalSubject
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import Context
 from console.ports.protocols import ReadsBack
-from console.ports.secrets import Secret, resolve
-from plugins.mongodb.copy import MongoCopy
+from console.ports.secrets import Secret, resolve_secret
+from plugins.mongodb.journal_copy import MongoJournalCopy
 from plugins.syslog import Syslog
 from plugins.webhook import Webhook
 from tests.conftest import RunningLab
@@ -52,7 +52,7 @@ async def syslog_socket(request: pytest.FixtureRequest) -> AsyncIterator[Held[Jo
         # Read continuously, as a log daemon does: otherwise the sender blocks after two long messages.
         asyncio.get_running_loop().add_reader(log, take)
         port = Syslog(Syslog.Settings(address=f"unix://{path}"), CONTEXT)
-        yield _written_only("a socket as /dev/log", JournalSubject(port=port, read=read, compares=False))
+        yield _written_only("a socket as /dev/log", JournalSubject(port=port, read_back=read, detects_forks=False))
         asyncio.get_running_loop().remove_reader(log)
 
 
@@ -71,7 +71,7 @@ async def syslog_tcp(request: pytest.FixtureRequest) -> AsyncIterator[Held[Journ
             return _told(lines, journal_id)
 
         port = Syslog(Syslog.Settings(address=f"tcp://127.0.0.1:{server_port}"), CONTEXT)
-        yield _written_only("a TCP socket", JournalSubject(port=port, read=read, compares=False))
+        yield _written_only("a TCP socket", JournalSubject(port=port, read_back=read, detects_forks=False))
 
 
 @asynccontextmanager
@@ -89,7 +89,9 @@ async def syslog_octets(request: pytest.FixtureRequest) -> AsyncIterator[Held[Jo
             return _told(lines, journal_id)
 
         port = Syslog(Syslog.Settings(address=f"tcp://127.0.0.1:{server_port}", framing="octets"), CONTEXT)
-        yield _written_only("a TCP socket with octet counting", JournalSubject(port=port, read=read, compares=False))
+        yield _written_only(
+            "a TCP socket with octet counting", JournalSubject(port=port, read_back=read, detects_forks=False)
+        )
 
 
 @asynccontextmanager
@@ -114,7 +116,7 @@ async def webhook(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalS
 
         settings = Webhook.Settings(url=f"http://127.0.0.1:{server_port}/events", token=Secret("t"))
         port = Webhook(settings, CONTEXT)
-        subject = JournalSubject(port=port, read=read)
+        subject = JournalSubject(port=port, read_back=read)
         yield Held("webhook", "real", "a receiver of CloudEvents", subject, lacks=frozenset({ReadsBack}))
         await port.close()
 
@@ -122,13 +124,16 @@ async def webhook(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalS
 @asynccontextmanager
 async def lab_mongodb(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalSubject]]:
     lab: RunningLab = request.getfixturevalue("lab")
-    labs.await_green(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
     table = ClusterFile.read(Path(lab.status.cluster_file), PLUGINS).table.replica_set or {}
     operator = table["operator"]
-    settings = MongoCopy.Settings(
-        uri=table["uri"], username=operator["username"], password=resolve(operator["password"]), collection="trial"
+    settings = MongoJournalCopy.Settings(
+        uri=table["uri"],
+        username=operator["username"],
+        password=resolve_secret(operator["password"]),
+        collection="trial",
     )
-    port = MongoCopy(settings, CONTEXT)
+    port = MongoJournalCopy(settings, CONTEXT)
     assert settings.password
     client: AsyncMongoClient[dict[str, object]] = AsyncMongoClient(
         settings.uri, username=settings.username, password=settings.password.reveal(), authSource="admin"
@@ -138,7 +143,7 @@ async def lab_mongodb(request: pytest.FixtureRequest) -> AsyncIterator[Held[Jour
         found = client["watchkeeper"]["trial"].find({"_id": {"$regex": f"^{journal_id}:"}}).sort("seq")
         return [(str(document["_id"]), str(document["hash"])) async for document in found]
 
-    yield Held("mongodb", "real", mongod_version(), JournalSubject(port=port, read=read))
+    yield Held("mongodb", "real", mongod_version(), JournalSubject(port=port, read_back=read))
     await client["watchkeeper"].drop_collection("trial")
     await client.close()
     await port.close()

@@ -71,21 +71,23 @@ async def openssh_shell(request: pytest.FixtureRequest) -> AsyncIterator[Held[Sh
 async def lab_facts(request: pytest.FixtureRequest) -> AsyncIterator[Held[FactsSubject]]:
     reach = _reach(request)
     assert reach.shells
-    assert reach.facts
-    subject = FactsSubject(port=reach.facts, node="app1", shell=reach.shells.on("app1"))
+    assert reach.host_facts
+    subject = FactsSubject(port=reach.host_facts, node="app1", shell=reach.shells.on("app1"))
     yield Held("linux", "real", "this kernel, over SSH", subject)
     await reach.close()
 
 
 def _health(port: Any, server_port: int, plugin: str, against: str, *, real: bool = True) -> Held[HealthSubject]:
-    subject = HealthSubject(port=port, server="app1", address="127.0.0.1", server_port=server_port, nobody=NOBODY)
+    subject = HealthSubject(
+        port=port, server="app1", address="127.0.0.1", server_port=server_port, closed_endpoint=NOBODY
+    )
     return Held(plugin, "real" if real else "replayed", against, subject)
 
 
 def _reach(request: pytest.FixtureRequest) -> PluginInstances:
     lab: RunningLab = request.getfixturevalue("lab")
-    labs.await_green(lab.name, lab.state_dir)
-    return PluginInstances.of(ClusterFile.read(Path(lab.status.cluster_file), PLUGINS))
+    labs.wait_until_healthy(lab.name, lab.state_dir)
+    return PluginInstances.from_file(ClusterFile.read(Path(lab.status.cluster_file), PLUGINS))
 
 
 HEALTH_CHECKS = [case(http, "http"), case(tcp, "tcp"), case(replayed_passwork, "passwork-replayed")]

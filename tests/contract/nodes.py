@@ -14,7 +14,7 @@ from console.cluster.snapshot import Size
 from console.contract.node import ServiceSubject, SizeSubject
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Context, Plugins, bundled
+from console.ports.plugins import Context, PluginLoader, find_bundled_dir
 from console.ports.protocols import Shells
 from plugins.memory import cluster_file
 from tests.conftest import RunningLab
@@ -26,7 +26,7 @@ from tests.contract.subject import Held, case
 from tests.plugins.support.http_server import serving
 
 MIB = 2**20
-PLUGINS = Plugins((bundled("plugins"),))
+PLUGINS = PluginLoader((find_bundled_dir("plugins"),))
 
 
 def made(plugin: str, port: str, table: Mapping[str, Any], shells: Shells | None, node: str = "db1") -> Any:
@@ -55,19 +55,19 @@ async def pair(
     before = (await size.look()).size or Size()
     return (
         ServiceSubject(port=service, node="db1"),
-        SizeSubject(port=size, node="db1", before=before, other=other, service=service),
+        SizeSubject(port=size, node="db1", initial_size=before, test_size=other, service=service),
     )
 
 
 @asynccontextmanager
 async def memory(request: pytest.FixtureRequest) -> AsyncIterator[Held[Any]]:
-    reach = PluginInstances.of(ClusterFile.decode(cluster_file("nodes"), Path("memory.toml"), PLUGINS))
-    service, size = reach.service("app2"), reach.size("app2")
+    reach = PluginInstances.from_file(ClusterFile.decode(cluster_file("nodes"), Path("memory.toml"), PLUGINS))
+    service, size = reach.get_service("app2"), reach.get_size("app2")
     before = (await size.look()).size or Size()
     other = Size(cpus=1.0, memory_bytes=2 * GIB, workers=4)
     subject = (
         ServiceSubject(port=service, node="app2"),
-        SizeSubject(port=size, node="app2", before=before, other=other, service=service),
+        SizeSubject(port=size, node="app2", initial_size=before, test_size=other, service=service),
     )
     yield Held("memory", "memory", "a world in memory", subject)
     await reach.close()
@@ -76,14 +76,14 @@ async def memory(request: pytest.FixtureRequest) -> AsyncIterator[Held[Any]]:
 @asynccontextmanager
 async def lab_command(request: pytest.FixtureRequest) -> AsyncIterator[Held[Any]]:
     lab: RunningLab = request.getfixturevalue("lab")
-    labs.await_green(lab.name, lab.state_dir)
-    reach = PluginInstances.of(ClusterFile.read(Path(lab.status.cluster_file), PLUGINS))
-    service, size = reach.service("app2"), reach.size("app2")
+    labs.wait_until_healthy(lab.name, lab.state_dir)
+    reach = PluginInstances.from_file(ClusterFile.read(Path(lab.status.cluster_file), PLUGINS))
+    service, size = reach.get_service("app2"), reach.get_size("app2")
     before = (await size.look()).size or Size()
     other = Size(memory_bytes=768 * MIB, workers=4)
     subject = (
         ServiceSubject(port=service, node="app2"),
-        SizeSubject(port=size, node="app2", before=before, other=other, service=service),
+        SizeSubject(port=size, node="app2", initial_size=before, test_size=other, service=service),
     )
     yield Held("command", "real", "the lab's own scripts, over SSH", subject)
     await reach.close()
@@ -123,7 +123,7 @@ async def real_libvirt(request: pytest.FixtureRequest) -> AsyncIterator[Held[Any
 
 @asynccontextmanager
 async def replayed_proxmox(request: pytest.FixtureRequest, **config: object) -> AsyncIterator[Held[Any]]:
-    request.getfixturevalue("monkeypatch").setattr("plugins.proxmox.guest.TASK_EVERY_S", 0.01)
+    request.getfixturevalue("monkeypatch").setattr("plugins.proxmox.guest.TASK_POLL_INTERVAL_S", 0.01)
     hypervisor = proxmox.Proxmox()
     hypervisor.config |= config
     token_id, token = proxmox.TOKEN.split("=")

@@ -10,7 +10,7 @@ import pytest
 
 from console import lab as labs
 from console.cluster.snapshot import MemberState
-from console.contract.behaviour import within
+from console.contract.behaviour import poll_until
 from console.contract.lease import LeaseSubject
 from console.contract.replica_set import ReplicaSetSubject
 from console.ports.config.clusterfile import ClusterFile
@@ -37,7 +37,7 @@ async def memory(request: pytest.FixtureRequest) -> AsyncIterator[Held[Subjects]
 @asynccontextmanager
 async def lab_mongodb(request: pytest.FixtureRequest) -> AsyncIterator[Held[Subjects]]:
     lab: RunningLab = request.getfixturevalue("lab")
-    labs.await_green(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
     async with _subjects(ClusterFile.read(Path(lab.status.cluster_file), PLUGINS)) as subjects:
         yield Held("mongodb", "real", mongod_version(), subjects)
 
@@ -49,7 +49,7 @@ async def open_mongodb(request: pytest.FixtureRequest) -> AsyncIterator[Held[Sub
     text = f'name = "open"\nenvironment = "test"\n[replica_set]\nplugin = "mongodb"\nuri = "{uri}"'
     async with _subjects(ClusterFile.decode(text, Path("open.toml"), PLUGINS)) as subjects:
         well = "expected a Primary and two secondaries"
-        await within(subjects[0].port.look, lambda views: {view.itself.state for view in views} == WELL, well)
+        await poll_until(subjects[0].port.look, lambda views: {view.itself.state for view in views} == WELL, well)
         yield Held("mongodb", "real", f"{mongod_version()} without access control", subjects)
 
 
@@ -69,12 +69,12 @@ async def _subjects(file: ClusterFile) -> AsyncIterator[Subjects]:
     async with AsyncExitStack() as stack:
         ports: list[Any] = []
         for _ in range(2):
-            reach = PluginInstances.of(file)
+            reach = PluginInstances.from_file(file)
             stack.push_async_callback(reach.close)
             assert isinstance(reach.replica_set, KeepsLease)
             ports.append(reach.replica_set)
         one, two = ports
-        yield ReplicaSetSubject(port=one), LeaseSubject(port=one.lease, other=two.lease)
+        yield ReplicaSetSubject(port=one), LeaseSubject(port=one.lease, other_store=two.lease)
 
 
 SUBJECTS = [

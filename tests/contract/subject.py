@@ -7,7 +7,7 @@ from typing import Any, Generic, Literal, TypeVar
 
 import pytest
 
-from console.contract.behaviour import Behaviour, BehaviourResult, Outcome, Suite, run
+from console.contract.behaviour import Behaviour, BehaviourResult, Outcome, Suite, run_behaviour
 from console.ports.protocols.declaration import CAPABILITIES
 from tests.compat.conftest import RELEASES, read_released
 
@@ -50,10 +50,12 @@ async def held_to(
     held: Held[Any], behaviour: Behaviour[Any], suite: Suite[Any], record: Callable[[str, object], None]
 ) -> Outcome:
     """Test one behaviour, add the result to the table, and fail unless it holds or is not offered."""
-    outcome = await run(behaviour, held.subject, change=True)
-    record("contract", (suite.port, held.plugin, held.stands_for, held.against, behaviour.says, str(outcome.verdict)))
-    lacking = bool(list_lacking(held) & set(behaviour.needs)) or bool(held.without and held.without in behaviour.says)
-    assert outcome.verdict is (BehaviourResult.NOT_OFFERED if lacking else BehaviourResult.HOLDS), outcome.why
+    outcome = await run_behaviour(behaviour, held.subject, may_change=True)
+    record("contract", (suite.port, held.plugin, held.stands_for, held.against, behaviour.name, str(outcome.result)))
+    lacking = bool(list_lacking(held) & set(behaviour.capabilities)) or bool(
+        held.without and held.without in behaviour.name
+    )
+    assert outcome.result is (BehaviourResult.UNSUPPORTED if lacking else BehaviourResult.PASSED), outcome.reason
     return outcome
 
 

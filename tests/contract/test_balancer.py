@@ -7,9 +7,9 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from console.contract.balancer import BALANCER, sessions_can_be_ended
+from console.contract.balancer import BALANCER_SUITE, sessions_can_be_ended
 from console.contract.balancer_subject import BalancerSubject
-from console.contract.behaviour import Behaviour, BehaviourResult, run
+from console.contract.behaviour import Behaviour, BehaviourResult, run_behaviour
 from tests.contract.balancers import SUBJECTS, as_it_was, memory
 from tests.contract.subject import Held, held_to
 
@@ -20,13 +20,13 @@ async def balancer(request: pytest.FixtureRequest) -> AsyncIterator[Held[Balance
         yield held
 
 
-@pytest.mark.parametrize("behaviour", BALANCER.behaviours, ids=lambda behaviour: behaviour.says)
+@pytest.mark.parametrize("behaviour", BALANCER_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_a_balancer(
     balancer: Held[BalancerSubject],
     behaviour: Behaviour[BalancerSubject],
     record_property: Callable[[str, object], None],
 ) -> None:
-    await held_to(balancer, behaviour, BALANCER, record_property)
+    await held_to(balancer, behaviour, BALANCER_SUITE, record_property)
 
 
 async def test_a_plugin_that_ends_no_sessions_does_not_pass(
@@ -35,6 +35,6 @@ async def test_a_plugin_that_ends_no_sessions_does_not_pass(
     behaviour = Behaviour("ends sessions", sessions_can_be_ended)
     async with memory(request) as held:
         monkeypatch.setattr(held.subject.port, "end_sessions", AsyncMock())
-        assert (await run(behaviour, held.subject, change=True)).verdict is BehaviourResult.BROKEN
+        assert (await run_behaviour(behaviour, held.subject, may_change=True)).result is BehaviourResult.FAILED
         idle = replace(held.subject, open_session=nullcontext)
-        assert (await run(behaviour, idle, change=True)).verdict is BehaviourResult.NOT_TRIED
+        assert (await run_behaviour(behaviour, idle, may_change=True)).result is BehaviourResult.SKIPPED

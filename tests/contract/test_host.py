@@ -5,8 +5,8 @@ from collections.abc import AsyncIterator, Callable
 import pytest
 
 from console.contract.behaviour import Behaviour
-from console.contract.health import HEALTH, HealthSubject
-from console.contract.host import FACTS, SHELL, FactsSubject, ShellSubject
+from console.contract.health import HEALTH_SUITE, HealthSubject
+from console.contract.host import FACTS_SUITE, SHELL_SUITE, FactsSubject, ShellSubject
 from tests.contract import hosts
 from tests.contract.subject import Held, held_to, opened
 
@@ -31,20 +31,20 @@ async def facts(request: pytest.FixtureRequest) -> AsyncIterator[Held[FactsSubje
         yield held
 
 
-@pytest.mark.parametrize("behaviour", HEALTH.behaviours, ids=lambda behaviour: behaviour.says)
+@pytest.mark.parametrize("behaviour", HEALTH_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_a_health_check(
     health: Held[HealthSubject], behaviour: Behaviour[HealthSubject], record_property: Record
 ) -> None:
-    await held_to(health, behaviour, HEALTH, record_property)
+    await held_to(health, behaviour, HEALTH_SUITE, record_property)
 
 
-@pytest.mark.parametrize("behaviour", SHELL.behaviours, ids=lambda behaviour: behaviour.says)
+@pytest.mark.parametrize("behaviour", SHELL_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_a_shell(shell: Held[ShellSubject], behaviour: Behaviour[ShellSubject], record_property: Record) -> None:
-    await held_to(shell, behaviour, SHELL, record_property)
+    await held_to(shell, behaviour, SHELL_SUITE, record_property)
 
 
-@pytest.mark.parametrize("behaviour", FACTS.behaviours, ids=lambda behaviour: behaviour.says)
+@pytest.mark.parametrize("behaviour", FACTS_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_a_reader_of_facts(
     facts: Held[FactsSubject], behaviour: Behaviour[FactsSubject], record_property: Record
 ) -> None:
-    await held_to(facts, behaviour, FACTS, record_property)
+    await held_to(facts, behaviour, FACTS_SUITE, record_property)

@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Callable
 import pytest
 
 from console.contract.behaviour import Behaviour
-from console.contract.journal import JOURNAL, JournalSubject
+from console.contract.journal import JOURNAL_SUITE, JournalSubject
 from tests.contract.copies import SUBJECTS
 from tests.contract.subject import Held, held_to, opened
 
@@ -16,10 +16,10 @@ async def copy(request: pytest.FixtureRequest) -> AsyncIterator[Held[JournalSubj
         yield held
 
 
-@pytest.mark.parametrize("behaviour", JOURNAL.behaviours, ids=lambda behaviour: behaviour.says)
+@pytest.mark.parametrize("behaviour", JOURNAL_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_a_copy(
     copy: Held[JournalSubject],
     behaviour: Behaviour[JournalSubject],
     record_property: Callable[[str, object], None],
 ) -> None:
-    await held_to(copy, behaviour, JOURNAL, record_property)
+    await held_to(copy, behaviour, JOURNAL_SUITE, record_property)

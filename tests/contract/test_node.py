@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Callable
 import pytest
 
 from console.contract.behaviour import Behaviour
-from console.contract.node import SERVICE, SIZE, ServiceSubject, SizeSubject
+from console.contract.node import SERVICE_SUITE, SIZE_SUITE, ServiceSubject, SizeSubject
 from tests.contract.nodes import SUBJECTS
 from tests.contract.subject import Held, held_to, of, opened
 
@@ -16,19 +16,19 @@ async def node(request: pytest.FixtureRequest) -> AsyncIterator[Held[tuple[Servi
         yield held
 
 
-@pytest.mark.parametrize("behaviour", SERVICE.behaviours, ids=lambda behaviour: behaviour.says)
+@pytest.mark.parametrize("behaviour", SERVICE_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_a_service(
     node: Held[tuple[ServiceSubject, SizeSubject]],
     behaviour: Behaviour[ServiceSubject],
     record_property: Callable[[str, object], None],
 ) -> None:
-    await held_to(of(node, node.subject[0]), behaviour, SERVICE, record_property)
+    await held_to(of(node, node.subject[0]), behaviour, SERVICE_SUITE, record_property)
 
 
-@pytest.mark.parametrize("behaviour", SIZE.behaviours, ids=lambda behaviour: behaviour.says)
+@pytest.mark.parametrize("behaviour", SIZE_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_a_size(
     node: Held[tuple[ServiceSubject, SizeSubject]],
     behaviour: Behaviour[SizeSubject],
     record_property: Callable[[str, object], None],
 ) -> None:
-    await held_to(of(node, node.subject[1]), behaviour, SIZE, record_property)
+    await held_to(of(node, node.subject[1]), behaviour, SIZE_SUITE, record_property)

@@ -7,7 +7,7 @@ import httpx
 from hypothesis import strategies as st
 
 from console.ports.protocols import Completed, ShellError
-from plugins._shared.http.settings import Answer, Unfit
+from plugins._shared.http.settings import RequestError, Response
 from tests.faults.near_valid import texts
 
 LIMIT_BYTES = 8 * 2**20
@@ -38,12 +38,12 @@ class Server:
     def __init__(self, bodies: Mapping[str, str]) -> None:
         self._bodies = bodies
 
-    async def answer(self, method: str, url: str, **options: Any) -> Answer:
+    async def answer(self, method: str, url: str, **options: Any) -> Response:
         path = url.partition("?")[0]
         found = next((text for end, text in self._bodies.items() if path.endswith(end)), None)
         if found is None:
-            raise Unfit(f"no answer for {path}")
-        return Answer(200, "OK", httpx.Headers(), found.encode("utf-8", "replace"), LIMIT_BYTES)
+            raise RequestError(f"no answer for {path}")
+        return Response(200, "OK", httpx.Headers(), found.encode("utf-8", "replace"), LIMIT_BYTES)
 
     async def close(self) -> None: ...
 

@@ -10,10 +10,10 @@ from dataclasses import dataclass, field
 from itertools import pairwise
 from pathlib import Path
 
-from console.change.engine.lease import MARGIN
+from console.change.engine.lease import TTL_SAFETY_MARGIN
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.protocols import Claim, KeepsLease, LeaseStore, Refused, Unclear
 
 TTL_S = 3.0
@@ -54,9 +54,9 @@ async def chaos(
     cluster_file: Path, seconds: float, seed: int, faults: Sequence[Callable[[], Awaitable[None]]]
 ) -> History:
     """Run clients that acquire and release the lease while faults are injected into its replica set."""
-    file = ClusterFile.read(cluster_file, Plugins((bundled("plugins"),)))
+    file = ClusterFile.read(cluster_file, PluginLoader((find_bundled_dir("plugins"),)))
     history, ends_s = History(), time.monotonic() + seconds
-    reaches = [PluginInstances.of(file) for _ in range(CLIENTS)]
+    reaches = [PluginInstances.from_file(file) for _ in range(CLIENTS)]
     try:
         stores: list[LeaseStore] = []
         for reach in reaches:
@@ -88,7 +88,7 @@ async def _client(number: int, store: LeaseStore, ends_s: float, chance: random.
             history.unclear += 1
         else:
             if state.rid == rid:
-                began_s, deadline_s = time.monotonic(), asked_s + state.left_s - TTL_S * MARGIN
+                began_s, deadline_s = time.monotonic(), asked_s + state.left_s - TTL_S * TTL_SAFETY_MARGIN
                 await asyncio.sleep(chance.uniform(0, 0.4))
                 history.grants.append(Grant(began_s, min(time.monotonic(), deadline_s), state.fence, number))
                 with suppress(Refused, Unclear):

@@ -54,7 +54,7 @@ class Judge:
 
     async def look_at(self, plan: Plan, began_s: float) -> None:
         """Judge a change that has taken effect; faults that were known when it began count."""
-        snapshot = await self.observer.watch.look(background=False)
+        snapshot = await self.observer.watch.refresh(background=False)
         if snapshot.app_server(plan.target) and plan.action in TAKES_OUT:
             self._servers(snapshot, plan, began_s)
         elif snapshot.member(plan.target) and plan.action in STOPS_A_VOTE:
@@ -62,7 +62,7 @@ class Judge:
 
     def _servers(self, snapshot: Snapshot, plan: Plan, began_s: float) -> None:
         """Another server must serve in every backend of the target."""
-        entries = [entry for server in snapshot.app_servers for entry in server.pools]
+        entries = [entry for server in snapshot.app_servers for entry in server.entries]
         for out in (entry for entry in entries if entry.server == plan.target and entry.admin is not Admin.READY):
             others = [
                 entry.server

@@ -17,10 +17,10 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from console import lab
-from console.change.journal import FILE, Journal, Record, verify
+from console.change.journal import JOURNAL_FILE, Journal, Record, verify_chain
 from console.cluster.snapshot import Severity
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.change.action_cases import list_kills
 from tests.faults.killed_actions import Asked, Case
@@ -54,12 +54,12 @@ class KillTest:
     async def carry_out(self, runs: int, seconds: float, cases: Sequence[Case]) -> None:
         """Run the given number of kills, or as many as fit into the time. Raises KillError."""
         ends_s = time.monotonic() + seconds
-        await self.observer.look(*self._nodes)
+        await self.observer.refresh(*self._nodes)
         while self.kills.total() < runs and time.monotonic() < ends_s:
             possible = [found for case in cases if (found := self._possible(case))]
             if not possible:
                 await asyncio.sleep(1)
-                await self.observer.look(*self._nodes)
+                await self.observer.refresh(*self._nodes)
                 continue
             # The actions with the fewest kills first, so that all are covered.
             case, asked, words = min(possible, key=lambda one: (self.kills[one[0].name], self.chance.random()))
@@ -67,14 +67,14 @@ class KillTest:
                 self._handed_over_s = time.monotonic()
             if case.name not in self.measured:
                 await self._measure(case, asked, words)
-                await self.observer.look(*self._nodes)
+                await self.observer.refresh(*self._nodes)
                 continue
             await Round(self, self.kills.total() + 1, case, asked, words).carry_out()
             self.kills[case.name] += 1
             print(".", end="", flush=True)
-        if not (verdict := verify(self.state_dir / FILE)).ok:
+        if not (verdict := verify_chain(self.state_dir / JOURNAL_FILE)).ok:
             raise KillError(f"the journal is broken: {verdict.problems}")
-        self.numbers["records in the journal, unbroken"] = verdict.records
+        self.numbers["records in the journal, unbroken"] = verdict.record_count
 
     def victim(self, case: Case, asked: Asked, words: str | None) -> Victim:
         """Run the action in its own process."""
@@ -85,11 +85,11 @@ class KillTest:
 
     def records(self) -> list[Record]:
         """The records of the killed processes."""
-        if not (self.state_dir / FILE).exists():
+        if not (self.state_dir / JOURNAL_FILE).exists():
             return []
         journal = Journal.open(self.state_dir, self.file.table.name, read_only=True)
         try:
-            return list(journal.records())
+            return list(journal.read_records())
         finally:
             journal.close()
 
@@ -100,7 +100,7 @@ class KillTest:
 
     async def state(self, node: str) -> State:
         """The state from a new snapshot; services and sizes of other nodes may be up to 30 s old."""
-        await self.observer.look(node)
+        await self.observer.refresh(node)
         return self.seen
 
     async def settled(self, node: str, is_so: Callable[[State], bool]) -> State:
@@ -120,8 +120,8 @@ class KillTest:
         asked = case.ask(snapshot, self.chance)
         if asked is None or any(f.severity is Severity.CRITICAL for f in snapshot.findings):
             return None
-        plan = self.observer.plan(case.action, *asked)
-        return None if plan.refusals or not plan.steps else (case, asked, plan.confirm_words)
+        plan = self.observer.make_plan(case.action, *asked)
+        return None if plan.refusals or not plan.steps else (case, asked, plan.confirm_text)
 
     async def _measure(self, case: Case, asked: Asked, words: str | None) -> None:
         victim = self.victim(case, asked, words)
@@ -139,7 +139,7 @@ async def kill_test(
     cluster_file: Path, state_dir: Path, runs: int, seconds: float, seed: int, cases: Sequence[Case] = ACTIONS
 ) -> KillTest:
     """Run the whole test on a running lab. Raises KillError."""
-    file = ClusterFile.read(cluster_file, Plugins((bundled("plugins"),)))
+    file = ClusterFile.read(cluster_file, PluginLoader((find_bundled_dir("plugins"),)))
     async with Session.open(file, state_dir / "observer", read_only=True) as observer:
         test = KillTest(cluster_file, state_dir / "victims", observer, seed)
         await test.carry_out(runs, seconds, cases)

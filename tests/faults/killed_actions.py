@@ -34,8 +34,8 @@ def servers(snapshot: Snapshot, *admins: Admin) -> list[str]:
     """Application servers in one of these states, if all others are ready and no service is stopped."""
     if list_stopped(snapshot):
         return []
-    out = {server.name for server in snapshot.app_servers if server.admins != {Admin.READY}}
-    return [s.name for s in snapshot.app_servers if s.pools and s.admins <= set(admins) and out <= {s.name}]
+    out = {server.name for server in snapshot.app_servers if server.admin_states != {Admin.READY}}
+    return [s.name for s in snapshot.app_servers if s.entries and s.admin_states <= set(admins) and out <= {s.name}]
 
 
 def secondaries(snapshot: Snapshot) -> list[Member]:

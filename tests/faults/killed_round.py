@@ -59,8 +59,8 @@ class Round:
         began = any(record.kind == "plan.confirmed" for record in records)
         ended = any(record.kind == "plan.finished" for record in records)
         async with Session.open(test.file, test.state_dir) as session:
-            await session.look()
-            found = [left.run for left in session.unfinished()]
+            await session.refresh()
+            found = [left.run for left in session.list_unfinished_runs()]
             if bool(found) != (began and not ended):
                 raise KillError(f"{self.name}: begun {began}, ended {ended}, and found as unfinished: {found}")
             test.numbers["found unfinished at the next start"] += bool(found)
@@ -68,8 +68,8 @@ class Round:
             test.numbers["killed before anything was confirmed"] += not began
             if found:
                 await self._mend(session, found[0], before)
-            if left := session.unfinished():
-                raise KillError(f"{self.name}: still unfinished: {[one.says for one in left]}")
+            if left := session.list_unfinished_runs():
+                raise KillError(f"{self.name}: still unfinished: {[one.summary for one in left]}")
 
     async def _kill(self) -> None:
         """A random time before or after its first event, within the measured duration."""
@@ -122,9 +122,9 @@ class Round:
     async def _tried(self, session: Session, way: str, run: str) -> tuple[Outcome, str]:
         """Retry while a busy machine could not read the cluster in time."""
         for _ in range(TRIES):
-            mending = getattr(session, way)(run, Confirmation(f"{way} after a kill", words=self.words))
-            outcome, says = await mending.finished(), mending.events[-1].says
-            if outcome is not Outcome.REFUSED or "cannot be rolled back" in says:
-                return outcome, says
+            mending = getattr(session, way)(run, Confirmation(f"{way} after a kill", typed_name=self.words))
+            outcome, message = await mending.wait(), mending.events[-1].message
+            if outcome is not Outcome.REFUSED or "cannot be rolled back" in message:
+                return outcome, message
             await asyncio.sleep(1)
-        return Outcome.REFUSED, says
+        return Outcome.REFUSED, message

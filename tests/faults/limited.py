@@ -11,17 +11,17 @@ from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
 
-from console.change.journal import FILE, Journal, verify
+from console.change.journal import JOURNAL_FILE, Journal, verify_chain
 from console.change.runbook.format import Runbook
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.config.files import LocalFiles
-from console.ports.plugins import Plugins
-from console.ports.secrets import resolve
+from console.ports.plugins import PluginLoader
+from console.ports.secrets import resolve_secret
 from console.tui.keymap import Keymap
 from console.tui.themes import ThemeLibrary
 from plugins._shared.host.local import LocalShell
 from plugins.ssh import known_hosts, reader
-from plugins.ssh.keys import Keys
+from plugins.ssh.keys import KeySources
 
 SPARE_BYTES = 64 * 2**20
 """Memory that reading may need, besides that of the program."""
@@ -52,24 +52,24 @@ def make_keys(count: int, dots: int) -> str:
 
 def cluster(path: Path) -> object:
     """Read a cluster file."""
-    return ClusterFile.read(path, Plugins(()))
+    return ClusterFile.read(path, PluginLoader(()))
 
 
 async def key(path: Path) -> str:
     """Why a key file is not used."""
-    async with Keys(paths=[path], certificates=[path]).offered() as offer:
-        return offer.unused
+    async with KeySources(paths=[path], certificates=[path]).load() as offer:
+        return offer.unused_reason
 
 
 def journal(folder: Path) -> object:
     """Verify a journal with a record of TOO_LARGE_BYTES."""
     with closing(Journal.open(folder, "lab")) as opened:
         opened.append_now("note")
-    with closing(sqlite3.connect(folder / FILE)) as connection:
+    with closing(sqlite3.connect(folder / JOURNAL_FILE)) as connection:
         connection.execute("UPDATE record SET body = zeroblob(?)", (TOO_LARGE_BYTES,))
         connection.commit()
     limit_memory()
-    return verify(folder / FILE).problems[0].says
+    return verify_chain(folder / JOURNAL_FILE).problems[0].message
 
 
 def limit_memory() -> None:
@@ -91,11 +91,11 @@ def main(folder: Path) -> None:
         "many long keys": lambda: cluster(written(folder / "dots.toml", make_keys(500, 998))),
         "many short keys": lambda: cluster(written(folder / "dots.toml", make_keys(80_000, 18))),
         "runbook": lambda: Runbook.read(file),
-        "keys": lambda: Keymap.read(huge(folder / "keys.toml").parent).mistakes[0],
-        "theme": lambda: ThemeLibrary.of([huge(folder / "themes" / "mine.toml").parent]).failures[0],
-        "secret": lambda: resolve({"file": str(file)}),
+        "keys": lambda: Keymap.read(huge(folder / "keys.toml").parent).errors[0],
+        "theme": lambda: ThemeLibrary.from_folders([huge(folder / "themes" / "mine.toml").parent]).errors[0],
+        "secret": lambda: resolve_secret({"file": str(file)}),
         "SSH key": lambda: asyncio.run(key(file)),
-        "SSH configuration": lambda: reader.read("lb1", file),
+        "SSH configuration": lambda: reader.read_config("lb1", file),
         "known_hosts": lambda: known_hosts.read([file], "lb1", 22, ""),
         "configuration of a load balancer": lambda: asyncio.run(LocalFiles().read(str(file))),
         "output of a command": lambda: asyncio.run(shell.run(["head", "-c", "100M", "/dev/zero"])).stdout.strip("\0"),

@@ -20,10 +20,10 @@ from pathlib import Path
 from typing import Any
 
 from console import lab
-from console.change.journal import FILE, Journal, JournalError, Record, verify
+from console.change.journal import JOURNAL_FILE, Journal, JournalError, Record, verify_chain
 from console.lab.record import write_private
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.faults.disturber import Faults, disturb
 from tests.faults.figure import Figure
@@ -81,13 +81,13 @@ def _with_slow_polling(cluster_file: Path, folder: Path) -> Path:
 
 
 async def _measured(cluster_file: Path, state_dir: Path, seed: int, no_disk: str) -> Sequence[Figure]:
-    file = ClusterFile.read(cluster_file, Plugins((bundled("plugins"),)))
+    file = ClusterFile.read(cluster_file, PluginLoader((find_bundled_dir("plugins"),)))
     folders = [state_dir / "operator1", state_dir / "operator2", state_dir / SMALL / "operator3"]
     async with AsyncExitStack() as stack:
         observer = await stack.enter_async_context(Session.open(file, state_dir / "observer", read_only=True))
         faults = Faults()
         judge = Judge(observer, faults)
-        await observer.look()
+        await observer.refresh()
         tally: collections.Counter[str] = collections.Counter()
         operators = [Operator(cluster_file, folder, judge, tally, f"{seed} {folder.name}") for folder in folders]
         watching = asyncio.create_task(judge.watch())
@@ -106,8 +106,12 @@ async def _measured(cluster_file: Path, state_dir: Path, seed: int, no_disk: str
         await _ended(watching)
     print("\n".join(f"{count:6} {what}" for what, count in tally.most_common()))
     records = [record for folder in folders for record in records_in(folder, file.table.name)]
-    broken = [f"{folder.name}: {verdict.problems}" for folder in folders if not (verdict := verify(folder / FILE)).ok]
-    traffic: dict[str, Any] = await asyncio.to_thread(lab.traffic_report, "lab", state_dir)
+    broken = [
+        f"{folder.name}: {verdict.problems}"
+        for folder in folders
+        if not (verdict := verify_chain(folder / JOURNAL_FILE)).ok
+    ]
+    traffic: dict[str, Any] = await asyncio.to_thread(lab.read_traffic_report, "lab", state_dir)
     return (
         Figure(
             "random actions of three consoles",
@@ -161,17 +165,17 @@ async def _left(operator: Operator, file: ClusterFile) -> list[str]:
     """What is still interrupted although every node works again."""
     async with Session.open(file, operator.state_dir) as session:
         for _ in range(TRIES):
-            await session.look()
-            if not session.unfinished():
+            await session.refresh()
+            if not session.list_unfinished_runs():
                 return []
             await operator.complete(session)
             await asyncio.sleep(1)
-        return [f"{run.run}: {run.says}" for run in session.unfinished()]
+        return [f"{run.run}: {run.summary}" for run in session.list_unfinished_runs()]
 
 
 def records_in(folder: Path, cluster: str) -> list[Record]:
     journal = Journal.open(folder, cluster, read_only=True)
     try:
-        return list(journal.records())
+        return list(journal.read_records())
     finally:
         journal.close()

@@ -11,32 +11,32 @@ from typing import Any
 from hypothesis import strategies as st
 
 from console.change.journal import JournalError
-from console.change.journal.anchor import FILE as ANCHOR
+from console.change.journal.anchor import ANCHOR_FILE as ANCHOR
 from console.change.journal.anchor import Anchor
 from console.change.model.plan import PlanError
-from console.change.planning.plan_storage import NotStored
+from console.change.planning.plan_storage import PlanDecodeError
 from console.change.runbook.error import RunbookError
 from console.cluster.base.bytesize import ByteSize
 from console.ports.config.clusterfile import ClusterFileError
-from console.ports.plugins import PluginError, bundled
+from console.ports.plugins import PluginError, find_bundled_dir
 from console.ports.protocols import MALFORMED, ShellError
 from console.ports.protocols.written import Unread
-from console.ports.toml.decode import Mistake
-from console.tui.keymap import FILE as KEYS
+from console.ports.toml.decode import InvalidValueError
+from console.tui.keymap import KEYMAP_FILE as KEYS
 from console.tui.keymap import Keymap
-from console.tui.themes import FILE as THEMES
-from console.tui.themes import ThemeLibrary, remembered
-from plugins._shared.host.sudo import asks_password
-from plugins._shared.http.settings import Unfit
+from console.tui.themes import SAVED_THEMES_FILE as THEMES
+from console.tui.themes import ThemeLibrary, read_saved_theme
+from plugins._shared.host.sudo import needs_password
+from plugins._shared.http.settings import RequestError
 from plugins.haproxy.answers import ParseError
-from plugins.haproxy.discovery import WrittenConfig as WrittenHAProxy
+from plugins.haproxy.discovery import ConfigReader as WrittenHAProxy
 from plugins.mongodb import uri
-from plugins.mongodb.lease_documents import approval_of, bar_of, hold_of, lease_of
-from plugins.mongodb.log import log_record
-from plugins.nginx.discovery import WrittenConfig as WrittenNginx
+from plugins.mongodb.lease_documents import parse_approval, parse_freeze, parse_hold, parse_lease
+from plugins.mongodb.log import parse_log_line
+from plugins.nginx.discovery import ConfigReader as WrittenNginx
 from plugins.nginx.upstreams import ParseError as NginxError
 from plugins.ssh import known_hosts, reader
-from plugins.ssh.revoked import revoked
+from plugins.ssh.revoked import read_revoked_keys
 from tests.contract.replay.dataplane import DataPlane
 from tests.contract.replay.nginx_plus import NginxPlus
 from tests.contract.replay.proxmox import Proxmox
@@ -158,7 +158,7 @@ PARSERS: tuple[Parser, ...] = (
         parse=lambda text: WrittenHAProxy.read("/etc/haproxy.cfg", Files(text)),
         refuses=(ValueError, Unread),
     ),
-    Parser(name="log of mongod", inputs=texts([samples.MONGOD_LOG]), parse=log_record),
+    Parser(name="log of mongod", inputs=texts([samples.MONGOD_LOG]), parse=parse_log_line),
     Parser(name="nginx -T", inputs=texts([samples.NGINX_DUMP]), parse=nginx, refuses=(NginxError,)),
     Parser(
         name="nginx.conf for `init`",
@@ -174,13 +174,13 @@ PARSERS: tuple[Parser, ...] = (
     Parser(
         name="known_hosts",
         inputs=texts([samples.KNOWN_HOSTS]),
-        parse=in_file(lambda path: known_hosts.read([path], "lb1", 2222, "").algorithms(["ssh-ed25519"])),
+        parse=in_file(lambda path: known_hosts.read([path], "lb1", 2222, "").order_algorithms(["ssh-ed25519"])),
         slow=True,
     ),
     Parser(
         name="revoked host keys",
         inputs=texts([samples.KEY]),
-        parse=in_file(lambda path: revoked([path], [])),
+        parse=in_file(lambda path: read_revoked_keys([path], [])),
         refuses=(ValueError,),
         slow=True,
     ),
@@ -188,7 +188,7 @@ PARSERS: tuple[Parser, ...] = (
     Parser(
         name="SSH configuration",
         inputs=texts([samples.SSH_CONFIG]),
-        parse=in_file(lambda path: reader.read("lb1", path)),
+        parse=in_file(lambda path: reader.read_config("lb1", path)),
         refuses=(OSError, ValueError),
         slow=True,
     ),
@@ -201,7 +201,7 @@ PARSERS: tuple[Parser, ...] = (
     Parser(
         name="sudo -l",
         inputs=texts([samples.SUDO_RULES]),
-        parse=lambda text: asks_password("/usr/bin/systemctl stop mongod.service", text),
+        parse=lambda text: needs_password("/usr/bin/systemctl stop mongod.service", text),
     ),
     Parser(
         name="host",
@@ -248,7 +248,7 @@ PARSERS: tuple[Parser, ...] = (
         Parser(name=f"Proxmox {port}", inputs=one_damaged(MACHINES), parse=asking("proxmox", port, **PROXMOX))
         for port in ("service", "size")
     ),
-    Parser(name="health answers", inputs=texts([samples.HEALTH]), parse=health, refuses=(Unfit,)),
+    Parser(name="health answers", inputs=texts([samples.HEALTH]), parse=health, refuses=(RequestError,)),
     Parser(name="logs", inputs=texts([samples.LOG]), parse=hidden_log),
     Parser(
         name="replica set members", inputs=documents([samples.MEMBER], BSON_VALUES), parse=member, refuses=MALFORMED
@@ -256,28 +256,28 @@ PARSERS: tuple[Parser, ...] = (
     Parser(
         name="replica set lease",
         inputs=documents([samples.LEASE], BSON_VALUES),
-        parse=lambda document: lease_of(document, ""),
+        parse=lambda document: parse_lease(document, ""),
         refuses=MALFORMED,
     ),
     *(
         Parser(name=name, inputs=documents([document], BSON_VALUES), parse=parse, refuses=MALFORMED)
         for name, document, parse in (
-            ("replica set holds", samples.HOLD, hold_of),
-            ("replica set freezes", samples.BAR, bar_of),
-            ("replica set approvals", samples.APPROVAL, approval_of),
+            ("replica set holds", samples.HOLD, parse_hold),
+            ("replica set freezes", samples.BAR, parse_freeze),
+            ("replica set approvals", samples.APPROVAL, parse_approval),
         )
     ),
     Parser(
         name="MongoDB URIs",
         inputs=texts(samples.MONGODB_URI),
-        parse=lambda text: (found := uri.read(text)) and uri.without_user(text, found.hosts, found.set_name),
+        parse=lambda text: (found := uri.parse(text)) and uri.format_without_user(text, found.hosts, found.set_name),
         refuses=(ValueError,),
     ),
     Parser(
         name="cluster files",
         inputs=texts(files(samples.USER, samples.CONFIG / "clusters")),
         parse=cluster_file,
-        refuses=(ClusterFileError, Mistake, PluginError),
+        refuses=(ClusterFileError, InvalidValueError, PluginError),
     ),
     Parser(
         name="runbooks",
@@ -294,23 +294,23 @@ PARSERS: tuple[Parser, ...] = (
     Parser(
         name="keys",
         inputs=texts([(samples.CONFIG / KEYS).read_text("utf-8")]),
-        parse=in_file(lambda path: Keymap.read(path.parent).mistakes, KEYS),
+        parse=in_file(lambda path: Keymap.read(path.parent).errors, KEYS),
         slow=True,
     ),
     Parser(
         name="themes",
-        inputs=texts(files(samples.CONFIG / "themes", bundled("themes"))),
-        parse=in_file(lambda path: ThemeLibrary.of([path.parent]), "mine.toml"),
+        inputs=texts(files(samples.CONFIG / "themes", find_bundled_dir("themes"))),
+        parse=in_file(lambda path: ThemeLibrary.from_folders([path.parent]), "mine.toml"),
         slow=True,
     ),
     Parser(
         name="saved themes",
         inputs=texts([(samples.CONFIG / THEMES).read_text("utf-8")]),
-        parse=in_file(lambda path: remembered(path.parent, "lab"), THEMES),
+        parse=in_file(lambda path: read_saved_theme(path.parent, "lab"), THEMES),
         slow=True,
     ),
     Parser(name="journal records", inputs=documents([BODIES]), parse=journal, refuses=(PlanError,)),
-    Parser(name="plans in a journal", inputs=documents([BODIES]), parse=plan, refuses=(NotStored,)),
+    Parser(name="plans in a journal", inputs=documents([BODIES]), parse=plan, refuses=(PlanDecodeError,)),
     Parser(
         name="journal files",
         inputs=st.lists(st.tuples(st.integers(0, 2**20), st.integers(0, 255)), max_size=20),

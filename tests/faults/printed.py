@@ -12,7 +12,7 @@ from pathlib import Path
 
 from click.testing import CliRunner
 
-from console.cli.common.codes import code_of
+from console.cli.common.exit_codes import run_for_exit_code
 from console.cli.root import root
 from plugins.memory import WORLDS, cluster_file
 from tests.faults.figure import Figure
@@ -93,7 +93,7 @@ def printed(home: Path, words: Sequence[str], typed: str) -> str:
         "WATCHKEEPER_STATE_DIR": str(home / "state"),
     }
     with CliRunner().isolation(input=typed, env=given) as streams:
-        code_of(lambda: root.main(list(words), standalone_mode=False))
+        run_for_exit_code(lambda: root.main(list(words), standalone_mode=False))
         return "".join(stream.getvalue().decode("utf-8", "replace") for stream in streams[:2])
 
 

@@ -17,7 +17,7 @@ from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
 from console.cluster.snapshot import Admin
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.faults.victim import BUSY, Victim, without_hosts
 
@@ -34,7 +34,7 @@ async def race(cluster_file: Path, state_dir: Path, rounds: int) -> collections.
     """Run the given number of races on a running lab; returns how they ended. Raises RaceError."""
     ended: collections.Counter[str] = collections.Counter()
     cluster_file = without_hosts(cluster_file, state_dir)
-    file = ClusterFile.read(cluster_file, Plugins((bundled("plugins"),)))
+    file = ClusterFile.read(cluster_file, PluginLoader((find_bundled_dir("plugins"),)))
     async with Session.open(file, state_dir / "referee") as referee:
         while ended.total() - ended[BUSY] < rounds:
             number = ended.total() + 1
@@ -65,15 +65,15 @@ def judged(number: int, told: list[list[dict[str, Any]]]) -> str:
 
 async def make_ready(referee: Session) -> None:
     """Restore the server to its state before the race."""
-    snapshot = await referee.look()
+    snapshot = await referee.refresh()
     server = snapshot.app_server(SERVER)
-    if server is None or len(server.admins) != 1:
-        raise RaceError(f"{SERVER} is {server.admins if server else 'gone'} after a race")
-    if server.admins == {Admin.READY}:
+    if server is None or len(server.admin_states) != 1:
+        raise RaceError(f"{SERVER} is {server.admin_states if server else 'gone'} after a race")
+    if server.admin_states == {Admin.READY}:
         return
-    run = referee.start(referee.plan("ready", SERVER), Confirmation("the next round"))
-    if await run.finished() is not Outcome.DONE:
-        raise RaceError(f"{SERVER} could not be made ready: {run.events[-1].says}")
+    run = referee.start(referee.make_plan("ready", SERVER), Confirmation("the next round"))
+    if await run.wait() is not Outcome.DONE:
+        raise RaceError(f"{SERVER} could not be made ready: {run.events[-1].message}")
 
 
 def main() -> None:

@@ -67,8 +67,8 @@ class Operator:
 
         Ends earlier if the journal cannot be written.
         """
-        await session.look()
-        while self.tally[RAN] < actions and session.journal and not session.journal.read_only_because:
+        await session.refresh()
+        while self.tally[RAN] < actions and session.journal and not session.journal.read_only_reason:
             ran = await self._act(session)
             self.tally[RAN] += ran
             await self.complete(session)
@@ -76,10 +76,12 @@ class Operator:
 
     async def complete(self, session: Session) -> None:
         """Resume or roll back every interrupted run; one that is refused now stays for later."""
-        for left in session.unfinished():
+        for left in session.list_unfinished_runs():
             way = self._chance.choice(("resume", "undo"))
-            words = session.interrupted_plan(left.run).confirm_words
-            run = getattr(session, way)(left.run, Confirmation(f"{way} after a kill", words=words, again=True))
+            words = session.load_interrupted_plan(left.run).confirm_text
+            run = getattr(session, way)(
+                left.run, Confirmation(f"{way} after a kill", typed_name=words, skip_cooldown=True)
+            )
             outcome = await self._followed(run)
             self.tally[f"interrupted, then {way}: {outcome}"] += 1
 
@@ -93,23 +95,23 @@ class Operator:
             self.tally["not possible"] += 1
             return False
         action, target, given = picked
-        await session.watch.look(background=False, nodes=(target,))
+        await session.watch.refresh(background=False, nodes=(target,))
         try:
-            plan = session.plan(action, target, given)
+            plan = session.make_plan(action, target, given)
         except PlanError:
             self.tally["not possible"] += 1
             return False
         if plan.refusals or plan.impact.grade is Grade.UNSAFE or not plan.steps:
             self.tally["refused in the plan" if plan.refusals else "unsafe" if plan.steps else "nothing to do"] += 1
-            self.tally.update(_alike(f"refused: {check.says}: {check.value}") for check in plan.refusals)
+            self.tally.update(_alike(f"refused: {check.name}: {check.value}") for check in plan.refusals)
             return False
         if self._chance.random() < self.killed:
             return await self._killed(plan, given)
-        run = session.start(plan, Confirmation("a random action", words=plan.confirm_words, again=True))
+        run = session.start(plan, Confirmation("a random action", typed_name=plan.confirm_text, skip_cooldown=True))
         outcome = await self._followed(run)
         self.tally[outcome] += 1
         if outcome is Outcome.REFUSED:
-            self.tally[_alike(f"refused at the start: {run.events[-1].says}")] += 1
+            self.tally[_alike(f"refused at the start: {run.events[-1].message}")] += 1
         return outcome is not Outcome.REFUSED
 
     async def _picked(self, session: Session) -> tuple[str, str, Mapping[str, str]] | None:
@@ -121,12 +123,12 @@ class Operator:
             action = self._chance.choice(possible)
             if action.name == "remove-member" and session.snapshot.replica_set.votes <= KEPT:
                 continue
-            target = self._chance.choice(action.targets(session.snapshot) or ("",))
+            target = self._chance.choice(action.list_targets(session.snapshot) or ("",))
             sizes = SIZES.get(target.rstrip("0123456789"), {}) if action.name == "resize" else {}
             values = {**PARAMETERS.get(action.name, {}), **sizes}
             given = {name: self._chance.choice(among) for name, among in values.items()}
             with suppress(PlanError):
-                plan = session.plan_in(session.snapshot, action.name, target, given)
+                plan = session.plan_on_snapshot(session.snapshot, action.name, target, given)
                 if plan.steps and not plan.refusals:
                     return action.name, target, given
                 refused = refused or ((action.name, target, given) if plan.steps else None)
@@ -136,16 +138,16 @@ class Operator:
         began_s, judged = time.monotonic(), False
         async for event in run.follow():
             if event.choices:
-                run.decide(self._chance.choice([one for one in event.choices if one != "wait"]))
+                run.answer(self._chance.choice([one for one in event.choices if one != "wait"]))
             if event.kind is EventKind.PROVED and not judged:
                 judged = True
                 await self._judge.look_at(run.plan, began_s)
-        return await run.finished()
+        return await run.wait()
 
     async def _killed(self, plan: Plan, given: Mapping[str, str]) -> bool:
         """Run the plan in a process of its own, and kill that; False if it was refused before its first step."""
         options = [f"--{name}={value}" for name, value in given.items()]
-        confirming = ["--confirm", plan.confirm_words] if plan.confirm_words else ["--yes"]
+        confirming = ["--confirm", plan.confirm_text] if plan.confirm_text else ["--yes"]
         words = (plan.action, *([plan.target] if plan.target else []), *options, *confirming, "--again")
         victim = Victim(self._cluster_file, self.state_dir, words)
         try:

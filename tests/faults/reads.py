@@ -13,44 +13,44 @@ from unittest.mock import patch
 import httpx
 import msgspec
 
-from console.change.journal import FILE, Journal, verify
-from console.change.journal.history import entries
-from console.change.journal.recent import changes_to
-from console.change.journal.record import GENESIS, Record, chain, decode
-from console.change.journal.unfinished import confirmed_plan, unfinished
-from console.change.planning.plan_storage import decoded
-from console.change.reports.timeline_document import markdown
-from console.change.runbook.evidence_reader import evidence
+from console.change.journal import JOURNAL_FILE, Journal, verify_chain
+from console.change.journal.history import to_timeline_entries
+from console.change.journal.past_changes import list_changes_to
+from console.change.journal.record import GENESIS_HASH, Record, decode_record, hash_record
+from console.change.journal.unfinished import find_confirmed_plan, list_unfinished_runs
+from console.change.planning.plan_storage import decode_plan
+from console.change.reports.timeline_document import render_markdown
 from console.change.runbook.format import Runbook
-from console.change.runbook.progress import progress
-from console.cluster.events.timeline import incidents
+from console.change.runbook.progress import list_runbook_runs
+from console.change.runbook.report_reader import read_report
+from console.cluster.events.timeline import group_incidents
 from console.cluster.snapshot import Health
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.connections.file import named_secrets
-from console.ports.inspection.raw import bounded, hidden
-from console.ports.plugins import Context, Plugins, bundled
+from console.ports.connections.file import list_secret_references
+from console.ports.inspection.raw import redact_document, truncate_document
+from console.ports.plugins import Context, PluginLoader, find_bundled_dir
 from console.ports.protocols import RawDocument
 from console.ports.secrets import Secret
-from console.ports.toml.decode import convert
-from plugins._shared.http.settings import Answer
+from console.ports.toml.decode import decode_table
+from plugins._shared.http.settings import Response
 from plugins.haproxy.answers import parse_info, parse_stat, parse_states
 from plugins.haproxy.config import parse_config
-from plugins.haproxy.joining import joined
-from plugins.haproxy.lines import read_lines
-from plugins.haproxy.servers import pool_members
-from plugins.mongodb.documents import Facts, member_view, unseen
-from plugins.nginx.upstreams import files_of, upstreams_of
-from plugins.passwork import database, judge
+from plugins.haproxy.dynamic_servers import make_backend
+from plugins.haproxy.server_lines import read_lines
+from plugins.haproxy.servers import parse_pool_members
+from plugins.mongodb.documents import MemberFacts, make_failed_view, make_member_view
+from plugins.nginx.upstreams import parse_upstreams, split_dump
+from plugins.passwork import get_database_health, require_healthy
 from plugins.ssh import known_hosts
 from plugins.ssh.configuration import Configuration
-from plugins.ssh.keys import Keys
-from plugins.ssh.openssh import lines_of
-from plugins.ssh.options import agent_of, connection_options
+from plugins.ssh.keys import KeySources
+from plugins.ssh.openssh import parse_options
+from plugins.ssh.options import find_agent_socket, make_connect_options
 from plugins.ssh.target import Hop
 from tests.faults import samples
 from tests.faults.answers import LIMIT_BYTES, Host, Server
 
-PLUGINS = Plugins((bundled("plugins"),))
+PLUGINS = PluginLoader((find_bundled_dir("plugins"),))
 HERE = Path(tempfile.gettempdir())
 
 
@@ -98,16 +98,18 @@ def haproxy(answers: Mapping[str, str]) -> object:
     rows, states, config = parse_stat(answers["stat"]), parse_states(answers["states"]), parse_config(answers["config"])
     backends = {row["pxname"] for row in rows}
     return (
-        pool_members("lb1", rows, states, config, "2.8.25"),
-        [joined(name, rows, config, "2.8.25") for name in backends],
+        parse_pool_members("lb1", rows, states, config, "2.8.25"),
+        [make_backend(name, rows, config, "2.8.25") for name in backends],
         read_lines(answers["config"]),
     )
 
 
 def nginx(dump: str) -> object:
     """Every value of every server."""
-    upstreams = upstreams_of(files_of(dump)).values()
-    return [(line.address, line.weight, line.limit, line.options) for one in upstreams for line in one.servers]
+    upstreams = parse_upstreams(split_dump(dump)).values()
+    return [
+        (line.address, line.weight, line.max_connections, line.options) for one in upstreams for line in one.servers
+    ]
 
 
 def in_file(parse: Callable[[Path], object], name: str = "input") -> Callable[[str], object]:
@@ -125,22 +127,22 @@ def in_file(parse: Callable[[Path], object], name: str = "input") -> Callable[[s
 
 def ssh_options(text: str) -> object:
     """Everything that is read from the output of `ssh -G`."""
-    found = Configuration("lb1", lines_of(text))
-    known = known_hosts.read((), found.host, found.port, found.value("hostkeyalias"))
-    lists = [found.known_hosts(keyword) for keyword in ("userknownhostsfile", "globalknownhostsfile")]
-    files = [found.files(keyword) for keyword in ("identityfile", "certificatefile", "revokedhostkeys")]
-    hops = [Hop.parse(hop) for hop in found.expanded(found.value("proxyjump")).split(",") if hop]
-    times = found.seconds("connecttimeout"), found.seconds("serveraliveinterval")
-    options = connection_options(found, known, direct=True, timeout_s=1.0, keepalive_s=1.0)
-    return lists, files, hops, times, options, agent_of(found)
+    found = Configuration("lb1", parse_options(text))
+    known = known_hosts.read((), found.host, found.port, found.get("hostkeyalias"))
+    lists = [found.get_known_hosts(keyword) for keyword in ("userknownhostsfile", "globalknownhostsfile")]
+    files = [found.get_paths(keyword) for keyword in ("identityfile", "certificatefile", "revokedhostkeys")]
+    hops = [Hop.parse(hop) for hop in found.expand(found.get("proxyjump")).split(",") if hop]
+    times = found.get_seconds("connecttimeout"), found.get_seconds("serveraliveinterval")
+    options = make_connect_options(found, known, direct=True, timeout_s=1.0, keepalive_s=1.0)
+    return lists, files, hops, times, options, find_agent_socket(found)
 
 
 def ssh_keys(path: Path) -> object:
     """A key file, which is also given as a certificate."""
 
     async def offered() -> object:
-        async with Keys(paths=[path], certificates=[path]).offered() as offer:
-            return str(offer), offer.unused
+        async with KeySources(paths=[path], certificates=[path]).load() as offer:
+            return str(offer), offer.unused_reason
 
     return asyncio.run(offered())
 
@@ -154,8 +156,8 @@ def cluster_file(text: str) -> object:
     for port, table in tables:
         if table is not None and isinstance(name := table.get("plugin"), str):
             settings = {key: value for key, value in table.items() if key not in ("plugin", "name")}
-            convert(settings, PLUGINS.load(name, port).Settings, "$", lambda kind, value: Secret(str(value)))
-    return file.layout, file.hosts, list(named_secrets(file))
+            decode_table(settings, PLUGINS.load(name, port).Settings, "$", lambda kind, value: Secret(str(value)))
+    return file.layout, file.shell_names, list(list_secret_references(file))
 
 
 def runbook(name: str) -> Callable[[str], object]:
@@ -163,65 +165,65 @@ def runbook(name: str) -> Callable[[str], object]:
 
     def decode_runbook(text: str) -> object:
         found = Runbook.decode("name", text, HERE / name)
-        return found.values({}), [stage.asks for stage in found.table.stages]
+        return found.resolve_values({}), [stage.is_interactive for stage in found.table.stages]
 
     return decode_runbook
 
 
 def member(document: Mapping[str, Any]) -> object:
     """The view of a member that answers, and of one that no longer does."""
-    facts = Facts(address="db1:27017", **document)
-    return member_view(facts), unseen("db1:27017", Health.DOWN, "", facts)
+    facts = MemberFacts(address="db1:27017", **document)
+    return make_member_view(facts), make_failed_view("db1:27017", Health.DOWN, "", facts)
 
 
 def records_of(bodies: Sequence[Any]) -> list[Record]:
     """Records with valid hashes, as somebody could write who owns the file."""
-    found, prev = [], GENESIS
+    found, prev = [], GENESIS_HASH
     for seq, body in enumerate(bodies, 1):
         text = json.dumps(body).encode()
-        found.append(decode(seq, prev, text, chain(prev, text)))
-        prev = chain(prev, text)
+        found.append(decode_record(seq, prev, text, hash_record(prev, text)))
+        prev = hash_record(prev, text)
     return found
 
 
 def journal(bodies: Sequence[Any]) -> object:
     """Everything that is read from the records of a journal."""
     records = records_of(bodies)
-    timeline = tuple(entries(records, "lab"))
-    runs, runbooks = unfinished(records), progress(records)
-    reports = [evidence(records, run.id) for run in runbooks]
-    changes = [changes_to(records, "lab", target) for target in {str(record.target) for record in records}]
-    text = markdown("lab", incidents(timeline), records[0].at, "") if records else ""
-    return [run.says for run in (*runs, *runbooks)], reports, changes, text
+    timeline = tuple(to_timeline_entries(records, "lab"))
+    runs, runbooks = list_unfinished_runs(records), list_runbook_runs(records)
+    reports = [read_report(records, run.id) for run in runbooks]
+    changes = [list_changes_to(records, "lab", target) for target in {str(record.target) for record in records}]
+    text = render_markdown("lab", group_incidents(timeline), records[0].at, "") if records else ""
+    return [run.summary for run in (*runs, *runbooks)], reports, changes, text
 
 
 def plan(bodies: Sequence[Any]) -> object:
     """The plan of each run in a journal, as a resumed run reads it."""
     records = records_of(bodies)
-    return [decoded(confirmed_plan(records, record.run)) for record in records if record.run]
+    return [decode_plan(find_confirmed_plan(records, record.run)) for record in records if record.run]
 
 
 def journal_file(changes: Sequence[tuple[int, int]]) -> object:
     """A journal with some changed bytes."""
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
-        shutil.copy(samples.JOURNAL, folder / FILE)
-        raw = bytearray((folder / FILE).read_bytes())
+        shutil.copy(samples.JOURNAL, folder / JOURNAL_FILE)
+        raw = bytearray((folder / JOURNAL_FILE).read_bytes())
         for place, byte in changes:
             raw[place % len(raw)] = byte
-        (folder / FILE).write_bytes(raw)
-        (folder / FILE).chmod(0o600)
-        found = verify(folder / FILE)
+        (folder / JOURNAL_FILE).write_bytes(raw)
+        (folder / JOURNAL_FILE).chmod(0o600)
+        found = verify_chain(folder / JOURNAL_FILE)
         with closing(Journal.open(folder, "lab", read_only=True)) as opened:
-            return found, list(opened.records())
+            return found, list(opened.read_records())
 
 
 def health(body: str) -> object:
     """A health answer with this body."""
-    answer = Answer(200, "OK", httpx.Headers(), body.encode("utf-8", "replace"), LIMIT_BYTES)
-    return database(answer), judge(answer)
+    answer = Response(200, "OK", httpx.Headers(), body.encode("utf-8", "replace"), LIMIT_BYTES)
+    return get_database_health(answer), require_healthy(answer)
 
 
 def hidden_log(text: str) -> object:
     """A log as it is shown."""
-    return bounded(hidden(RawDocument(title="log", text=text), ("hunter2",)))
+    return truncate_document(redact_document(RawDocument(title="log", text=text), ("hunter2",)))

@@ -16,10 +16,10 @@ from console import lab
 from console.change.engine.run import Confirmation
 from console.change.model.action import Value
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import BUNDLED, runbook_named
-from console.change.runbook.operator import CONTINUE, Answer, Asks
+from console.change.runbook.library import BUNDLED_DIR, load_runbook
+from console.change.runbook.operator import CONTINUE, Answer, StageQuestion
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 
 SAID = "said"
@@ -33,15 +33,17 @@ class Yes:
     def __init__(self, lab_home: Path) -> None:
         self._home = lab_home
 
-    async def answer(self, asks: Asks) -> Answer:
-        if asks.kind == "problem":
-            print(json.dumps({"kind": SAID, "key": asks.task.key, "says": asks.says}), flush=True)
-            return Answer(way="stop")
-        if asks.kind in ("question", "manual"):
+    async def answer(self, question: StageQuestion) -> Answer:
+        if question.kind == "problem":
+            print(json.dumps({"kind": SAID, "key": question.task.key, "says": question.message}), flush=True)
+            return Answer(choice="stop")
+        if question.kind in ("question", "manual"):
             await asyncio.sleep(LINGERS_S)
-        if asks.kind == "manual" and asks.task.values.get("balancer"):
-            await asyncio.to_thread(self._restarted, str(asks.task.values["balancer"]))
-        return Answer(way=CONTINUE, confirmation=Confirmation("a test", words=asks.words, again=True))
+        if question.kind == "manual" and question.task.values.get("balancer"):
+            await asyncio.to_thread(self._restarted, str(question.task.values["balancer"]))
+        return Answer(
+            choice=CONTINUE, confirmation=Confirmation("a test", typed_name=question.confirm_text, skip_cooldown=True)
+        )
 
     def _restarted(self, balancer: str) -> None:
         lab.kill(self._home.name, self._home.parent.parent, balancer)
@@ -74,19 +76,19 @@ class RunbookVictim:
 
 
 async def _main(cluster_file: Path, state_dir: Path, name: str, values: Mapping[str, Value], run: str) -> None:
-    file = ClusterFile.read(cluster_file, Plugins((bundled("plugins"),)))
+    file = ClusterFile.read(cluster_file, PluginLoader((find_bundled_dir("plugins"),)))
     operator = Yes(cluster_file.parent)
     async with Session.open(file, state_dir) as session:
-        await session.look()
+        await session.refresh()
         if run:
             gone = await RunbookRun.resume(session, operator, run)
         else:
-            runbook = runbook_named(name, BUNDLED)
-            gone = await RunbookRun.begin(session, operator, runbook, values, "a test")
-        async for moment in gone.go():
-            event = str(moment.event.kind) if moment.event else ""
+            runbook = load_runbook(name, BUNDLED_DIR)
+            gone = await RunbookRun.start(session, operator, runbook, values, "a test")
+        async for moment in gone.execute():
+            event = str(moment.run_event.kind) if moment.run_event else ""
             key = moment.task.key if moment.task else ""
-            told = {"kind": moment.kind, "key": key, "says": moment.says, "event": event, "run": gone.progress.id}
+            told = {"kind": moment.kind, "key": key, "says": moment.message, "event": event, "run": gone.progress.id}
             print(json.dumps(told), flush=True)
             await asyncio.sleep(LINGERS_S)
 

@@ -18,15 +18,15 @@ from functools import reduce
 from pathlib import Path
 
 from console import lab
-from console.change.journal import FILE, verify
+from console.change.journal import JOURNAL_FILE, verify_chain
 from console.change.model.action import Value
-from console.change.planning.prediction import predicted
-from console.change.runbook.dry_run import DryStage, dry_run
-from console.change.runbook.library import BUNDLED, runbook_named, runbook_paths
-from console.change.runbook.stage_keys import place
+from console.change.planning.prediction import predict_snapshot
+from console.change.runbook.dry_run import DryRunStage, dry_run
+from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
+from console.change.runbook.stage_keys import find_position
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.faults.runbook_victim import LINGERS_S, SAID, RunbookVictim
 from tests.faults.state import state_of
@@ -66,7 +66,7 @@ class RunbookKill:
     """One runbook on its own lab."""
 
     def __init__(self, name: str, state_dir: Path, chance: random.Random) -> None:
-        self._runbook = runbook_named(name, BUNDLED)
+        self._runbook = load_runbook(name, BUNDLED_DIR)
         self._state_dir = state_dir
         self._chance = chance
         self._told = Killed(name)
@@ -82,35 +82,35 @@ class RunbookKill:
 
     async def _on(self, cluster_file: Path) -> Killed:
         began_s = time.monotonic()
-        file = ClusterFile.read(cluster_file, Plugins((bundled("plugins"),)))
+        file = ClusterFile.read(cluster_file, PluginLoader((find_bundled_dir("plugins"),)))
         nodes = [node.name for node in file.table.nodes]
         async with Session.open(file, self._state_dir / "observer", read_only=True) as observer:
             for node in self._runbook.table.rehearsal.breaks:
                 lab.kill(LAB, self._state_dir, node)
             snapshot, values, stages = await self._ready(observer, nodes)
             plans = [stage.plan for stage in stages if stage.plan]
-            expected = state_of(reduce(predicted, plans, snapshot), cluster_file.parent)
+            expected = state_of(reduce(predict_snapshot, plans, snapshot), cluster_file.parent)
             while not await asyncio.to_thread(self._once, cluster_file, values):
                 self._told.resumed += 1
-            found = state_of(await observer.look(*nodes), cluster_file.parent)
+            found = state_of(await observer.refresh(*nodes), cluster_file.parent)
         if differs := expected.changes(found):
             words = [f"{what}: {expected.things.get(what)}, is {found.things.get(what)}" for what in differs]
             raise RunbookKillError(f"{self._told.name} ended otherwise than predicted: {'; '.join(words)}")
         self._told.took_s = time.monotonic() - began_s
-        self._told.traffic = lab.traffic_report(LAB, self._state_dir)
+        self._told.traffic = lab.read_traffic_report(LAB, self._state_dir)
         self._whole(stages)
         return self._told
 
     async def _ready(
         self, observer: Session, nodes: Sequence[str]
-    ) -> tuple[Snapshot, Mapping[str, Value], tuple[DryStage, ...]]:
+    ) -> tuple[Snapshot, Mapping[str, Value], tuple[DryRunStage, ...]]:
         """The lab, prepared so that the runbook can complete."""
         ends_s = time.monotonic() + READY_WITHIN_S
         while True:
-            snapshot = await observer.look(*nodes)
-            values = self._runbook.rehearsed({}, snapshot)
-            stages = dry_run(self._runbook, values, snapshot, observer.plan_in)
-            refused = [stage.says for stage in stages if stage.word == "refused"]
+            snapshot = await observer.refresh(*nodes)
+            values = self._runbook.resolve_rehearsal_values({}, snapshot)
+            stages = dry_run(self._runbook, values, snapshot, observer.plan_on_snapshot)
+            refused = [stage.message for stage in stages if stage.status == "refused"]
             if not refused:
                 return snapshot, values, stages
             if time.monotonic() > ends_s:
@@ -136,7 +136,7 @@ class RunbookKill:
 
     def _strikes(self, kind: str, key: str, event: str) -> bool:
         """Whether to kill at this moment: once when a stage is reached, and once within it."""
-        told, found = self._told, place(self._runbook, key)
+        told, found = self._told, find_position(self._runbook, key)
         if kind == "stage" and key not in told.boundaries:
             told.boundaries.add(key)
             return True
@@ -149,13 +149,13 @@ class RunbookKill:
             time.sleep(self._chance.uniform(0.0, WITHIN_S) if acts else self._chance.uniform(1.0, 1.5) * LINGERS_S)
         return True
 
-    def _whole(self, stages: Sequence[DryStage]) -> None:
+    def _whole(self, stages: Sequence[DryRunStage]) -> None:
         """Check the final state. Raises RunbookKillError."""
         told = self._told
         keys = {stage.key for stage in stages}
         if missed := keys - told.boundaries or keys - told.middles:
             raise RunbookKillError(f"{told.name} was not killed at {', '.join(sorted(missed))}")
-        if not (verdict := verify(self._state_dir / "victims" / FILE)).ok:
+        if not (verdict := verify_chain(self._state_dir / "victims" / JOURNAL_FILE)).ok:
             raise RunbookKillError(f"{told.name}: the journal is broken: {verdict.problems}")
         if told.traffic["lost"] or (told.traffic["failed"] and told.name not in UNPROMISED):
             raise RunbookKillError(f"{told.name}: {told.traffic}")
@@ -164,7 +164,7 @@ class RunbookKill:
 def main() -> None:
     """Run each on its own lab, and print one line of results."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("names", nargs="*", default=sorted(runbook_paths(BUNDLED)))
+    parser.add_argument("names", nargs="*", default=sorted(find_runbooks(BUNDLED_DIR)))
     parser.add_argument("--seed", type=int, default=random.randrange(10**6))
     asked = parser.parse_args()
     print(f"seed {asked.seed}", flush=True)

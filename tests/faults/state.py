@@ -45,7 +45,7 @@ def state_of(snapshot: Snapshot, lab_dir: Path) -> State:
 
 def things_of(snapshot: Snapshot) -> dict[str, str]:
     """The pool entries, members, services and sizes of a snapshot."""
-    pools = [pool for server in snapshot.app_servers for pool in server.pools]
+    pools = [pool for server in snapshot.app_servers for pool in server.entries]
     things = {f"{p.balancer}: {p.backend}/{p.server}": f"{p.admin} {p.weight}" for p in pools}
     members = snapshot.replica_set.members
     things |= {f"member {m.name} {m.address}": f"votes {m.votes} priority {m.priority:g}" for m in members}

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from console.cluster.identity.address import canonical, split
+from console.cluster.identity.address import normalize_host, split
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.ports.system.resolver import open_connection
@@ -17,9 +17,9 @@ from console.ports.system.resolver import open_connection
 def test_an_ipv6_address_is_parsed_compared_and_shown(host: str, long_form: str) -> None:
     address = f"[{host}]:27017"
     assert (split(address), split(host)) == ((host, 27017), (host, None))
-    assert canonical(long_form) == host != canonical("fe80::1%eth1")
+    assert normalize_host(long_form) == host != normalize_host("fe80::1%eth1")
     node = NodeLine(name="node1", address=host, port=27017, roles=("app", "member"))
-    snapshot = ObservationStore(Layout(cluster="shop", nodes=(node,))).snapshot(0.0, datetime.now(UTC))
+    snapshot = ObservationStore(Layout(cluster="shop", nodes=(node,))).make_snapshot(0.0, datetime.now(UTC))
     assert snapshot.app_servers[0].address == snapshot.replica_set.members[0].address == address
 
 

@@ -9,18 +9,18 @@ import pytest
 
 from console.change.model.action import Parameter
 from console.change.model.plan import PlanError
-from console.change.runbook.evidence_reader import evidence
-from console.change.runbook.progress import progress
+from console.change.runbook.progress import list_runbook_runs
+from console.change.runbook.report_reader import read_report
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.identity.address import split
 from console.cluster.snapshot import Health, ServiceState
 from console.cluster.text import parse_digits
 from console.ports.config.files import RemoteFiles
 from console.ports.protocols.written import Unread
-from console.tui.keymap import FILE as KEYS
+from console.tui.keymap import KEYMAP_FILE as KEYS
 from console.tui.keymap import Keymap
 from plugins.haproxy.answers import ParseError, parse_stat
-from plugins.ssh.keys import Keys
+from plugins.ssh.keys import KeySources
 from tests.faults import samples
 from tests.faults.answers import Host
 from tests.faults.parsed import BODIES, CONTAINER, NGINX_HOST, PROXMOX, UNIT
@@ -43,7 +43,7 @@ def test_haproxy_statistics_without_columns() -> None:
 
 @pytest.mark.parametrize("number", ["--5", "²", LONG])
 def test_haproxy_statistics_with_an_invalid_number(number: str) -> None:
-    from plugins.haproxy.answers import number as number_in
+    from plugins.haproxy.answers import get_int as number_in
 
     with pytest.raises(ParseError, match="not a number"):
         number_in({"scur": number}, "scur")
@@ -92,13 +92,13 @@ async def test_a_size_of_a_file_that_is_no_number() -> None:
 
 async def test_a_certificate_file_without_a_certificate(tmp_path: Path) -> None:
     (tmp_path / "id-cert.pub").write_text(samples.KEY)
-    async with Keys(paths=[], certificates=[tmp_path / "id-cert.pub"]).offered() as offer:
+    async with KeySources(paths=[], certificates=[tmp_path / "id-cert.pub"]).load() as offer:
         assert not offer.pairs
 
 
 def test_keys_with_thousands_of_brackets(tmp_path: Path) -> None:
     (tmp_path / KEYS).write_text(f'"dashboard.actions" = {"[" * 3000}')
-    assert "nested more than 20 deep" in Keymap.read(tmp_path).mistakes[0]
+    assert "nested more than 20 deep" in Keymap.read(tmp_path).errors[0]
 
 
 @pytest.mark.parametrize("amount", [math.inf, math.nan, f"{LONG} GiB"])
@@ -110,7 +110,7 @@ def test_an_amount_of_memory_that_is_no_number(amount: float | str) -> None:
 @pytest.mark.parametrize("value", [math.inf, "9" * 400])
 def test_a_parameter_that_is_no_real_number(value: float | str) -> None:
     with pytest.raises(PlanError, match="--weight: expected"):
-        Parameter(name="weight", says="", kind=int, default=1, least=0, most=256).read(value)
+        Parameter(name="weight", description="", value_type=int, default=1, minimum=0, maximum=256).parse(value)
 
 
 def changed(name: str, value: object) -> Sequence[Any]:
@@ -121,7 +121,7 @@ def changed(name: str, value: object) -> Sequence[Any]:
 @pytest.mark.parametrize("name", ["way_back", "targets", "values", "ours", "compared"])
 def test_a_journal_with_valid_hashes_and_values_of_other_types(name: str) -> None:
     records = changed(name, 5)
-    for run in progress(records):
-        assert run.says
+    for run in list_runbook_runs(records):
+        assert run.summary
     with pytest.raises(PlanError):
-        evidence(changed("values", 5), samples.RUNBOOK)
+        read_report(changed("values", 5), samples.RUNBOOK)

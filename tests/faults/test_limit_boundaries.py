@@ -5,29 +5,29 @@ from pathlib import Path
 
 import pytest
 
-from console.change.journal.body import encode
+from console.change.journal.body import encode_body
 from console.change.runbook.format import Runbook
 from console.cluster.text import parse_digits
-from console.ports.inspection.raw import bounded
-from console.ports.plugins import bundled
+from console.ports.inspection.raw import truncate_document
+from console.ports.plugins import find_bundled_dir
 from console.ports.protocols import RawDocument
-from console.ports.secrets import resolve
-from console.ports.toml.textfile import TextError, parsed
+from console.ports.secrets import resolve_secret
+from console.ports.toml.textfile import TextError, parse_toml
 from console.tui.keymap import Keymap
 from console.tui.themes import read_theme
 from plugins.ssh import known_hosts, reader
 from plugins.ssh.library import asyncssh
-from plugins.ssh.revoked import revoked
+from plugins.ssh.revoked import read_revoked_keys
 from tests.faults.limited import cluster, make_keys
 from tests.faults.limited import key as find_key_problem
 from tests.faults.memory_limit import limit_memory  # noqa: F401 - a fixture for every test
 
 RUNBOOK = min((Path(__file__).parents[2] / "console" / "runbooks").glob("*.toml"))
-THEME = min(bundled("themes").glob("*.toml"))
+THEME = min(find_bundled_dir("themes").glob("*.toml"))
 
 
 def read_keys(path: Path) -> None:
-    for mistake in Keymap.read(path.parent).mistakes:
+    for mistake in Keymap.read(path.parent).errors:
         raise ValueError(mistake)
 
 
@@ -36,10 +36,10 @@ FILES: dict[str, tuple[int, str, Callable[[Path], object]]] = {
     "runbook.toml": (32, RUNBOOK.read_text(), Runbook.read),
     "theme.toml": (1024, THEME.read_text(), read_theme),
     "keys.toml": (1024, "", read_keys),
-    "password": (64, "", lambda path: resolve({"file": str(path)})),
-    "ssh_config": (1024, "", lambda path: reader.read("lb1", path)),
+    "password": (64, "", lambda path: resolve_secret({"file": str(path)})),
+    "ssh_config": (1024, "", lambda path: reader.read_config("lb1", path)),
     "known_hosts": (16384, "", lambda path: known_hosts.read([path], "lb1", 22, "")),
-    "revoked_keys": (16384, "", lambda path: revoked([path], [])),
+    "revoked_keys": (16384, "", lambda path: read_revoked_keys([path], [])),
 }
 
 
@@ -89,9 +89,9 @@ def test_a_megabyte_of_dotted_keys_is_refused(tmp_path: Path, name: str, count: 
     ids=["key", "header", "list", "table"],
 )
 def test_toml_has_up_to_20_levels_including_the_file(nest: Callable[[int], str]) -> None:
-    assert "a" in parsed(nest(19))
+    assert "a" in parse_toml(nest(19))
     with pytest.raises(TextError, match="more than 20 deep"):
-        parsed(nest(20))
+        parse_toml(nest(20))
 
 
 @pytest.mark.parametrize(
@@ -100,21 +100,21 @@ def test_toml_has_up_to_20_levels_including_the_file(nest: Callable[[int], str])
     ids=["brackets", "dots"],
 )
 def test_toml_has_up_to_100_000_brackets_and_dots(text: str) -> None:
-    assert parsed(text)
+    assert parse_toml(text)
     with pytest.raises(TextError, match="more than 100,000"):
-        parsed(f"{text}[b]")
+        parse_toml(f"{text}[b]")
 
 
 @pytest.mark.parametrize("start", ["1", "0x", "1."])
 def test_a_number_that_fills_the_cluster_file_is_refused(start: str) -> None:
     with pytest.raises(TextError, match="more than 10,000 characters"):
-        parsed(f"a = {start}".ljust(4 * 2**20, "1"))
+        parse_toml(f"a = {start}".ljust(4 * 2**20, "1"))
 
 
 def test_a_key_has_up_to_10_000_characters() -> None:
-    assert parsed(f"{'k' * 10_000} = 1")
+    assert parse_toml(f"{'k' * 10_000} = 1")
     with pytest.raises(TextError, match="more than 10,000 characters"):
-        parsed(f"{'k' * 10_001} = 1")
+        parse_toml(f"{'k' * 10_001} = 1")
 
 
 def test_a_wrong_encoding_is_reported_in_the_longest_line(tmp_path: Path) -> None:
@@ -143,15 +143,15 @@ async def test_an_ssh_key_is_used_up_to_its_limit(tmp_path: Path) -> None:
 
 
 def test_a_journal_record_is_complete_up_to_its_limit() -> None:
-    text = "x" * (64 * 1024 - len(encode({"detail": ""})))
-    assert text.encode() in encode({"detail": text})
-    assert f"({len(text) + 1} characters, sha256 ".encode() in encode({"detail": f"{text}x"})
+    text = "x" * (64 * 1024 - len(encode_body({"detail": ""})))
+    assert text.encode() in encode_body({"detail": text})
+    assert f"({len(text) + 1} characters, sha256 ".encode() in encode_body({"detail": f"{text}x"})
 
 
 @pytest.mark.parametrize("text", ["a\n" * 5000, "a" * 256 * 1024], ids=["lines", "characters"])
 def test_raw_output_is_complete_up_to_its_limit(text: str) -> None:
-    assert bounded(RawDocument(title="status", text=text)).text == text
-    longer = bounded(RawDocument(title="status", text=f"{text}b"))
+    assert truncate_document(RawDocument(title="status", text=text)).text == text
+    longer = truncate_document(RawDocument(title="status", text=f"{text}b"))
     assert (longer.text, longer.problem.startswith("cut after")) == (text.strip(), True)
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from console.change.journal import FILE, verify
+from console.change.journal import JOURNAL_FILE, verify_chain
 from plugins.memory import World
 from tests.change.memory_session import memory_session
 from tests.faults.disturber import Faults
@@ -61,4 +61,4 @@ async def test_random_actions_of_three_consoles_are_safe_and_recorded(tmp_path: 
     assert tally[RAN] >= ACTIONS
     assert judge.changes
     assert (judge.unsafe, judge.without_intent(records)) == ([], [])
-    assert all(verify(folder / FILE).ok for folder in folders)
+    assert all(verify_chain(folder / JOURNAL_FILE).ok for folder in folders)

@@ -5,13 +5,13 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.pools.operations import SetAdmin
-from console.cli.common.codes import code_of
+from console.change.pools.operations import SetAdminState
+from console.cli.common.exit_codes import run_for_exit_code
 from console.cluster.snapshot import Health
 from console.cluster.views import HealthView
 from console.ports.protocols import Unclear
-from console.ports.secrets import resolve
-from console.tui.failsafe import LOG, log_errors
+from console.ports.secrets import resolve_secret
+from console.tui.failsafe import LOG, start_error_log
 from tests.change.memory_session import memory_session
 from tests.cli.console_process import ConsoleProcess
 from tests.tui.changing import changing, finish
@@ -23,7 +23,7 @@ PASSWORD = f"{CANARY}\\x"
 @pytest.fixture(autouse=True)
 def read_password(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SHOP_PASSWORD", PASSWORD)
-    resolve({"env": "SHOP_PASSWORD"})
+    resolve_secret({"env": "SHOP_PASSWORD"})
 
 
 def crash() -> None:
@@ -39,7 +39,7 @@ def test_the_crash_text_of_a_command_has_no_secret(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], traceback: str
 ) -> None:
     monkeypatch.setenv("WATCHKEEPER_TRACEBACK", traceback)
-    assert code_of(crash) == 1
+    assert run_for_exit_code(crash) == 1
     text = capsys.readouterr().err
     assert "KeyError: '***'" in text
     assert CANARY not in text
@@ -54,13 +54,13 @@ async def test_screenshots_clipboard_and_error_log_have_no_secret(
         return HealthView(server=name, health=Health.DOWN, reason=f"bad {PASSWORD}")
 
     monkeypatch.setattr(LOG, "handlers", [])
-    log_errors(tmp_path)
+    start_error_log(tmp_path)
     async with changing(tmp_path, "canary") as (pilot, run, world):
         await finish(run, world)
         app, session = pilot.app, pilot.app.feed.session
-        monkeypatch.setattr(session.reach.health, "look", quote_password)
-        app.feed.show(await session.look())
-        with app.surviving():
+        monkeypatch.setattr(session.plugins.health, "look", quote_password)
+        app.feed.publish(await session.refresh())
+        with app.catch_errors():
             crash()
         await pilot.pause()
         screenshots, copies = app.export_screenshot(), ""
@@ -80,16 +80,16 @@ async def test_screenshots_clipboard_and_error_log_have_no_secret(
 async def test_the_events_of_a_run_have_no_secret(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, error: type[Exception]
 ) -> None:
-    apply = SetAdmin.apply
+    apply = SetAdminState.apply
 
     async def fail_after_effect(*arguments: object) -> None:
         await apply(*arguments)
         raise error(PASSWORD)
 
-    monkeypatch.setattr(SetAdmin, "apply", fail_after_effect)
+    monkeypatch.setattr(SetAdminState, "apply", fail_after_effect)
     async with memory_session(tmp_path) as (session, _):
-        run = session.start(session.plan("drain", "app2"), Confirmation("a test"))
-        await run.finished()
+        run = session.start(session.make_plan("drain", "app2"), Confirmation("a test"))
+        await run.wait()
     assert "***" in str(run.events)
     assert CANARY not in str(run.events)
     assert find_leaks(tmp_path) == []

@@ -6,23 +6,23 @@ import pytest
 from textual.geometry import Size
 
 from console.change.model.plan import PlanError
-from console.change.planning.registry import ACTIONS, action_named
-from console.cluster.analysis.candidates import electable_after_step_down
-from console.cluster.analysis.redundancy import quorum
+from console.change.planning.registry import ACTIONS, find_action
+from console.cluster.analysis.candidates import list_candidates
+from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
-from console.ports.watch.source import sources
-from console.tui.screens.text import fits
+from console.ports.plugins import PluginLoader, find_bundled_dir
+from console.ports.watch.source import make_sources
+from console.tui.screens.text import is_large_enough
 from tests.cluster.pictures import calm, with_balancer, with_member, with_spare
 from tests.cluster.replica_sets import build_set, with_cut
 from tests.faults.limited import cluster, written
 
 
 def list_refusals(snapshot: Snapshot, name: str, target: str, **parameters: int) -> list[str]:
-    action = action_named(name)
-    return [check.says for check in action.plan(snapshot, target, action.values(parameters)).refusals]
+    action = find_action(name)
+    return [check.name for check in action.make_plan(snapshot, target, action.parse_parameters(parameters)).refusals]
 
 
 @pytest.mark.parametrize(
@@ -31,14 +31,14 @@ def list_refusals(snapshot: Snapshot, name: str, target: str, **parameters: int)
         (action.name, parameter.name, limit, limit + step)
         for action in ACTIONS
         for parameter in action.parameters
-        for limit, step in ((parameter.least, -1), (parameter.most, 1))
+        for limit, step in ((parameter.minimum, -1), (parameter.maximum, 1))
         if limit is not None
     ],
 )
 def test_the_range_of_an_option(action: str, option: str, last: float, beyond: float) -> None:
-    assert action_named(action).values({option: last})[option] == last
+    assert find_action(action).parse_parameters({option: last})[option] == last
     with pytest.raises(PlanError, match=option):
-        action_named(action).values({option: beyond})
+        find_action(action).parse_parameters({option: beyond})
 
 
 @pytest.mark.parametrize(("last", "beyond"), [(2, 1.9), (600, 600.1)])
@@ -50,7 +50,7 @@ def test_the_range_of_the_lease_time(tmp_path: Path, last: float, beyond: float)
 
 
 def test_the_smallest_terminal() -> None:
-    assert [fits(Size(*size)) for size in ((60, 15), (59, 15), (60, 14))] == [True, False, False]
+    assert [is_large_enough(Size(*size)) for size in ((60, 15), (59, 15), (60, 14))] == [True, False, False]
 
 
 def test_the_oldest_data_for_a_change() -> None:
@@ -61,7 +61,7 @@ def test_the_oldest_data_for_a_change() -> None:
 @pytest.mark.parametrize("lag_s", [10.0, 10.1, 30.0, 30.1])
 def test_the_lag_of_a_candidate(lag_s: float) -> None:
     snapshot = with_member(with_member(calm(), "db2", lag_s=lag_s), "db3", lag_s=lag_s)
-    assert {candidate.eligible for candidate in electable_after_step_down(snapshot)} == {lag_s <= 10}
+    assert {candidate.eligible for candidate in list_candidates(snapshot)} == {lag_s <= 10}
     assert bool(list_refusals(snapshot, "step-down", "db1")) == (lag_s > 30)
 
 
@@ -80,14 +80,14 @@ def test_the_largest_replica_set(voters: int, others: int, votes: int, refused: 
 
 
 def test_the_losses_that_are_promised_with_a_broken_link() -> None:
-    assert quorum(build_set(7).replica_set).members == 3
-    assert quorum(with_cut(build_set(7), "db2", "db3").replica_set).members == 1
+    assert measure_quorum(build_set(7).replica_set).tolerated_losses == 3
+    assert measure_quorum(with_cut(build_set(7), "db2", "db3").replica_set).tolerated_losses == 1
 
 
 @pytest.mark.parametrize("servers", [49, 50, 51])
 def test_the_health_checks_per_second(servers: int) -> None:
     nodes = (f'[[nodes]]\nname = "app{n}"\naddress = "app{n}"\nroles = ["app"]\n' for n in range(servers))
     text = 'name = "shop"\n[watch]\nhealth_s = 1\n[health]\nplugin = "memory"\n' + "".join(nodes)
-    file = ClusterFile.decode(text, Path("shop.toml"), Plugins((bundled("plugins"),)))
-    checks = sources(PluginInstances.of(file), file.layout, file.table.watch)
-    assert sum(1 / check.pace.every_s for check in checks) == pytest.approx(min(servers, 50))
+    file = ClusterFile.decode(text, Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),)))
+    checks = make_sources(PluginInstances.from_file(file), file.layout, file.table.watch)
+    assert sum(1 / check.pace.min_interval_s for check in checks) == pytest.approx(min(servers, 50))

@@ -58,7 +58,9 @@ def mongod(
     }
     words = [str(word) for name, value in options.items() for word in (f"--{name}", value)]
     process = subprocess.Popen(
-        [programs.mongod(), *words, "--nounixsocket", "--quiet"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+        [programs.find_mongod(), *words, "--nounixsocket", "--quiet"],
+        stdout=subprocess.DEVNULL,
+        stderr=subprocess.DEVNULL,
     )
     try:
         await_answer(found)

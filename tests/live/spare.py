@@ -10,7 +10,7 @@ from pathlib import Path
 
 from pymongo import AsyncMongoClient
 
-from console.lab.app import Answer, Application, Document
+from console.lab.app import Application, Document, JsonResponse
 from console.lab.files import HEALTH_PATH
 from console.lab.http import Request, Server
 from console.lab.record import load_layout
@@ -19,20 +19,20 @@ from console.lab.record import load_layout
 async def serve(directory: Path, last_byte: str, ill: bool) -> None:
     layout = load_layout(directory)
     client: AsyncMongoClient[Document] = AsyncMongoClient(
-        layout.uri(),
+        layout.get_uri(),
         username="app",
-        password=layout.secret("app.password"),
+        password=layout.read_secret("app.password"),
         authSource="admin",
         serverSelectionTimeoutMS=5000,
         timeoutMS=6000,
     )
     await client.admin.command("ping")  # its first health check would otherwise be its slowest
-    application = Application("app5", layout.secret("health.token"), 8, client)
+    application = Application("app5", layout.read_secret("health.token"), 8, client)
 
-    async def answer(request: Request) -> Answer:
+    async def answer(request: Request) -> JsonResponse:
         if ill and not request.target.startswith(HEALTH_PATH):
             return 503, {"error": "it passes its health check and nothing else"}
-        return await application.answer(request)
+        return await application.handle_request(request)
 
     await Server("app5", answer).listen(f"{layout.network}.{last_byte}", layout.ports.app)
     print("listening", flush=True)  # noqa: T201 - its parent waits for it

@@ -55,13 +55,13 @@ class Shell:
         return {pool["admin"] for pool in found["pools"]}
 
     def failed_requests(self) -> int:
-        report: dict[str, Any] = labs.traffic_report(self.lab.name, self.lab.state_dir)
+        report: dict[str, Any] = labs.read_traffic_report(self.lab.name, self.lab.state_dir)
         return int(report["failed"])
 
 
 @pytest.fixture
 def shell(lab: RunningLab, tmp_path: Path) -> Iterator[Shell]:
-    labs.await_green(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
     opened = Shell(lab, tmp_path)
     yield opened
     for left in opened("journal", "unfinished", "--json")[1].splitlines():  # it would block changes to its target
@@ -142,7 +142,7 @@ def test_a_step_down_elects_a_new_primary_and_loses_no_write(shell: Shell) -> No
     assert new["primary"] != old["primary"]
     assert new["term"] > old["term"]
     time.sleep(2)
-    assert labs.traffic_report(shell.lab.name, shell.lab.state_dir)["lost"] == 0
+    assert labs.read_traffic_report(shell.lab.name, shell.lab.state_dir)["lost"] == 0
 
 
 def test_the_loss_of_a_primary_and_the_new_one_are_reported(shell: Shell, broken_lab: RunningLab) -> None:

@@ -133,10 +133,10 @@ def test_a_wrong_token_is_refused(lab: RunningLab) -> None:
 
 
 def test_traffic_neither_fails_nor_loses_a_write(lab: RunningLab) -> None:
-    labs.reset_gap(lab.name, lab.state_dir)
-    before = labs.traffic_report(lab.name, lab.state_dir)
+    labs.reset_write_gaps(lab.name, lab.state_dir)
+    before = labs.read_traffic_report(lab.name, lab.state_dir)
     time.sleep(2)
-    after = labs.traffic_report(lab.name, lab.state_dir)
+    after = labs.read_traffic_report(lab.name, lab.state_dir)
     assert isinstance(before["acknowledged"], int)
     assert isinstance(after["acknowledged"], int)
     assert after["acknowledged"] >= before["acknowledged"] + 20
@@ -268,7 +268,7 @@ def test_two_labs_run_side_by_side_and_leave_nothing(lab: RunningLab, short_dir:
     labs.pause("second", short_dir / "beside", "db1")
     labs.kill("second", short_dir / "beside", "app1")
     with pytest.raises(labs.LabError, match="without traffic"):
-        labs.traffic_report("second", short_dir / "beside")
+        labs.read_traffic_report("second", short_dir / "beside")
     assert labs.down("second", short_dir / "beside") is True
     assert [pid for pid in pids if runs(pid)] == []
     assert listeners(network) == []

@@ -10,9 +10,9 @@ import pytest
 
 from console import lab as labs
 from console.cluster.snapshot import Result
-from console.lab.record import load
+from console.lab.record import load_record
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.conftest import RunningLab
 from tests.live.test_lab import health, node
@@ -31,7 +31,7 @@ def request(target: labs.NodeStatus, method: str = "GET", path: str = "/read", t
 
 
 def find_primary(lab: RunningLab) -> str:
-    with pymongo.MongoClient(load(lab.name, lab.state_dir).layout.uri()) as client:
+    with pymongo.MongoClient(load_record(lab.name, lab.state_dir).layout.get_uri()) as client:
         address = client.admin.command("hello")["me"]
     return next(found.name for found in lab.status.nodes if f"{found.address}:{found.port}" == address)
 
@@ -99,7 +99,7 @@ async def test_the_console_shows_the_fault_and_its_end(
     broken_lab: RunningLab, tmp_path: Path, fault: str, name: str, code: str
 ) -> None:
     target = name or await asyncio.to_thread(find_primary, broken_lab)
-    file = ClusterFile.read(broken_lab.status.cluster_file, Plugins((bundled("plugins"),)))
+    file = ClusterFile.read(broken_lab.status.cluster_file, PluginLoader((find_bundled_dir("plugins"),)))
     async with Session.open(file, tmp_path) as session:
         assert code not in await wait_for_codes(session, code, present=False)
         await asyncio.to_thread(getattr(labs, fault), broken_lab.name, broken_lab.state_dir, target)

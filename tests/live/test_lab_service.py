@@ -187,16 +187,16 @@ async def test_the_number_of_workers_is_shown_only_with_the_token(lab: RunningLa
 
 
 async def test_a_restart_of_a_drained_server_and_a_member_fails_no_request(lab: RunningLab) -> None:
-    labs.await_green(lab.name, lab.state_dir)
-    before = labs.traffic_report(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
+    before = labs.read_traffic_report(lab.name, lab.state_dir)
     for state in ("drain", "ready"):
         for balancer in ("lb1", "lb2"):
             for backend in ("app", "web"):
                 admin(lab, balancer, f"set server {backend}/app2 state {state}")
         if state == "drain":
             await asyncio.gather(Host(lab, "app2").restart(), Host(lab, "db3").restart())
-    labs.await_green(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
     await asyncio.sleep(1.5)  # the report is written once a second
-    after = labs.traffic_report(lab.name, lab.state_dir)
+    after = labs.read_traffic_report(lab.name, lab.state_dir)
     assert after["failed"] == before["failed"]
     assert after["lost"] == 0

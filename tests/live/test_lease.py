@@ -30,7 +30,7 @@ async def test_of_two_consoles_racing_for_a_server_one_is_refused_with_the_owner
 @pytest.fixture
 def own_cluster(short_dir: Path) -> Iterator[Path]:
     """The cluster file of a separate lab: the actions change its state."""
-    status = labs.up("lab", short_dir / "killed", say=lambda text: None, traffic=False)
+    status = labs.up("lab", short_dir / "killed", report=lambda text: None, traffic=False)
     yield status.cluster_file
     labs.down("lab", short_dir / "killed")
 

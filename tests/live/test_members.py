@@ -14,7 +14,7 @@ from console.change.model.events import EventKind, Outcome
 from console.change.model.plan import Plan
 from console.cluster.snapshot import MemberState, Snapshot
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.conftest import RunningLab
 from tests.live.mongod import Mongod, await_answer, cluster_file, mongod, network
@@ -28,17 +28,19 @@ async def session_on(lab: RunningLab, tmp_path: Path, spare: Mongod | None = Non
     path = Path(lab.status.cluster_file)
     if spare:
         path = cluster_file(lab, tmp_path / "cluster.toml", spare.address, spare.port)
-    async with Session.open(ClusterFile.read(path, Plugins((bundled("plugins"),))), tmp_path / "state") as session:
-        await session.look("db1", "db2", "db3", "db4", "dbx")
+    async with Session.open(
+        ClusterFile.read(path, PluginLoader((find_bundled_dir("plugins"),))), tmp_path / "state"
+    ) as session:
+        await session.refresh("db1", "db2", "db3", "db4", "dbx")
         yield session
 
 
 async def carried_out(session: Session, action: str, target: str, **parameters: str | int | float) -> Run:
     """Run an action to its end."""
-    plan = session.plan(action, target, parameters)
-    run = session.start(plan, Confirmation("a test", words=plan.confirm_words, again=True))
-    outcome = await asyncio.wait_for(run.finished(), 300)
-    assert outcome is Outcome.DONE, [event.says for event in run.events]
+    plan = session.make_plan(action, target, parameters)
+    run = session.start(plan, Confirmation("a test", typed_name=plan.confirm_text, skip_cooldown=True))
+    outcome = await asyncio.wait_for(run.wait(), 300)
+    assert outcome is Outcome.DONE, [event.message for event in run.events]
     return run
 
 
@@ -46,23 +48,23 @@ async def until(session: Session, met: Callable[[Snapshot], bool], patience_s: f
     """The first snapshot that meets a condition."""
     ends_s = time.monotonic() + patience_s
     while time.monotonic() < ends_s:
-        if met(snapshot := await session.look("db4")):
+        if met(snapshot := await session.refresh("db4")):
             return snapshot
     raise AssertionError(f"not so after {patience_s:g} s; findings: {[str(f) for f in snapshot.findings]}")
 
 
 def refusal(plan: Plan) -> str:
-    return "; ".join(f"{c.says}: {c.value}" for c in plan.refusals)
+    return "; ".join(f"{c.name}: {c.value}" for c in plan.refusals)
 
 
 async def test_a_member_joins_leaves_and_joins_again_without_a_failed_request(lab: RunningLab, tmp_path: Path) -> None:
-    labs.await_green(lab.name, lab.state_dir)
-    before = labs.traffic_report(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
+    before = labs.read_traffic_report(lab.name, lab.state_dir)
     async with session_on(lab, tmp_path) as session:
         for _ in range(2):
             run = await carried_out(session, "add-secondary", "db4")
             assert [event.step for event in run.events if event.kind is EventKind.PROVED] == [1, 2, 3]
-            snapshot = await session.look()
+            snapshot = await session.refresh()
             joined = snapshot.member("db4")
             assert joined
             assert (joined.state, joined.voting, joined.priority) == (MemberState.SECONDARY, True, 1.0)
@@ -71,7 +73,7 @@ async def test_a_member_joins_leaves_and_joins_again_without_a_failed_request(la
             snapshot = await until(session, lambda now: any(spare.former for spare in now.spare_members))
             assert [member.name for member in snapshot.replica_set.members] == ["db1", "db2", "db3"]
             assert snapshot.spare_members[0].empty is False
-    after = labs.traffic_report(lab.name, lab.state_dir)
+    after = labs.read_traffic_report(lab.name, lab.state_dir)
     assert after["failed"] == before["failed"]
     assert after["lost"] == 0
 
@@ -79,57 +81,57 @@ async def test_a_member_joins_leaves_and_joins_again_without_a_failed_request(la
 async def test_the_chosen_member_becomes_primary_and_all_priorities_are_restored(
     lab: RunningLab, tmp_path: Path
 ) -> None:
-    labs.await_green(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
     async with session_on(lab, tmp_path) as session:
-        snapshot = await session.look()
+        snapshot = await session.refresh()
         leading = snapshot.replica_set.primary
         assert leading
         chosen = [m.name for m in snapshot.replica_set.members if m is not leading][-1]
         await carried_out(session, "step-down", "", to=chosen, period=30)
-        after = await session.look()
+        after = await session.refresh()
         assert after.replica_set.primary
         assert after.replica_set.primary.name == chosen
         assert {m.priority for m in after.replica_set.members} == {1.0}
 
 
 async def test_freeze_and_priority_are_set_and_reset(lab: RunningLab, tmp_path: Path) -> None:
-    labs.await_green(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
     async with session_on(lab, tmp_path) as session:
-        snapshot = await session.look()
+        snapshot = await session.refresh()
         leading = snapshot.replica_set.primary
         secondary = next(m.name for m in snapshot.replica_set.members if m is not leading)
         await carried_out(session, "freeze", secondary, seconds=30)
         await carried_out(session, "unfreeze", secondary)
         for priority in (0.5, 1.0):
             await carried_out(session, "set-priority", secondary, priority=priority)
-            found = (await session.look()).member(secondary)
+            found = (await session.refresh()).member(secondary)
             assert found
             assert found.priority == priority
 
 
 async def test_of_two_changes_at_once_one_is_refused(lab: RunningLab, tmp_path: Path) -> None:
     """The second change does not overwrite the first by using a higher version number."""
-    labs.await_green(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
     async with session_on(lab, tmp_path) as session:
-        snapshot = await session.look()
+        snapshot = await session.refresh()
         leading = snapshot.replica_set.primary
         one, two = (m.name for m in snapshot.replica_set.members if m is not leading)
-        steps = [session.plan("set-priority", name, {"priority": 0.5}).steps[0] for name in (one, two)]
-        results = await asyncio.gather(*(step.op.apply(session.reach) for step in steps), return_exceptions=True)
+        steps = [session.make_plan("set-priority", name, {"priority": 0.5}).steps[0] for name in (one, two)]
+        results = await asyncio.gather(*(step.op.apply(session.plugins) for step in steps), return_exceptions=True)
         refused = [result for result in results if isinstance(result, Exception)]
         assert len(refused) == 1, results
-        lowered = [m.name for m in (await session.look()).replica_set.members if m.priority == 0.5]
+        lowered = [m.name for m in (await session.refresh()).replica_set.members if m.priority == 0.5]
         assert lowered == [(one, two)[results.index(None)]]
         await carried_out(session, "set-priority", lowered[0], priority=1.0)
 
 
 async def test_a_member_under_another_address_is_refused(lab: RunningLab, tmp_path: Path) -> None:
     """MongoDB would accept it, and the real member would lose its place."""
-    labs.await_green(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
     db3 = next(node for node in lab.status.nodes if node.name == "db3")
     behind_the_relay = f"{network(lab)}.{int(db3.address.rpartition('.')[2]) + 100}"
     async with session_on(lab, tmp_path, Mongod(behind_the_relay, db3.port)) as session:
-        words = refusal(session.plan("add-secondary", "dbx"))
+        words = refusal(session.make_plan("add-secondary", "dbx"))
         assert "already member db3" in words
         assert "current replica set of dbx: rs0" in words
 
@@ -139,31 +141,31 @@ async def test_a_member_of_another_set_is_refused_whatever_its_name(
     lab: RunningLab, short_dir: Path, tmp_path: Path, set_name: str
 ) -> None:
     """A member reports its set while it runs in it; started without it, its data still has the other configuration."""
-    labs.await_green(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
     home = short_dir / f"other-{set_name}"
     with mongod(lab, home, 152, set_name) as other:
         with other.client() as client:
             client.admin.command("replSetInitiate", {"_id": set_name, "members": [{"_id": 0, "host": other.host}]})
         async with session_on(lab, tmp_path, other) as session:
-            assert f"current replica set of dbx: {set_name}" in refusal(session.plan("add-secondary", "dbx"))
+            assert f"current replica set of dbx: {set_name}" in refusal(session.make_plan("add-secondary", "dbx"))
     with mongod(lab, home, 153, set_name) as moved:
         await_answer(moved)
         async with session_on(lab, tmp_path, moved) as session:
             found = next(spare for spare in session.snapshot.spare_members if spare.name == "dbx")
             assert (found.set_name, found.empty, found.former) == ("", False, False)
-            assert "another, or one that cannot be identified" in refusal(session.plan("add-secondary", "dbx"))
+            assert "another, or one that cannot be identified" in refusal(session.make_plan("add-secondary", "dbx"))
 
 
 async def test_a_mongod_without_a_set_and_a_closed_port_are_refused(
     lab: RunningLab, short_dir: Path, tmp_path: Path
 ) -> None:
     """MongoDB would accept both."""
-    labs.await_green(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
     with mongod(lab, short_dir / "alone", 154, "") as alone:
         async with session_on(lab, tmp_path, alone) as session:
-            assert "started without --replSet" in refusal(session.plan("add-secondary", "dbx"))
+            assert "started without --replSet" in refusal(session.make_plan("add-secondary", "dbx"))
     async with session_on(lab, tmp_path, Mongod(f"{network(lab)}.155", 27017)) as session:
-        words = refusal(session.plan("add-secondary", "dbx"))
+        words = refusal(session.make_plan("add-secondary", "dbx"))
         assert "health of dbx: down" in words
         assert "db1 cannot connect; db2 cannot connect; db3 cannot connect" in words
 
@@ -177,16 +179,16 @@ async def test_after_a_forced_reconfiguration_a_returning_member_is_a_finding(sh
             leading = session.snapshot.replica_set.primary
             assert leading
             assert "with a majority no force is needed" in "".join(
-                check.fix for check in session.plan("force-reconfigure", "db3").refusals
+                check.fix for check in session.make_plan("force-reconfigure", "db3").refusals
             )
             lost = [member.name for member in session.snapshot.replica_set.members if member.name != "db3"]
             for name in lost:
                 lab.kill(name)
-            await until(session, lambda _: not session.plan("force-reconfigure", "db3").refusals)
-            plan = session.plan("force-reconfigure", "db3")
-            confirmation = Confirmation("a test", words=session.cluster, again=True, without_lease=True)
+            await until(session, lambda _: not session.make_plan("force-reconfigure", "db3").refusals)
+            plan = session.make_plan("force-reconfigure", "db3")
+            confirmation = Confirmation("a test", typed_name=session.cluster, skip_cooldown=True, without_lease=True)
             run = session.start(plan, confirmation)
-            assert await asyncio.wait_for(run.finished(), 120) is Outcome.DONE, [event.says for event in run.events]
+            assert await asyncio.wait_for(run.wait(), 120) is Outcome.DONE, [event.message for event in run.events]
             lab.heal(lost[0])
             running = ("member-outside", "warning")  # the member that is still down is only an info
             snapshot = await until(session, lambda now: running in [(f.code, f.severity) for f in now.findings])

@@ -11,7 +11,7 @@ import pytest
 
 from console.change.model.events import Outcome
 from console.cluster.snapshot import Admin, Health
-from console.contract.behaviour import within
+from console.contract.behaviour import poll_until
 from console.lab import programs
 from console.session import Session
 from tests.contract.balancers import answering
@@ -27,8 +27,8 @@ class Both(Balancer):
     nginx: NginxProcess
 
     async def states(self, server: str) -> dict[tuple[str, str], Admin]:
-        found = (await self.session.look()).app_server(server)
-        return {(pool.balancer, pool.backend): pool.admin for pool in found.pools} if found else {}
+        found = (await self.session.refresh()).app_server(server)
+        return {(pool.balancer, pool.backend): pool.admin for pool in found.entries} if found else {}
 
 
 @pytest.fixture
@@ -49,13 +49,13 @@ program = {list(settings.program)}
 pid_file = "{settings.pid_file}"
 deadline_s = 10.0
 """
-        file = made.cluster_file([programs.haproxy(), "-c", "-f", "{config}"], more)
+        file = made.cluster_file([programs.find_haproxy(), "-c", "-f", "{config}"], more)
         made.session = await stack.enter_async_context(Session.open(file, tmp_path))
 
         async def health() -> set[Health]:
-            return {balancer.health for balancer in (await made.session.look()).balancers}
+            return {balancer.health for balancer in (await made.session.refresh()).balancers}
 
-        await within(health, lambda found: found == {Health.UP}, "both are up")
+        await poll_until(health, lambda found: found == {Health.UP}, "both are up")
         yield made
 
 
@@ -79,12 +79,12 @@ async def traffic(url: str) -> AsyncIterator[list[int]]:
 async def test_a_maintenance_on_both_balancers_fails_no_request(both: Both) -> None:
     async with traffic(both.nginx.url) as statuses:
         out = await both.change("maint", "app2")
-        assert out.outcome is Outcome.DONE, out.events[-1].says
-        assert out.plan.steps[0].does == "drain app2 on lb1"
+        assert out.outcome is Outcome.DONE, out.events[-1].message
+        assert out.plan.steps[0].description == "drain app2 on lb1"
         assert set((await both.states("app2")).values()) == {Admin.MAINT}
         back = await both.change("ready", "app2")
-        assert back.outcome is Outcome.DONE, back.events[-1].says
-        assert "(no health check there)" in back.plan.steps[0].proof.says
+        assert back.outcome is Outcome.DONE, back.events[-1].message
+        assert "(no health check there)" in back.plan.steps[0].proof.description
     assert set(await both.states("app2")) == {("lb1", "app"), ("lb2", "app"), ("lb2", "web")}
     assert len(statuses) > 10
     assert set(statuses) == {200}
@@ -93,15 +93,15 @@ async def test_a_maintenance_on_both_balancers_fails_no_request(both: Both) -> N
 async def test_a_refused_drain_names_the_alternative(both: Both) -> None:
     run = await both.change("drain", "app2")
     assert run.outcome is Outcome.REFUSED
-    assert "Use `maint app2`" in run.events[-1].says
+    assert "Use `maint app2`" in run.events[-1].message
 
 
 async def test_a_server_joins_and_leaves_both_balancers(both: Both) -> None:
     before = both.nginx.app.read_text()
     joined = await both.change("add-server", "app4", hold=1)
-    assert joined.outcome is Outcome.DONE, joined.events[-1].says
+    assert joined.outcome is Outcome.DONE, joined.events[-1].message
     assert set((await both.states("app4")).values()) == {Admin.READY}
     assert f"server {both.addresses[3]} weight=100 max_fails=2;" in both.nginx.app.read_text()
     left = await both.change("remove-server", "app4")
-    assert left.outcome is Outcome.DONE, left.events[-1].says
+    assert left.outcome is Outcome.DONE, left.events[-1].message
     assert both.nginx.app.read_text() == before

@@ -16,10 +16,10 @@ import pytest
 from console.change.engine.run import Confirmation, Run
 from console.change.model.events import Outcome
 from console.cluster.snapshot import Admin, Health, PoolMember
-from console.contract.behaviour import within
+from console.contract.behaviour import poll_until
 from console.lab import programs
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.contract.balancers import answering
 
@@ -79,11 +79,11 @@ config = "{self.config}"
 checker = {checker}
 deadline_s = 10.0
 {more}{nodes}"""
-        return ClusterFile.decode(text, Path("persisting.toml"), Plugins((bundled("plugins"),)))
+        return ClusterFile.decode(text, Path("persisting.toml"), PluginLoader((find_bundled_dir("plugins"),)))
 
     @contextmanager
     def running(self) -> Iterator[None]:
-        argv = [programs.haproxy(), "-W", "-db", "-f", str(self.config)]
+        argv = [programs.find_haproxy(), "-W", "-db", "-f", str(self.config)]
         with (self.folder / "log").open("wb") as log, subprocess.Popen(argv, stderr=log) as self.process:
             try:
                 yield
@@ -96,21 +96,21 @@ deadline_s = 10.0
         os.kill(self.process.pid, signal.SIGUSR2)
 
         async def worker() -> int | None:
-            [balancer] = (await self.session.look()).balancers
+            [balancer] = (await self.session.refresh()).balancers
             return balancer.process_id if balancer.health is Health.UP else before
 
-        await within(worker, lambda pid: pid not in (None, before), "another worker")
+        await poll_until(worker, lambda pid: pid not in (None, before), "another worker")
 
     async def change(self, action: str, target: str, **given: Any) -> Run:
-        await self.session.look(target)
-        made = self.session.plan(action, target, given)
+        await self.session.refresh(target)
+        made = self.session.make_plan(action, target, given)
         run = self.session.start(made, YES)
-        await asyncio.wait_for(run.finished(), 60)
+        await asyncio.wait_for(run.wait(), 60)
         return run
 
     async def place(self, server: str) -> PoolMember | None:
-        found = (await self.session.look()).app_server(server)
-        return found.pools[0] if found and found.pools else None
+        found = (await self.session.refresh()).app_server(server)
+        return found.entries[0] if found and found.entries else None
 
     def text(self) -> str:
         return self.config.read_text()
@@ -127,13 +127,13 @@ async def opened(stack: AsyncExitStack, tmp_path: Path, checker: list[str] | Non
     folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="wk", dir="/tmp")))
     balancer = Balancer(folder, addresses)
     stack.enter_context(balancer.running())
-    file = balancer.cluster_file(checker or [programs.haproxy(), "-c", "-f", "{config}"])
+    file = balancer.cluster_file(checker or [programs.find_haproxy(), "-c", "-f", "{config}"])
     balancer.session = await stack.enter_async_context(Session.open(file, tmp_path))
 
     async def checks() -> set[Health]:
-        return {p.check for s in (await balancer.session.look()).app_servers for p in s.pools}
+        return {p.check for s in (await balancer.session.refresh()).app_servers for p in s.entries}
 
-    await within(checks, lambda found: found == {Health.UP}, "every server is up")
+    await poll_until(checks, lambda found: found == {Health.UP}, "every server is up")
     return balancer
 
 
@@ -141,7 +141,7 @@ async def test_a_persisted_new_server_survives_a_reload(stack: AsyncExitStack, t
     balancer = await opened(stack, tmp_path)
     before = balancer.text()
     run = await balancer.change("add-server", "app4", hold=1, persist="yes")
-    assert run.outcome is Outcome.DONE, run.events[-1].says
+    assert run.outcome is Outcome.DONE, run.events[-1].message
     line = f"    server app4 {balancer.addresses[3]} check weight 100\n"
     assert balancer.text() == before + line
     await balancer.reload()
@@ -184,7 +184,7 @@ async def test_a_failed_configuration_check_rolls_the_change_back(stack: AsyncEx
     before = balancer.text()
     run = await balancer.change("add-server", "app4", hold=1, persist="yes")
     assert run.outcome is Outcome.FAILED
-    assert "failed: unknown keyword" in run.events[-1].says
+    assert "failed: unknown keyword" in run.events[-1].message
     assert balancer.text() == before
     assert await balancer.place("app4") is None
 
@@ -194,9 +194,9 @@ async def test_an_invalid_existing_configuration_refuses_the_plan(stack: AsyncEx
     balancer.config.write_text(balancer.text() + "    nonsense\n")
 
     async def refusals() -> list[str]:
-        await balancer.session.look("app4")
-        return [c.value for c in balancer.session.plan("add-server", "app4", {"persist": "yes"}).refusals]
+        await balancer.session.refresh("app4")
+        return [c.value for c in balancer.session.make_plan("add-server", "app4", {"persist": "yes"}).refusals]
 
-    found = await within(refusals, lambda found: found, "the plan is refused", patience_s=40.0)
+    found = await poll_until(refusals, lambda found: found, "the plan is refused", timeout_s=40.0)
     assert "haproxy" in found[0]
     assert "nonsense" in found[0] or "says" in found[0]

@@ -17,7 +17,7 @@ from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
 from console.cluster.snapshot import Health
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.conftest import RunningLab
 from tests.live.test_console import Shell, events
@@ -81,13 +81,13 @@ class Pools(Shell):
         return [finding for finding in self.status()["findings"] if finding["code"] == code]
 
     def lost_writes(self) -> int:
-        report: dict[str, Any] = labs.traffic_report(self.lab.name, self.lab.state_dir)
+        report: dict[str, Any] = labs.read_traffic_report(self.lab.name, self.lab.state_dir)
         return int(report["lost"])
 
 
 @pytest.fixture
 def pools(lab: RunningLab, tmp_path: Path) -> Iterator[Pools]:
-    labs.await_green(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
     (tmp_path / "state").mkdir(mode=0o700)
     opened = Pools(lab, tmp_path)
     yield opened
@@ -162,7 +162,7 @@ def test_a_weight_is_set_on_both_balancers_and_reported_as_drift_after_one_resta
     assert [finding["subject"] for finding in pools.findings("weight-not-in-config")] == ["app2"]
     pools.lab.kill("lb1")
     pools.lab.heal("lb1")
-    labs.await_green(pools.lab.name, pools.lab.state_dir)
+    labs.wait_until_healthy(pools.lab.name, pools.lab.state_dir)
     [first, _] = pools.findings("weights-differ")
     assert first["mend"] == "set-weight app2"
     pools.run(*first["mend"].split())
@@ -170,18 +170,18 @@ def test_a_weight_is_set_on_both_balancers_and_reported_as_drift_after_one_resta
 
 
 async def test_a_drain_lost_by_a_restart_is_found_and_can_be_repeated(pools: Pools) -> None:
-    file = ClusterFile.read(Path(pools.lab.status.cluster_file), Plugins((bundled("plugins"),)))
+    file = ClusterFile.read(Path(pools.lab.status.cluster_file), PluginLoader((find_bundled_dir("plugins"),)))
     async with Session.open(file, pools.file.parent / "state") as session:
 
         async def do(action: str) -> None:
-            entries = [entry for server in (await session.look()).app_servers for entry in server.pools]
+            entries = [entry for server in (await session.refresh()).app_servers for entry in server.entries]
             while any(entry.checked and entry.check is Health.UNKNOWN for entry in entries):
-                entries = [entry for server in (await session.look()).app_servers for entry in server.pools]
-            run = session.start(session.plan(action, "app2"), Confirmation("a test", words="app2"))
-            assert await run.finished() is Outcome.DONE, run.events[-1].says
+                entries = [entry for server in (await session.refresh()).app_servers for entry in server.entries]
+            run = session.start(session.make_plan(action, "app2"), Confirmation("a test", typed_name="app2"))
+            assert await run.wait() is Outcome.DONE, run.events[-1].message
 
         def lost() -> list[str]:
-            return [finding.mend for finding in session.snapshot.findings if finding.code == "drain-lost"]
+            return [finding.fix for finding in session.snapshot.findings if finding.code == "drain-lost"]
 
         await do("drain")
         await asyncio.to_thread(pools.lab.kill, "lb1")

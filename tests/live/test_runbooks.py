@@ -15,9 +15,9 @@ import pytest
 
 from console import lab as labs
 from console.change.runbook import approval as approving
-from console.change.runbook.library import BUNDLED, runbook_paths
+from console.change.runbook.library import BUNDLED_DIR, find_runbooks
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.conftest import RunningLab
 from tests.faults.runbooks import UNPROMISED
@@ -49,7 +49,7 @@ class Books(Shell):
         return process.returncode, out, err
 
     def traffic(self) -> dict[str, Any]:
-        return dict(labs.traffic_report(self.lab.name, self.lab.state_dir))
+        return dict(labs.read_traffic_report(self.lab.name, self.lab.state_dir))
 
     def weights(self, server: str) -> set[int]:
         [found] = [s for s in self.status()["app_servers"] if s["name"] == server]
@@ -59,12 +59,12 @@ class Books(Shell):
 @pytest.fixture(scope="module")
 def shell(short_dir: Path) -> Iterator[Books]:
     state_dir = short_dir / "books"
-    status = labs.up("books", state_dir, say=lambda text: None)
+    status = labs.up("books", state_dir, report=lambda text: None)
     yield Books(RunningLab("books", state_dir, status), state_dir / "console")
     labs.down("books", state_dir)
 
 
-@pytest.mark.parametrize("name", sorted(runbook_paths(BUNDLED)))
+@pytest.mark.parametrize("name", sorted(find_runbooks(BUNDLED_DIR)))
 def test_a_bundled_runbook_completes_and_has_a_complete_report(name: str, short_dir: Path) -> None:
     state_dir = short_dir / name
     words = [sys.executable, "-m", "console", "--state-dir", str(state_dir), "runbook"]
@@ -124,7 +124,7 @@ def test_a_lost_member_stops_the_run_and_it_can_be_resumed_after_the_member_retu
     assert problem["stage"] == "4/app2/1", "problems stop the run before the next change"
     assert "db3 was SECONDARY, is DOWN" in problem["says"]
     labs.heal(shell.lab.name, shell.lab.state_dir, "db3")
-    labs.await_green(shell.lab.name, shell.lab.state_dir)
+    labs.wait_until_healthy(shell.lab.name, shell.lab.state_dir)
     code, out, err = shell("runbook", "resume", told[-1]["runbook_run"], "--confirm", "books")
     assert code == 0, f"{out}\n{err}"
     assert shell.traffic()["lost"] == 0
@@ -172,7 +172,7 @@ def test_a_stage_with_approval_waits_for_another_operator(
 
 async def agree_as(monkeypatch: pytest.MonkeyPatch, who: str, shell: Books, state_dir: Path, run: str) -> None:
     """Another user's console on the same cluster."""
-    monkeypatch.setattr(approving, "owner", lambda: who)
-    file = ClusterFile.read(Path(shell.cluster), Plugins((bundled("plugins"),)))
+    monkeypatch.setattr(approving, "format_owner", lambda: who)
+    file = ClusterFile.read(Path(shell.cluster), PluginLoader((find_bundled_dir("plugins"),)))
     async with Session.open(file, state_dir) as session:
-        await approving.answer(session, run, agrees=True)
+        await approving.answer_approval(session, run, approve=True)

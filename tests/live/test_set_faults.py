@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation
-from console.change.engine.sender import Answer, Sender
+from console.change.engine.sender import Sender, SendResult
 from console.change.model.events import Outcome
-from console.change.model.operation import Op
+from console.change.model.operation import Operation
 from console.change.model.plan import Plan
 from console.cluster.snapshot import Health, Snapshot
 from console.session import Session
@@ -27,7 +27,7 @@ def roles(snapshot: Snapshot) -> tuple[str, list[str]]:
 
 
 def confirmed(plan: Plan) -> Confirmation:
-    return Confirmation("a test", words=plan.confirm_words, again=True)
+    return Confirmation("a test", typed_name=plan.confirm_text, skip_cooldown=True)
 
 
 async def whole(session: Session) -> Snapshot:
@@ -51,9 +51,9 @@ async def test_a_console_that_sees_a_minority_changes_nothing(broken_lab: Runnin
         for name in others:
             await asyncio.to_thread(broken_lab.partition, name)
         alone = await until(session, lambda now: unknown(now, others))
-        assert alone.tolerates.members == 0
+        assert alone.tolerance.members == 0
         for action, target in (("step-down", ""), ("add-secondary", "db4"), ("restart", primary)):
-            assert refusal(session.plan(action, target)), action
+            assert refusal(session.make_plan(action, target)), action
         found = await until(session, lambda now: now.replica_set.primary is None)
         assert [finding for finding in found.findings if finding.severity == "critical"]
 
@@ -61,10 +61,10 @@ async def test_a_console_that_sees_a_minority_changes_nothing(broken_lab: Runnin
 async def test_a_majority_lost_at_a_reconfiguration_is_not_reported_as_done(
     broken_lab: RunningLab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    apply: Callable[[Sender, Op, float], Awaitable[Answer]] = Sender._apply
+    apply: Callable[[Sender, Operation, float], Awaitable[SendResult]] = Sender._apply
     others: list[str] = []
 
-    async def at_its_loss(sender: Sender, op: Op, deadline_s: float) -> Answer:
+    async def at_its_loss(sender: Sender, op: Operation, deadline_s: float) -> SendResult:
         while others:
             await asyncio.to_thread(broken_lab.pause, others.pop())
         return await apply(sender, op, deadline_s)
@@ -73,10 +73,10 @@ async def test_a_majority_lost_at_a_reconfiguration_is_not_reported_as_done(
     async with session_on(broken_lab, tmp_path) as session:
         _, secondaries = roles(await whole(session))
         others += secondaries
-        plan = session.plan("set-priority", secondaries[0], {"priority": 0.5})
+        plan = session.make_plan("set-priority", secondaries[0], {"priority": 0.5})
         run = session.start(plan, confirmed(plan))
-        outcome = await asyncio.wait_for(run.finished(), 200)
-        assert outcome in (Outcome.FAILED, Outcome.UNKNOWN), run.events[-1].says
+        outcome = await asyncio.wait_for(run.wait(), 200)
+        assert outcome in (Outcome.FAILED, Outcome.UNKNOWN), run.events[-1].message
         for name in secondaries:
             await asyncio.to_thread(broken_lab.resume, name)
         found = (await whole(session)).member(secondaries[0])
@@ -84,5 +84,5 @@ async def test_a_majority_lost_at_a_reconfiguration_is_not_reported_as_done(
         if outcome is Outcome.FAILED:
             assert found.priority == 1.0
         elif found.priority != 1.0:
-            back = session.plan("set-priority", secondaries[0], {"priority": 1.0})
-            assert await asyncio.wait_for(session.start(back, confirmed(back)).finished(), 100) is Outcome.DONE
+            back = session.make_plan("set-priority", secondaries[0], {"priority": 1.0})
+            assert await asyncio.wait_for(session.start(back, confirmed(back)).wait(), 100) is Outcome.DONE

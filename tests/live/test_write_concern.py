@@ -11,7 +11,7 @@ import pymongo
 import pytest
 from pymongo.errors import OperationFailure, PyMongoError
 
-from console.cluster.analysis.write_concern import SET_DEFAULT, implicit_default
+from console.cluster.analysis.write_concern import SET_DEFAULT_COMMAND, derive_implicit_default
 from console.cluster.views import MemberConfig
 from console.lab import programs
 
@@ -41,7 +41,7 @@ def mongod(home: Path, number: int) -> Iterator[Client]:
     home.mkdir(exist_ok=True)
     port = FIRST_PORT + number
     words = f"--replSet rs0 --bind_ip {HOST} --port {port} --oplogSize 64 --wiredTigerCacheSizeGB 0.25 --nounixsocket"
-    command = [programs.mongod(), *words.split(), "--dbpath", home, "--logpath", home / "log"]
+    command = [programs.find_mongod(), *words.split(), "--dbpath", home, "--logpath", home / "log"]
     process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
         with pymongo.MongoClient(HOST, port, directConnection=True, serverSelectionTimeoutMS=2000) as client:
@@ -87,7 +87,7 @@ def compared(primary: Client, now: list[dict[str, Any]]) -> int:
             members = [{**member(0), "_id": 9}, *(member(n) for n in range(10, 9 + with_data))]
             members += [member(n, **ARBITER) for n in range(20, 20 + arbiters)]
             words = refusal(primary, members, force=True)
-            changes = implicit_default(lines(now)) != implicit_default(lines(members))
+            changes = derive_implicit_default(lines(now)) != derive_implicit_default(lines(members))
             assert ("implicit default write concern" in words) is changes, (with_data, arbiters, words)
             refused += changes
     return refused
@@ -108,7 +108,7 @@ def test_mongodb_refuses_a_change_of_the_implicit_default_write_concern(tmp_path
         assert not refusal(primary, [*first, member(2)])
 
         assert "implicit default write concern" in refusal(primary, [member(0), member(2)])
-        assert SET_DEFAULT == 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
+        assert SET_DEFAULT_COMMAND == 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
         primary.admin.command("setDefaultRWConcern", 1, defaultWriteConcern={"w": "majority"})
         assert not refusal(primary, [member(0), member(2)])
 

@@ -8,8 +8,15 @@ from msgspec.structs import replace
 
 from console.change.members.operations import ForceReconfigure, Freeze, Reconfigure, StepDown
 from console.change.model.operation import Wait
-from console.change.nodes.operations import Resize, TurnService
-from console.change.pools.operations import AddServers, BackendServer, DeleteServers, EndSessions, SetAdmin, SetWeights
+from console.change.nodes.operations import ControlService, Resize
+from console.change.pools.operations import (
+    AddServers,
+    BackendServer,
+    DeleteServers,
+    EndSessions,
+    SetAdminState,
+    SetWeights,
+)
 from console.cluster.views import MemberConfig
 from tests.model import reference
 from tests.model.pictures import USUAL_CPUS
@@ -47,7 +54,7 @@ def admit_requests(state: State) -> State:
     return state
 
 
-def _set_admin(state: State, operation: SetAdmin, _: State) -> State:
+def _set_admin(state: State, operation: SetAdminState, _: State) -> State:
     for location, admin in operation.states:
         state = _change_entry(state, location, admin=admin.value)
     return state
@@ -61,7 +68,7 @@ def _set_weights(state: State, operation: SetWeights, _: State) -> State:
 
 def _add_servers(state: State, operation: AddServers, initial: State) -> State:
     for added in operation.entries:
-        location, number = added.place, parse_number(added.place.server)
+        location, number = added.location, parse_number(added.location.server)
         if _find_entry(state, location) is None:
             entry = _find_entry(initial, location) or Place(balancer=location.balancer, backend=location.backend)
             entry = replace(entry, admin="maint", weight=added.weight, busy=False)
@@ -70,7 +77,7 @@ def _add_servers(state: State, operation: AddServers, initial: State) -> State:
 
 
 def _delete_servers(state: State, operation: DeleteServers, _: State) -> State:
-    for location in operation.places:
+    for location in operation.entries:
         if entry := _find_entry(state, location):
             require(entry.admin == "maint", f"{location} is deleted outside maintenance")
             number = parse_number(location.server)
@@ -79,7 +86,7 @@ def _delete_servers(state: State, operation: DeleteServers, _: State) -> State:
     return state
 
 
-def _turn_service(state: State, operation: TurnService, _: State) -> State:
+def _turn_service(state: State, operation: ControlService, _: State) -> State:
     """A start succeeds: the node becomes healthy and catches up."""
     number, starts = parse_number(operation.node), operation.verb == "start"
     if starts == _is_running(state, operation.node):
@@ -180,12 +187,12 @@ def _change_member(state: State, number: int, **changes: Any) -> State:
 
 EFFECTS: dict[type, Callable[[State, Any, State], State]] = {
     Wait: lambda state, _operation, _initial: state,
-    EndSessions: lambda state, operation, _initial: finish_requests(state, operation.places),
-    SetAdmin: _set_admin,
+    EndSessions: lambda state, operation, _initial: finish_requests(state, operation.entries),
+    SetAdminState: _set_admin,
     SetWeights: _set_weights,
     AddServers: _add_servers,
     DeleteServers: _delete_servers,
-    TurnService: _turn_service,
+    ControlService: _turn_service,
     Resize: _resize,
     StepDown: _step_down,
     Freeze: _freeze,

@@ -62,7 +62,7 @@ def picture(state: State) -> Snapshot:
             votes=votes,
             majority=votes // 2 + 1,
             members=tuple(_member(number, m, state) for number, m in enumerate(state.members) if not m.removed),
-            operable=state.operable,
+            can_operate=state.operable,
             write_concern=_write_concern(state),
         ),
         nodes=tuple(_node(name, role, runs, dict(state.cpus).get(name, USUAL_CPUS)) for name, role, runs in nodes),
@@ -190,7 +190,7 @@ def _server(number: int, s: S, answering: frozenset[str]) -> AppServer:
         domain=s.domain,
         health=Health(s.says),
         age_s=NOW_S if s.lately else OLD_S,
-        pools=tuple(_pool(name, place, known=place.balancer in answering) for place in s.places),
+        entries=tuple(_pool(name, place, known=place.balancer in answering) for place in s.places),
     )
 
 

@@ -10,15 +10,15 @@ from typing import Literal
 from msgspec.structs import replace
 
 from console.change.model.action import Action, Value
-from console.change.model.plan import Plan, PlanError, refusals
+from console.change.model.plan import Plan, PlanError, describe_refusals
 from console.change.planning.planner import make_plan
-from console.change.planning.registry import ACTIONS, action_named
-from console.cluster.analysis.assumptions import member_removed, without_member, without_server
-from console.cluster.analysis.whatif import impact
+from console.change.planning.registry import ACTIONS, find_action
+from console.cluster.analysis.simulation import with_member_down, with_member_removed, with_server_in_maint
+from console.cluster.analysis.whatif import assess_impact
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from plugins.memory import cluster_file
 from tests.model import reference
 from tests.model.pictures import member_name, picture, server_name
@@ -67,7 +67,7 @@ class Question:
     def list_targets(self, state: State) -> list[tuple[int, str]]:
         """Numbers and names; of several nodes in the same state, only one."""
         if self.about == "any target":
-            return list(enumerate(action_named(self.action).targets(picture(state))))
+            return list(enumerate(find_action(self.action).list_targets(picture(state))))
         nodes, name_node = (state.servers, server_name) if "server" in self.about else (state.members, member_name)
         if self.about in ("set", "spare member", "spare server"):
             return [(0, "" if self.about == "set" else name_node(len(nodes)))] if nodes else []
@@ -83,10 +83,10 @@ class Question:
             if self.rule:
                 raise
             return
-        assert all(check.says and check.value and check.limit for check in plan.refusals)
+        assert all(check.name and check.value and check.limit for check in plan.refusals)
         if self.rule and bool(objection := self.rule(state, number)) != bool(plan.refusals):
             tally.add_problem(
-                UNSAFE if objection else NEEDLESS, f"{target}: {objection or refusals(plan.refusals)}", state
+                UNSAFE if objection else NEEDLESS, f"{target}: {objection or describe_refusals(plan.refusals)}", state
             )
         tally.counts["allowed"] += not plan.refusals
         if not plan.refusals and can_simulate(plan):
@@ -112,7 +112,7 @@ class WhatIf(Question):
 
     def ask(self, state: State, snapshot: Snapshot, number: int, target: str, tally: Tally) -> None:
         tier = "app" if self.about == "server" else "replica_set"
-        found, expected = impact(snapshot, self.assume(snapshot, target), tier).grade, self.rule(state, number)
+        found, expected = assess_impact(snapshot, self.assume(snapshot, target), tier).grade, self.rule(state, number)
         tally.counts["asked"] += 1
         if found != expected:
             kind = UNSAFE if GRADES.index(found) < GRADES.index(expected) else NEEDLESS
@@ -122,8 +122,8 @@ class WhatIf(Question):
 @cache
 def _make_plugins() -> PluginInstances:
     """The planner only asks them for the text of commands, so all nodes can share those of the cluster in memory."""
-    file = ClusterFile.decode(cluster_file("model"), Path("memory.toml"), Plugins((bundled("plugins"),)))
-    plugins = PluginInstances.of(file)
+    file = ClusterFile.decode(cluster_file("model"), Path("memory.toml"), PluginLoader((find_bundled_dir("plugins"),)))
+    plugins = PluginInstances.from_file(file)
     nodes = [name_node(number) for name_node in (member_name, server_name) for number in range(10)]
     return replace(
         plugins,
@@ -156,9 +156,9 @@ TABLE = (
     Question("start", "server", reference.start_server),
     Question("resize", "member", reference.turn_member, {"cpus": 2}),
     Question("resize", "server", reference.turn_server, {"cpus": 2}),
-    WhatIf("what if lost", "member", reference.grade_of_lost_member, assume=without_member),
-    WhatIf("what if removed", "member", reference.grade_of_removed_member, assume=member_removed),
-    WhatIf("what if lost", "server", reference.grade_of_lost_server, assume=without_server),
+    WhatIf("what if lost", "member", reference.grade_of_lost_member, assume=with_member_down),
+    WhatIf("what if removed", "member", reference.grade_of_removed_member, assume=with_member_removed),
+    WhatIf("what if lost", "server", reference.grade_of_lost_server, assume=with_server_in_maint),
 )
 
 

@@ -4,11 +4,11 @@ from functools import lru_cache
 
 from msgspec.structs import replace
 
-from console.change.members.configuration_proofs import Synced
+from console.change.members.configuration_proofs import MemberSynced
 from console.change.members.operations import ForceReconfigure, StepDown
 from console.change.model.plan import Plan, Step
 from console.change.model.proof import Proof
-from console.change.pools.proofs import NoSessions, Serves
+from console.change.pools.proofs import NoSessions, ServesTraffic
 from console.cluster.analysis.whatif import Grade
 from tests.model import reference
 from tests.model.operations import EFFECTS, Violation, admit_requests, finish_requests, finish_sync, require
@@ -54,7 +54,7 @@ class Simulation:
             require(not unintended, f"clients are sent to {sorted(unintended)}, but neither before nor afterwards")
             return
         step = self._plan.steps[number - 1]
-        self._position = f"step {number} ({step.does})"
+        self._position = f"step {number} ({step.description})"
         outcomes = _take_step(self._initial, before, step)
         for after in outcomes:
             self.steps += 1
@@ -72,7 +72,7 @@ class Simulation:
             self._rolled_back.add((state, number))
             step = self._plan.steps[number - 1]
             if step.undo:
-                self._position = f"rollback of step {number} ({step.does}) after step {last}"
+                self._position = f"rollback of step {number} ({step.description}) after step {last}"
                 self.rollback_steps += 1
                 state = _undo_step(self._initial, state, step)
                 self._check_service(state)
@@ -95,12 +95,12 @@ class Simulation:
 @lru_cache(maxsize=256)  # the plans for one target share many steps
 def _take_step(initial: State, before: State, step: Step) -> tuple[State, ...]:
     """Each state in which the step can end."""
-    _check_proof(step.expects, before)
+    _check_proof(step.precondition, before)
     after = EFFECTS[type(step.op)](before, step.op, initial)
     _check_clients(initial, before, after, rolls_back=False)
     if isinstance(step.proof, NoSessions):
-        after = finish_requests(after, step.proof.places)
-    elif isinstance(step.proof, Synced):
+        after = finish_requests(after, step.proof.entries)
+    elif isinstance(step.proof, MemberSynced):
         after = finish_sync(after, step.proof.member)
     outcomes = [after]
     if isinstance(step.op, StepDown):
@@ -116,15 +116,15 @@ def _undo_step(initial: State, before: State, step: Step) -> State:
     after = EFFECTS[type(step.undo)](before, step.undo, initial)
     _check_clients(initial, before, after, rolls_back=True)
     if after != before:
-        _check_proof(step.undone, after)
+        _check_proof(step.undo_proof, after)
     return admit_requests(after)
 
 
 def _check_proof(proof: Proof | None, state: State) -> None:
     """A step that has its effect must not fail. The model does not predict the load balancers' health checks."""
-    if proof and not isinstance(proof, Serves):
-        result = proof.look(picture(state), OLD_S)
-        require(result.holds, f"its proof or precondition cannot hold: {result.says}")
+    if proof and not isinstance(proof, ServesTraffic):
+        result = proof.evaluate(picture(state), OLD_S)
+        require(result.holds, f"its proof or precondition cannot hold: {result.message}")
 
 
 def _check_clients(initial: State, before: State, after: State, *, rolls_back: bool) -> None:

@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from console.change.planning.registry import action_named
+from console.change.planning.registry import find_action
 from tests.model.__main__ import list_problems
 from tests.model.drive import examine
 from tests.model.pictures import picture
@@ -68,9 +68,12 @@ def test_a_part_of_the_pools_with_a_lost_load_balancer() -> None:
 
 @pytest.mark.parametrize("name", ["drain", "maint", "stop", "restart"])
 def test_a_change_without_one_load_balancer_needs_a_typed_confirmation(name: str) -> None:
-    server, action = S(places=tuple(Place(balancer=lb, backend="app") for lb in ("lb1", "lb2"))), action_named(name)
+    server, action = S(places=tuple(Place(balancer=lb, backend="app") for lb in ("lb1", "lb2"))), find_action(name)
     states = (State(servers=(server,) * 3, balancers=(B(), B(up=up))) for up in (True, False))
-    assert [action.plan(picture(state), "app1", action.values({})).confirm_words for state in states] == [None, "app1"]
+    assert [action.make_plan(picture(state), "app1", action.parse_parameters({})).confirm_text for state in states] == [
+        None,
+        "app1",
+    ]
 
 
 def test_random_larger_clusters() -> None:
@@ -109,7 +112,7 @@ def test_a_wrong_snapshot_causes_a_disagreement(
 
 
 def test_an_action_without_a_rule_is_simulated() -> None:
-    assert list_questions([replace(action_named("maint"), name="park")])[-1] == Question("park", "any target")
+    assert list_questions([replace(find_action("maint"), name="park")])[-1] == Question("park", "any target")
     state = State(servers=(S(places=(Place(balancer="lb1", backend="app"),)),) * 2, balancers=(B(),))
     question, tally = Question("maint", "any target"), Tally()
     for number, name in question.list_targets(state):

@@ -5,11 +5,11 @@ import json
 import sys
 from pathlib import Path
 
-from console.cluster.assessment.verdict import verdict
+from console.cluster.assessment.verdict import judge_cluster
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
-from console.ports.watch.polling import NUMBERS_RESTING_S
+from console.ports.plugins import PluginLoader, find_bundled_dir
+from console.ports.watch.polling import IDLE_METRICS_INTERVAL_S
 from console.session import Session
 
 
@@ -17,9 +17,9 @@ def describe(snapshot: Snapshot) -> dict[str, object]:
     """The state with the keys of `check --json`."""
     answers = {"requests": snapshot.service.requests, "writes": snapshot.service.writes}
     return {
-        "verdict": verdict(snapshot).condition,
+        "verdict": judge_cluster(snapshot).condition,
         "service": {name: {"result": answer.result} for name, answer in answers.items()},
-        "findings": [{"code": f.code, "subject": f.subject, "says": f.says} for f in snapshot.findings],
+        "findings": [{"code": f.code, "subject": f.subject, "says": f.message} for f in snapshot.findings],
     }
 
 
@@ -34,11 +34,11 @@ async def follow(cluster_file: Path, state_dir: Path) -> None:
         """A console comes to rest without a new snapshot."""
         while True:
             await asyncio.sleep(1.0)
-            resting = session.watch.numbers_every_s == NUMBERS_RESTING_S
+            resting = session.watch.metrics_interval_s == IDLE_METRICS_INTERVAL_S
             if resting != state.get("resting", False):
                 report({"resting": resting})
 
-    plugins = Plugins((bundled("plugins"), cluster_file.parent / "watchkeeper" / "plugins"))
+    plugins = PluginLoader((find_bundled_dir("plugins"), cluster_file.parent / "watchkeeper" / "plugins"))
     async with (
         Session.open(ClusterFile.read(cluster_file, plugins), state_dir) as session,
         asyncio.TaskGroup() as tasks,

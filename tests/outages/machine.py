@@ -11,7 +11,7 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-from console.lab.programs import SYSTEM
+from console.lab.programs import SBIN_PATH
 from tests.live.sites.certificates import Authority
 from tests.live.sites.processes import Service, running
 from tests.live.sites.site import folder
@@ -76,7 +76,7 @@ class Machine:
 
 
 def find_program(name: str) -> str:
-    if path := shutil.which(name) or shutil.which(name, path=SYSTEM):
+    if path := shutil.which(name) or shutil.which(name, path=SBIN_PATH):
         return path
     raise UnavailableError(f"{name} is not installed")
 

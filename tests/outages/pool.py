@@ -161,7 +161,7 @@ class Pool:
         tls = f"ssl crt {self.machine.folder}/web.pem" if self.setup.tls else ""
         config = files.with_suffix(".cfg")
         config.write_text(HAPROXY.format(setup=self.setup, files=files, address=address, tls=tls, servers=servers))
-        self.machine.start(name, programs.haproxy(), "-W", "-db", "-f", config)
+        self.machine.start(name, programs.find_haproxy(), "-W", "-db", "-f", config)
         prefix = f"ssh://{name}" if self.setup.ssh else "unix://"
         return f'plugin = "haproxy"\nsocket = "{prefix}{files}.sock"\nconfig = "{config}"'
 

@@ -106,7 +106,7 @@ class ReplicaSet:
     def _start_member(self, name: str) -> None:
         machine, address = self.machine, self.addresses[name]
         (machine.folder / name).mkdir(exist_ok=True)
-        command = [programs.mongod(), *OPTIONS.split(), "--bind_ip", address, "--dbpath", machine.folder / name]
+        command = [programs.find_mongod(), *OPTIONS.split(), "--bind_ip", address, "--dbpath", machine.folder / name]
         if self.setup.max_connections:
             command += ["--maxConns", str(self.setup.max_connections)]
         if self.setup.tls:

@@ -8,17 +8,17 @@ from typing import Any
 
 import pytest
 
-from console.contract.journal import example
+from console.contract.journal import make_record
 from console.ports.plugins import Context
 from console.ports.protocols import CopiedRecord, NotKept
 from console.ports.secrets import Secret
-from plugins.mongodb.copy import MongoCopy
-from plugins.syslog import Syslog, message
-from plugins.webhook import Webhook, event
+from plugins.mongodb.journal_copy import MongoJournalCopy
+from plugins.syslog import Syslog, format_message
+from plugins.webhook import Webhook, to_cloud_event
 from tests.plugins.support.http_server import answer, serving
 
 CONTEXT = Context(name="copy")
-RECORD = example("j1", 7)
+RECORD = make_record("j1", 7)
 
 
 def webhook(**settings: Any) -> Webhook:
@@ -26,7 +26,7 @@ def webhook(**settings: Any) -> Webhook:
 
 
 def test_an_event_has_what_cloudevents_asks_for_and_the_chain_as_extensions() -> None:
-    said = event(RECORD)
+    said = to_cloud_event(RECORD)
     assert {name: said[name] for name in ("specversion", "id", "source", "type", "datacontenttype")} == {
         "specversion": "1.0",
         "id": "j1:7",
@@ -48,13 +48,13 @@ def test_an_event_has_what_cloudevents_asks_for_and_the_chain_as_extensions() ->
     ],
 )
 def test_the_source_is_a_uri_reference(cluster: str, source: str) -> None:
-    assert event(example("j1", 7, cluster=cluster))["source"] == source
+    assert to_cloud_event(make_record("j1", 7, cluster=cluster))["source"] == source
 
 
 @pytest.mark.parametrize("zone", [UTC, timezone(timedelta(hours=5, minutes=30)), None])
 def test_the_time_is_that_of_rfc_3339_and_no_attribute_is_empty(zone: timezone | None) -> None:
     at = datetime(2026, 3, 1, 12, 0, 0, 250000, UTC).astimezone(zone)
-    said = event(replace(RECORD, at=at.replace(tzinfo=zone), target="\n"))
+    said = to_cloud_event(replace(RECORD, at=at.replace(tzinfo=zone), target="\n"))
     assert said["time"] == "2026-03-01T12:00:00.250000Z"
     assert "subject" not in said
     assert all(value != "" for value in said.values())
@@ -77,7 +77,7 @@ def long_record(detail: str) -> CopiedRecord:
 @pytest.mark.parametrize("most_bytes", [8000, 2048, 1400, 480])
 @pytest.mark.parametrize("detail", ["x" * 60_000, "äöü€𝄞" * 4000, "a\nb\r" * 9000])
 def test_a_long_message_keeps_the_essentials_within_the_limit(most_bytes: int, detail: str) -> None:
-    sent = message(long_record(detail), "<38>1 - db1 watchkeeper - - - ", most_bytes)
+    sent = format_message(long_record(detail), "<38>1 - db1 watchkeeper - - - ", most_bytes)
     assert len(sent) <= most_bytes
     assert b"\n" not in sent
     head, _, body = sent.decode("utf-8", "strict").partition("{")
@@ -91,7 +91,7 @@ def test_a_long_message_keeps_the_essentials_within_the_limit(most_bytes: int, d
 
 
 def test_a_message_that_fits_is_the_whole_record() -> None:
-    assert message(RECORD, "", 8000).decode().endswith(RECORD.body)
+    assert format_message(RECORD, "", 8000).decode().endswith(RECORD.body)
 
 
 async def test_a_receiver_that_refuses_is_told_with_its_status() -> None:
@@ -171,12 +171,12 @@ async def test_a_log_that_is_not_there_is_a_sentence(address: str) -> None:
 @pytest.mark.parametrize("uri", ["http://a", "mongodb://ann:pw@a"])
 def test_a_uri_that_shows_a_secret_is_a_mistake(uri: str) -> None:
     with pytest.raises(ValueError, match="uri: "):
-        MongoCopy(MongoCopy.Settings(uri=uri), CONTEXT)
+        MongoJournalCopy(MongoJournalCopy.Settings(uri=uri), CONTEXT)
 
 
 @pytest.mark.filterwarnings("default:unclosed <socket:ResourceWarning")
 async def test_a_set_that_is_not_there_is_a_sentence() -> None:
-    copy = MongoCopy(MongoCopy.Settings(uri="mongodb://127.0.0.1:1", deadline_s=0.3), CONTEXT)
+    copy = MongoJournalCopy(MongoJournalCopy.Settings(uri="mongodb://127.0.0.1:1", deadline_s=0.3), CONTEXT)
     with pytest.raises(NotKept, match="connection refused"):
         await copy.keep([RECORD])
     await copy.close()

@@ -13,7 +13,7 @@ from console.cluster.views import MemberConfig, MemberView
 from console.ports import protocols
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.protocols import Refused, Unclear
 from plugins import memory
 
@@ -30,11 +30,13 @@ def world(request: pytest.FixtureRequest) -> Iterator[memory.World]:
 @pytest.fixture
 def reach(world: memory.World, request: pytest.FixtureRequest) -> PluginInstances:
     text = memory.cluster_file(request.node.name)
-    return PluginInstances.of(ClusterFile.decode(text, Path("cluster.toml"), Plugins((bundled("plugins"),))))
+    return PluginInstances.from_file(
+        ClusterFile.decode(text, Path("cluster.toml"), PluginLoader((find_bundled_dir("plugins"),)))
+    )
 
 
 def balancer(reach: PluginInstances, name: str = "lb1") -> Any:
-    return reach.balancer(name)
+    return reach.get_balancer(name)
 
 
 def replica_set(reach: PluginInstances) -> Any:
@@ -61,7 +63,7 @@ def test_its_cluster_file_makes_every_port(reach: PluginInstances) -> None:
     assert isinstance(reach.replica_set, protocols.StepsDown)
     assert isinstance(reach.health, protocols.HealthCheck)
     assert isinstance(reach.shells, protocols.Shells)
-    assert isinstance(reach.facts, protocols.HostFacts)
+    assert isinstance(reach.host_facts, protocols.HostFacts)
     assert len(reach.hosts) == 10
 
 
@@ -108,10 +110,10 @@ async def test_a_paused_balancer_is_unknown_and_takes_no_change(reach: PluginIns
 
 
 async def test_a_refused_change_changes_nothing(reach: PluginInstances, world: memory.World) -> None:
-    world.refuse("lb1")
+    world.refuse_changes("lb1")
     with pytest.raises(Refused, match="lb1: Permission denied"):
         await balancer(reach).set_admin(*DRAIN)
-    assert world.admins("app2") == {Admin.READY}
+    assert world.get_admin_states("app2") == {Admin.READY}
 
 
 async def test_a_server_that_is_not_there_cannot_be_changed(reach: PluginInstances) -> None:
@@ -126,7 +128,7 @@ async def test_a_lost_answer_tells_nothing_of_what_happened(
     world.lose_answers("lb1", applied=applied)
     with pytest.raises(Unclear, match="was sent to lb1"):
         await balancer(reach).set_admin(*DRAIN)
-    assert world.admins("app2") == after
+    assert world.get_admin_states("app2") == after
 
 
 async def test_a_reloaded_balancer_has_forgotten_and_is_another_process(
@@ -136,7 +138,7 @@ async def test_a_reloaded_balancer_has_forgotten_and_is_another_process(
     before = (await balancer(reach).look()).process_id
     world.reload("lb1")
     assert (await balancer(reach).look()).process_id != before
-    assert world.admins("app2") == {Admin.READY}
+    assert world.get_admin_states("app2") == {Admin.READY}
 
 
 async def test_a_reload_forgets_who_joined_who_left_and_every_weight(
@@ -157,11 +159,11 @@ async def test_a_server_with_sessions_is_not_deleted(reach: PluginInstances, wor
     world.set_sessions("app2", 1)
     with pytest.raises(Refused, match="Server still has connections attached"):
         await balancer(reach).delete_server("app", "app2")
-    assert ("lb1", "app") in world.places("app2")
+    assert ("lb1", "app") in world.get_entries("app2")
 
 
 async def test_a_backend_that_takes_no_servers_says_why(reach: PluginInstances, world: memory.World) -> None:
-    world.balancers["lb1"].refuses_in["app"] = "it is static"
+    world.balancers["lb1"].backend_refusals["app"] = "it is static"
     [pool] = [pool for pool in (await balancer(reach).look()).pools if pool.name == "app"]
     assert (pool.refuses_servers, pool.refuses_weights) == ("it is static", "it is static")
     with pytest.raises(Refused, match="it is static"):
@@ -171,7 +173,7 @@ async def test_a_backend_that_takes_no_servers_says_why(reach: PluginInstances, 
 async def test_a_step_down_elects_the_one_furthest_ahead_in_the_next_term(
     reach: PluginInstances, world: memory.World
 ) -> None:
-    world.lag("db2", 5.0)
+    world.set_lag("db2", 5.0)
     await step_down(reach)
     assert await primaries(reach) == ["db3:27017"]
     views = await replica_set(reach).look()
@@ -199,7 +201,7 @@ async def test_among_equals_the_first_in_the_configuration_is_elected(
 
 
 async def test_nobody_leads_during_an_election(reach: PluginInstances, world: memory.World) -> None:
-    world.election_s = 0.1
+    world.election_duration_s = 0.1
     going_on = asyncio.create_task(step_down(reach))
     await asyncio.sleep(0.01)
     assert await primaries(reach) == []
@@ -210,7 +212,7 @@ async def test_nobody_leads_during_an_election(reach: PluginInstances, world: me
 async def test_a_step_down_without_a_caught_up_secondary_is_refused(
     reach: PluginInstances, world: memory.World
 ) -> None:
-    world.lag("db2", 60.0)
+    world.set_lag("db2", 60.0)
     world.kill("db3")
     with pytest.raises(Refused, match="No electable secondaries caught up"):
         await step_down(reach)
@@ -289,7 +291,7 @@ async def test_beside_an_arbiter_a_vote_comes_before_a_priority(reach: PluginIns
 async def test_a_member_that_is_too_stale_recovers_for_good_and_is_never_elected(
     reach: PluginInstances, world: memory.World
 ) -> None:
-    world.leave_behind("db2")
+    world.make_stale("db2")
     stale = (await replica_set(reach).look())[1].itself
     assert (stale.state, stale.too_stale) == (MemberState.RECOVERING, True)
     await step_down(reach)
@@ -309,7 +311,7 @@ async def test_a_change_is_pushed_at_once(reach: PluginInstances, world: memory.
 
 async def test_a_shell_runs_nothing_and_facts_are_told(reach: PluginInstances) -> None:
     assert reach.shells
-    assert reach.facts
+    assert reach.host_facts
     shell = reach.shells.on("app1")
     assert (await shell.run(["true"])).status == 0
-    assert (await reach.facts.look("app1", shell)).cpus == 4
+    assert (await reach.host_facts.look("app1", shell)).cpus == 4

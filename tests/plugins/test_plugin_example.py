@@ -6,9 +6,9 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from console.contract.behaviour import Behaviour, BehaviourResult, run
-from console.contract.node import SERVICE, ServiceSubject
-from console.ports.plugins import Context, Plugins, bundled
+from console.contract.behaviour import Behaviour, BehaviourResult, run_behaviour
+from console.contract.node import SERVICE_SUITE, ServiceSubject
+from console.ports.plugins import Context, PluginLoader, find_bundled_dir
 from console.ports.protocols import Completed
 from tests.contract.replay.host import ReplayHost, said
 
@@ -44,12 +44,12 @@ def test_the_example_is_short(example: str) -> None:
     assert len(example.splitlines()) < 60
 
 
-@pytest.mark.parametrize("behaviour", SERVICE.behaviours, ids=lambda behaviour: behaviour.says)
+@pytest.mark.parametrize("behaviour", SERVICE_SUITE.behaviours, ids=lambda behaviour: behaviour.name)
 async def test_the_example_keeps_the_contract(
     example: str, tmp_path: Path, behaviour: Behaviour[ServiceSubject]
 ) -> None:
-    provider = Plugins((bundled("plugins"), tmp_path)).load("supervisor", "service")
+    provider = PluginLoader((find_bundled_dir("plugins"), tmp_path)).load("supervisor", "service")
     settings = msgspec.convert({"program": "app"}, provider.Settings)
     subject = ServiceSubject(port=provider(settings, Context(name="app1", shells=Supervised())), node="app1")
-    outcome = await run(behaviour, subject, change=True)
-    assert outcome.verdict is BehaviourResult.HOLDS, outcome.why
+    outcome = await run_behaviour(behaviour, subject, may_change=True)
+    assert outcome.result is BehaviourResult.PASSED, outcome.reason

@@ -16,15 +16,15 @@ from console.change.engine.run import Confirmation, Run
 from console.change.model.events import Outcome
 from console.change.pools import session_wait
 from console.cluster.snapshot import Admin, Health
-from console.contract.behaviour import within
+from console.contract.behaviour import poll_until
 from console.ports.plugins import Context
 from console.ports.protocols import Completed
 from console.session import Session
 from plugins._shared.host.local import LocalShell
 from plugins.haproxy import HAProxy
 from plugins.haproxy.answers import parse_info
-from plugins.haproxy.runtime import NotReached, Runtime
-from plugins.haproxy.stopped import StopDetector
+from plugins.haproxy.runtime import NotSentError, RuntimeApi
+from plugins.haproxy.stop_detection import StopDetector
 from plugins.haproxy.workers import read_old_workers
 from plugins.nginx import Nginx
 from tests.contract.nginx_process import draining_nginx, installed, nginx_process
@@ -56,19 +56,19 @@ async def tier(host: WebTier) -> WebTier:
 
 
 async def start_run(session: Session, action: str, target: str, **parameters: str | int) -> Run:
-    await session.look(target)
-    plan = session.plan(action, target, {name.replace("_", "-"): value for name, value in parameters.items()})
-    return session.start(plan, Confirmation("a test", words=plan.confirm_words))
+    await session.refresh(target)
+    plan = session.make_plan(action, target, {name.replace("_", "-"): value for name, value in parameters.items()})
+    return session.start(plan, Confirmation("a test", typed_name=plan.confirm_text))
 
 
 def read_output(run: Run) -> str:
-    return "\n".join(event.says for event in run.events)
+    return "\n".join(event.message for event in run.events)
 
 
 async def expect_wait(run: Run) -> None:
     await wait_until(lambda: "with 1 connection" in read_output(run) or run.outcome)
     await asyncio.sleep(1.5)
-    assert "old worker" in run.events[-1].says, read_output(run)
+    assert "old worker" in run.events[-1].message, read_output(run)
     assert "no session left" not in read_output(run)
 
 
@@ -91,7 +91,7 @@ async def test_a_restart_waits_for_a_worker_from_two_reloads_ago(tier: WebTier, 
         run = await start_run(session, "restart", server)
         await expect_wait(run)
         assert tier.finish_request(client) == 200
-        assert await run.finished() is Outcome.DONE, read_output(run)
+        assert await run.wait() is Outcome.DONE, read_output(run)
 
 
 @pytest.mark.parametrize("action", ["restart", "remove-server", "drain"])
@@ -102,18 +102,18 @@ async def test_an_action_waits_for_the_old_workers_of_nginx(tier: WebTier, actio
         run = await start_run(session, action, server)
         await expect_wait(run)
         assert tier.finish_request(client) == 200
-        assert await run.finished() is Outcome.DONE, read_output(run)
+        assert await run.wait() is Outcome.DONE, read_output(run)
 
 
 async def test_a_request_to_another_server_delays_only_for_the_grace_period(
     tier: WebTier, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(session_wait, "GRACE_S", 1.0)
+    monkeypatch.setattr(session_wait, "GRACE_PERIOD_S", 1.0)
     tier.start_nginx(installed("nginx"))
     async with tier.open_session() as session:
         server, client = await tier.begin_request()
         run = await start_run(session, "stop", min(tier.ports.keys() - {server}))
-        assert await run.finished() is Outcome.DONE, read_output(run)
+        assert await run.wait() is Outcome.DONE, read_output(run)
         assert "without a connection" in read_output(run)
         assert tier.finish_request(client) == 200
 
@@ -126,7 +126,7 @@ async def test_the_operator_decides_at_the_deadline(tier: WebTier, choice: str, 
     async with tier.open_session() as session:
         server, client = await tier.begin_request()
         run = await start_run(session, "stop", server, deadline=3, at_deadline=choice)
-        assert await run.finished() is outcome, read_output(run)
+        assert await run.wait() is outcome, read_output(run)
         assert tier.finish_request(client) == status
 
 
@@ -147,11 +147,11 @@ async def test_a_service_that_exits_fails_the_step_with_its_log(tier: WebTier) -
         (tier.folder / "broken").write_text(f"invalid token {SECRET}")
         for action, outcome, exits in (("restart", Outcome.UNKNOWN, 2), ("start", Outcome.FAILED, 1)):
             run = await start_run(session, action, "app1")
-            assert await run.finished() is outcome, read_output(run)
-            assert run.events[-1].says.count("the service of app1 exited during its start") == exits
+            assert await run.wait() is outcome, read_output(run)
+            assert run.events[-1].message.count("the service of app1 exited during its start") == exits
             assert "log of app1: invalid token ***" in read_output(run)
             assert SECRET not in read_output(run)
-            assert session.snapshot.app_servers[0].admins == {Admin.MAINT}
+            assert session.snapshot.app_servers[0].admin_states == {Admin.MAINT}
             if outcome is Outcome.UNKNOWN:
                 await session.close_run(run.id, "a test")
 
@@ -172,7 +172,7 @@ async def test_haproxy_is_down_only_without_a_process(host: WebTier, scheme: str
         assert view.health is Health.UNKNOWN
         assert "was deleted: reload HAProxy" in view.reason
     kill_group(process)
-    await within(connect(host, scheme).look, lambda view: view.health is Health.DOWN, "HAProxy is down")
+    await poll_until(connect(host, scheme).look, lambda view: view.health is Health.DOWN, "HAProxy is down")
 
 
 @pytest.mark.parametrize("scheme", SCHEMES)
@@ -205,9 +205,9 @@ async def test_a_login_that_runs_no_commands_proves_nothing(host: WebTier) -> No
 async def test_a_missing_permission_is_not_down(host: WebTier, mode: int) -> None:
     await host.start_haproxy()
     host.folder.chmod(mode)
-    runtime = Runtime(f"ssh://host{host.socket}", host.network.shells(), 20)
+    runtime = RuntimeApi(f"ssh://host{host.socket}", host.network.shells(), 20)
     runtime.shell = UnprivilegedShell()
-    cause = await StopDetector(runtime, "", 20).explain(NotReached("open failed", may_be_stopped=True))
+    cause = await StopDetector(runtime, "", 20).explain(NotSentError("open failed", may_be_stopped=True))
     assert cause.health is Health.UNKNOWN
     assert str(cause).startswith("permission denied")
 
@@ -215,11 +215,11 @@ async def test_a_missing_permission_is_not_down(host: WebTier, mode: int) -> Non
 async def test_nginx_is_down_only_without_a_process() -> None:
     with nginx_process(installed("nginx"), ["127.0.0.1:1"]) as running:
         nginx = Nginx(running.settings, Context(name="lb1"))
-        master = (await within(nginx.look, lambda view: view.health is Health.UP, "nginx is up")).process_id
+        master = (await poll_until(nginx.look, lambda view: view.health is Health.UP, "nginx is up")).process_id
         assert master
         wrong = replace(running.settings, pid_file=str(running.folder / "other.pid"))
         assert (await Nginx(wrong, Context(name="lb1")).look()).health is Health.UNKNOWN
         os.kill(master, signal.SIGTERM)
-        await within(nginx.look, lambda view: view.health is Health.DOWN, "nginx is down")
+        await poll_until(nginx.look, lambda view: view.health is Health.DOWN, "nginx is down")
         running.folder.joinpath("nginx.pid").write_text(str(master))  # as after SIGKILL
-        await within(nginx.look, lambda view: view.health is Health.DOWN, "nginx is down")
+        await poll_until(nginx.look, lambda view: view.health is Health.DOWN, "nginx is down")

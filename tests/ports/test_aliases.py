@@ -9,9 +9,9 @@ from jsonschema import Draft202012Validator
 
 from console.change.runbook import Runbook
 from console.change.runbook.error import RunbookError
-from console.change.runbook.schema import schema
+from console.change.runbook.schema import make_schema
 from console.cli.commands.runbook import resume
-from console.ports.toml.decode import convert
+from console.ports.toml.decode import decode_table
 from plugins.syslog import Syslog
 
 RUNBOOK = 'title = "t"\npurpose = "p"\n[[stages]]\nname = "n"\nquestion = "Go?"\n'
@@ -25,7 +25,7 @@ def test_a_runbook_and_its_schema_accept_both_names() -> None:
     standard = 'description = "a"\ntimeout = 9\n[[parameters]]\nname = "p"\ntype = "text"\ndescription = "b"'
     released = standard.replace("description", "says").replace("timeout", "patience_s")
     assert decode(standard).table == decode(released).table
-    assert Draft202012Validator(schema()).is_valid(tomllib.loads(RUNBOOK + standard))
+    assert Draft202012Validator(make_schema()).is_valid(tomllib.loads(RUNBOOK + standard))
 
 
 @pytest.mark.parametrize(
@@ -44,7 +44,7 @@ def test_an_error_names_the_key_as_it_is_written(lines: str, error: str) -> None
 
 
 def test_settings_accept_standard_names_with_units() -> None:
-    settings = convert({"max_bytes": "8k", "timeout": "2 min"}, Syslog.Settings, "$")
+    settings = decode_table({"max_bytes": "8k", "timeout": "2 min"}, Syslog.Settings, "$")
     assert settings == Syslog.Settings(most_bytes=8192, deadline_s=120)
 
 
@@ -53,7 +53,7 @@ def test_a_key_of_a_plugin_is_never_taken_for_an_alias() -> None:
         timeout: int
         deadline_s: int
 
-    assert convert({"timeout": "1", "deadline_s": 2}, Settings, "$") == Settings(1, 2)
+    assert decode_table({"timeout": "1", "deadline_s": 2}, Settings, "$") == Settings(1, 2)
 
 
 @pytest.mark.parametrize("option", ["--roll-back", "--unwind"])

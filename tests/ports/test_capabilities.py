@@ -4,10 +4,10 @@ from dataclasses import replace
 
 from console.cluster.snapshot import Backend, Health
 from console.cluster.views import BalancerView
-from console.ports.capabilities import LACKS, offered
+from console.ports.capabilities import UNSUPPORTED_REASON, with_refusals
 from console.ports.plugins import Context
 from plugins.memory import MemoryBalancer
-from plugins.memory.views import balancer_view
+from plugins.memory.views import make_balancer_view
 
 VIEW = BalancerView(
     balancer="lb1", health=Health.UP, backends=("app", "web"), pools=(Backend(name="app", refuses_weights="static-rr"),)
@@ -22,22 +22,30 @@ class OnlyLooks:
 
 
 def test_an_unsupported_action_is_refused_with_a_message() -> None:
-    app, web = offered(OnlyLooks(), VIEW).pools
-    assert (app.name, app.refuses_drain, app.refuses_servers, app.refuses_ending) == ("app", LACKS, LACKS, LACKS)
+    app, web = with_refusals(OnlyLooks(), VIEW).pools
+    assert (app.name, app.refuses_drain, app.refuses_servers, app.refuses_ending) == (
+        "app",
+        UNSUPPORTED_REASON,
+        UNSUPPORTED_REASON,
+        UNSUPPORTED_REASON,
+    )
     assert app.refuses_weights == "static-rr", "the plugin's own reason is kept"
-    assert (web.name, web.refuses_weights) == ("web", LACKS)
+    assert (web.name, web.refuses_weights) == ("web", UNSUPPORTED_REASON)
 
 
 def test_a_backend_known_only_from_its_servers_is_included() -> None:
     place = MemoryBalancer(MemoryBalancer.Settings(world="capabilities"), Context(name="lb1"))
-    view = balancer_view(place.world, "lb1")
-    told = offered(OnlyLooks(), replace(view, backends=(), pools=()))
-    assert [(pool.name, pool.refuses_servers) for pool in told.pools] == [("app", LACKS), ("web", LACKS)]
+    view = make_balancer_view(place.world, "lb1")
+    told = with_refusals(OnlyLooks(), replace(view, backends=(), pools=()))
+    assert [(pool.name, pool.refuses_servers) for pool in told.pools] == [
+        ("app", UNSUPPORTED_REASON),
+        ("web", UNSUPPORTED_REASON),
+    ]
 
 
 def test_supported_actions_come_from_the_plugin() -> None:
     able = MemoryBalancer(MemoryBalancer.Settings(world="capabilities"), Context(name="lb1"))
-    app, web = offered(able, VIEW).pools
+    app, web = with_refusals(able, VIEW).pools
     assert app == VIEW.pools[0]
     assert web == Backend(name="web")
 
@@ -45,5 +53,5 @@ def test_supported_actions_come_from_the_plugin() -> None:
 def test_a_reason_counts_in_either_field() -> None:
     able = MemoryBalancer(MemoryBalancer.Settings(world="capabilities"), Context(name="lb1"))
     view = replace(VIEW, pools=(*VIEW.pools, Backend(name="web", unsupported={"weights": "static-rr"})))
-    reasons = [(pool.unsupported["weights"], pool.refuses_weights) for pool in offered(able, view).pools]
+    reasons = [(pool.unsupported["weights"], pool.refuses_weights) for pool in with_refusals(able, view).pools]
     assert reasons == [("static-rr", "static-rr")] * 2

@@ -10,37 +10,37 @@ import pytest
 
 from console.cluster.base.reason import Reason, ReasonCode
 from console.cluster.snapshot import Health
-from console.ports.connections import Row, TrialResult, connection_test
-from console.ports.connections.balancers import _may_change
-from console.ports.connections.hosts import reached
-from console.ports.connections.replica_set import _right, _same_set
-from console.ports.connections.row import Attempt, Failed, Skipped, Trial
+from console.ports.connections import ConnectionRow, RowStatus, run_connection_test
+from console.ports.connections.balancers import _check_writable
+from console.ports.connections.hosts import make_network_tests
+from console.ports.connections.replica_set import _check_right, _check_set_name
+from console.ports.connections.row import CheckFailed, CheckSkipped, ConnectionCheck, ConnectionTester
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.protocols import Right
 from plugins.memory import cluster_file, world
-from plugins.memory.views import balancer_view, member_view
+from plugins.memory.views import make_balancer_view, make_member_view
 from tests.plugins.support.http_server import answer, serving
 from tests.plugins.support.ssh_server import Network
 
-PLUGINS = Plugins((bundled("plugins"),))
+PLUGINS = PluginLoader((find_bundled_dir("plugins"),))
 
 
-async def rows(tmp_path: Path, text: str) -> dict[tuple[str, str], Row]:
+async def rows(tmp_path: Path, text: str) -> dict[tuple[str, str], ConnectionRow]:
     path = tmp_path / "cluster.toml"
     path.write_text(text)
-    found = [row async for row in connection_test(path, PLUGINS, tmp_path / "state")]
-    return {(row.subject, row.what): row for row in found}
+    found = [row async for row in run_connection_test(path, PLUGINS, tmp_path / "state")]
+    return {(row.subject, row.test): row for row in found}
 
 
-async def ended(attempts: Mapping[str, Attempt]) -> list[Row]:
-    told: list[Row] = []
-    await Trial(told.append).one_by_one("app1", attempts)
-    return [row for row in told if row.verdict is not TrialResult.TRYING]
+async def ended(attempts: Mapping[str, ConnectionCheck]) -> list[ConnectionRow]:
+    told: list[ConnectionRow] = []
+    await ConnectionTester(told.append).run_until_failure("app1", attempts)
+    return [row for row in told if row.status is not RowStatus.TRYING]
 
 
-def failed(found: dict[tuple[str, str], Row]) -> list[Row]:
-    return [row for row in found.values() if row.verdict is TrialResult.FAILED]
+def failed(found: dict[tuple[str, str], ConnectionRow]) -> list[ConnectionRow]:
+    return [row for row in found.values() if row.status is RowStatus.FAILED]
 
 
 async def test_a_working_cluster_has_a_row_for_each_connection_and_no_failure(tmp_path: Path) -> None:
@@ -57,18 +57,18 @@ async def test_a_working_cluster_has_a_row_for_each_connection_and_no_failure(tm
         ("replica set", "majority"),
         ("replica set", "lease"),
     ):
-        assert found[subject, what].verdict is TrialResult.OK
+        assert found[subject, what].status is RowStatus.OK
 
 
 async def test_each_test_is_shown_before_it_ends(tmp_path: Path) -> None:
     path = tmp_path / "cluster.toml"
     path.write_text(cluster_file("connections-begun"))
     waits: set[tuple[str, str]] = set()
-    async for row in connection_test(path, PLUGINS, tmp_path / "state"):
-        if row.verdict is TrialResult.TRYING:
-            waits.add((row.subject, row.what))
+    async for row in run_connection_test(path, PLUGINS, tmp_path / "state"):
+        if row.status is RowStatus.TRYING:
+            waits.add((row.subject, row.test))
         else:
-            waits.remove((row.subject, row.what))
+            waits.remove((row.subject, row.test))
     assert not waits
 
 
@@ -82,13 +82,13 @@ async def test_closing_the_test_cancels_what_it_waits_for(tmp_path: Path, monkey
             let_go.append("health")
         return ""
 
-    monkeypatch.setattr("console.ports.connections.balancers._well", never)
+    monkeypatch.setattr("console.ports.connections.balancers._check_health", never)
     monkeypatch.setattr(PluginInstances, "close", lambda _: let_go_of_all(let_go))
     path = tmp_path / "cluster.toml"
     path.write_text(cluster_file("connections-closed"))
-    async with aclosing(connection_test(path, PLUGINS, tmp_path / "state")) as rows:
+    async with aclosing(run_connection_test(path, PLUGINS, tmp_path / "state")) as rows:
         async for row in rows:
-            if (row.subject, row.what) == ("lb1", "servers") and row.verdict is TrialResult.OK:
+            if (row.subject, row.test) == ("lb1", "servers") and row.status is RowStatus.OK:
                 break
     assert let_go == ["health"] * 3 + ["everything"]
 
@@ -100,19 +100,19 @@ async def let_go_of_all(told: list[str]) -> None:
 async def test_an_invalid_file_is_the_only_row(tmp_path: Path) -> None:
     found = await rows(tmp_path, 'name = "c"\nenviroment = "test"\n')
     [row] = failed(found)
-    assert row.what == "valid"
-    assert "did you mean 'environment'?" in row.says
-    assert "watchkeeper config check" in row.mend
+    assert row.test == "valid"
+    assert "did you mean 'environment'?" in row.message
+    assert "watchkeeper config check" in row.fix
     assert set(found) == {("cluster file", "valid"), ("journal", "directory")}
 
 
 async def test_a_missing_file_has_a_fix_other_than_editing_it(tmp_path: Path) -> None:
     path = tmp_path / "cluster.toml"
     [row] = [
-        row async for row in connection_test(path, PLUGINS, tmp_path / "state") if row.verdict is TrialResult.FAILED
+        row async for row in run_connection_test(path, PLUGINS, tmp_path / "state") if row.status is RowStatus.FAILED
     ]
-    assert "cannot be read: No such file or directory" in row.says
-    assert row.mend.startswith(f"Restore {path} ")
+    assert "cannot be read: No such file or directory" in row.message
+    assert row.fix.startswith(f"Restore {path} ")
 
 
 async def test_a_missing_secret_is_shown_with_its_source_and_without_a_value(
@@ -128,17 +128,17 @@ async def test_a_missing_secret_is_shown_with_its_source_and_without_a_value(
     )
     found = await rows(tmp_path, text)
     [row] = failed(found)
-    assert (row.subject, row.mend) == ("$.health.token", "Export it before starting")
-    assert found["$.replica_set.password", "secret"].verdict is TrialResult.OK
-    assert found["cluster file", "connections"].verdict is TrialResult.SKIPPED
+    assert (row.subject, row.fix) == ("$.health.token", "Export it before starting")
+    assert found["$.replica_set.password", "secret"].status is RowStatus.OK
+    assert found["cluster file", "connections"].status is RowStatus.SKIPPED
     assert "hunter2" not in str(found)
 
 
 async def test_a_server_that_is_down_has_a_reason_and_a_fix(tmp_path: Path) -> None:
     world("connections-down").health["app2"] = Health.DOWN
     [row] = failed(await rows(tmp_path, cluster_file("connections-down")))
-    assert (row.subject, row.what, row.says) == ("app2", "health", "connection refused")
-    assert row.mend.startswith("Start the service there")
+    assert (row.subject, row.test, row.message) == ("app2", "health", "connection refused")
+    assert row.fix.startswith("Start the service there")
 
 
 async def test_a_wrong_health_path_is_named_in_the_fix(tmp_path: Path) -> None:
@@ -154,13 +154,13 @@ port = {port}
 roles = ["app"]
 """
         [row] = failed(await rows(tmp_path, text))
-    assert (row.says, row.mend) == ("HTTP 404", "Correct `path` in the [health] table, or read the log of the server")
+    assert (row.message, row.fix) == ("HTTP 404", "Correct `path` in the [health] table, or read the log of the server")
 
 
 async def test_a_second_server_with_the_same_address_fails(tmp_path: Path) -> None:
     text = cluster_file("connections-same").replace('address = "app2"', 'address = "app1"')
     found = await rows(tmp_path, text)
-    assert [(row.subject, row.says) for row in failed(found) if row.what == "health"] == [
+    assert [(row.subject, row.message) for row in failed(found) if row.test == "health"] == [
         ("app1", "it has the same address as app2: app1"),
         ("app2", "it has the same address as app1: app1"),
     ]
@@ -170,17 +170,17 @@ async def test_a_lost_majority_is_shown_with_its_numbers(tmp_path: Path) -> None
     for member in ("db1", "db2"):
         world("connections-lost").health[member] = Health.DOWN
     found = await rows(tmp_path, cluster_file("connections-lost"))
-    assert found["replica set", "majority"].says == "1 of 3 members can be read; a majority is 2"
-    assert found["db1", "status"].verdict is TrialResult.FAILED
+    assert found["replica set", "majority"].message == "1 of 3 members can be read; a majority is 2"
+    assert found["db1", "status"].status is RowStatus.FAILED
 
 
 async def test_a_pool_server_without_a_node_is_shown_with_the_table_to_add(tmp_path: Path) -> None:
     text = cluster_file("connections-names").replace('"app3"', '"application3"')
     found = await rows(tmp_path, text)
     row = found["lb1", "servers"]
-    assert row.verdict is TrialResult.FAILED
-    assert "app3" in row.says
-    assert 'name = "app3"' in row.mend
+    assert row.status is RowStatus.FAILED
+    assert "app3" in row.message
+    assert 'name = "app3"' in row.fix
 
 
 async def test_a_directory_of_another_user_cannot_hold_the_journal(
@@ -189,18 +189,18 @@ async def test_a_directory_of_another_user_cannot_hold_the_journal(
     monkeypatch.setattr("os.access", lambda path, mode: False)
     found = await rows(tmp_path, 'name = "c"\n')
     row = found["journal", "directory"]
-    assert row.verdict is TrialResult.FAILED
-    assert "--state-dir" in row.mend
+    assert row.status is RowStatus.FAILED
+    assert "--state-dir" in row.fix
 
 
 async def test_an_unknown_host_and_a_closed_port_are_different_rows(unused_tcp_port: int) -> None:
-    [name] = await ended(reached("no-such-host.invalid", 22))
-    assert (name.what, name.verdict) == ("name", TrialResult.FAILED)
-    assert "DNS" in name.mend
-    _, port = await ended(reached("127.0.0.1", unused_tcp_port))
-    assert (port.what, port.verdict) == ("port", TrialResult.FAILED)
-    assert "connection refused" in port.says
-    assert port.mend.startswith("Start the service")
+    [name] = await ended(make_network_tests("no-such-host.invalid", 22))
+    assert (name.test, name.status) == ("name", RowStatus.FAILED)
+    assert "DNS" in name.fix
+    _, port = await ended(make_network_tests("127.0.0.1", unused_tcp_port))
+    assert (port.test, port.status) == ("port", RowStatus.FAILED)
+    assert "connection refused" in port.message
+    assert port.fix.startswith("Start the service")
 
 
 async def test_no_login_to_a_host_with_an_unknown_key(tmp_path: Path) -> None:
@@ -216,43 +216,45 @@ async def test_no_login_to_a_host_with_an_unknown_key(tmp_path: Path) -> None:
     finally:
         await network.close()
     row = found["app1", "host key"]
-    assert row.verdict is TrialResult.FAILED
-    assert row.mend == "watchkeeper hosts trust app1"
+    assert row.status is RowStatus.FAILED
+    assert row.fix == "watchkeeper hosts trust app1"
     assert ("app1", "login") not in found
     assert not server.logins
 
 
 async def test_a_read_only_balancer_is_shown_with_the_setting_that_allows_changes() -> None:
     view = replace(
-        balancer_view(world("connections-reads"), "lb1"),
+        make_balancer_view(world("connections-reads"), "lb1"),
         writable=False,
         writable_reason=Reason("read only", fix="do so"),
     )
-    with pytest.raises(Failed) as only_reads:
-        await _may_change(view)
-    assert only_reads.value.mend == "do so"
+    with pytest.raises(CheckFailed) as only_reads:
+        await _check_writable(view)
+    assert only_reads.value.fix == "do so"
 
 
 async def test_a_second_load_balancer_with_the_same_address_fails() -> None:
     known = world("connections-twins")
-    first, second = (replace(balancer_view(known, name), endpoint="unix:///run/lb1.sock") for name in ("lb1", "lb2"))
-    await _may_change(first)
-    with pytest.raises(Failed, match=r"it has the same address as lb1: unix:///run/lb1\.sock"):
-        await _may_change(second, [first])
+    first, second = (
+        replace(make_balancer_view(known, name), endpoint="unix:///run/lb1.sock") for name in ("lb1", "lb2")
+    )
+    await _check_writable(first)
+    with pytest.raises(CheckFailed, match=r"it has the same address as lb1: unix:///run/lb1\.sock"):
+        await _check_writable(second, [first])
 
 
 async def test_a_member_of_another_set_is_reported() -> None:
-    view = member_view(world("connections-set"), "db1")
-    with pytest.raises(Failed, match="it belongs to replica set rs0, the others to rs1"):
-        await _same_set(view, "rs1")
+    view = make_member_view(world("connections-set"), "db1")
+    with pytest.raises(CheckFailed, match="it belongs to replica set rs0, the others to rs1"):
+        await _check_set_name(view, "rs1")
 
 
 async def test_a_missing_privilege_is_reported_and_an_unknown_one_is_skipped() -> None:
-    with pytest.raises(Failed) as lacking:
-        await _right(Right(what="changes", granted=False, says="lacks the role", mend="grant it"))
-    assert lacking.value.mend == "grant it"
-    with pytest.raises(Skipped):
-        await _right(Right(what="changes", granted=None, says="no operator"))
+    with pytest.raises(CheckFailed) as lacking:
+        await _check_right(Right(what="changes", granted=False, says="lacks the role", mend="grant it"))
+    assert lacking.value.fix == "grant it"
+    with pytest.raises(CheckSkipped):
+        await _check_right(Right(what="changes", granted=None, says="no operator"))
 
 
 async def test_a_plugin_that_raises_is_one_failed_row() -> None:
@@ -260,8 +262,8 @@ async def test_a_plugin_that_raises_is_one_failed_row() -> None:
         raise KeyError("x")
 
     [row] = await ended({"answers": broken})
-    assert row.verdict is TrialResult.FAILED
-    assert row.says == "its plugin failed: KeyError: 'x'"
+    assert row.status is RowStatus.FAILED
+    assert row.message == "its plugin failed: KeyError: 'x'"
 
 
 @pytest.mark.parametrize(
@@ -284,12 +286,12 @@ async def test_a_plugin_that_raises_is_one_failed_row() -> None:
     ],
 )
 def test_a_plain_text_of_an_older_plugin_gets_its_fix(why: str, does: str) -> None:
-    assert does in Failed(why, otherwise="look at it").mend
+    assert does in CheckFailed(why, default_fix="look at it").fix
 
 
 def test_the_code_selects_the_fix_whatever_the_text_says() -> None:
-    assert "DNS" in Failed(Reason("certificate-closed.example ist unbekannt", ReasonCode.UNRESOLVED_NAME)).mend
-    assert Failed(Reason("redirect to /closed"), otherwise="read the log").mend == "read the log"
+    assert "DNS" in CheckFailed(Reason("certificate-closed.example ist unbekannt", ReasonCode.UNRESOLVED_NAME)).fix
+    assert CheckFailed(Reason("redirect to /closed"), default_fix="read the log").fix == "read the log"
 
 
 async def test_each_probe_has_a_row(tmp_path: Path) -> None:
@@ -298,7 +300,7 @@ async def test_each_probe_has_a_row(tmp_path: Path) -> None:
             ports = {"working": working, "failing": failing, "closed": closed}
         tables = (f'[[probes]]\nname = "{name}"\nurl = "http://127.0.0.1:{port}/"\n' for name, port in ports.items())
         found = await rows(tmp_path, 'name = "c"\n' + "".join(tables))
-    assert found["working", "probe"].verdict is TrialResult.OK
+    assert found["working", "probe"].status is RowStatus.OK
     assert {row.subject for row in failed(found)} == {"failing", "closed"}
-    assert found["failing", "probe"].says == "HTTP 503"
-    assert "`url`" in found["closed", "probe"].mend
+    assert found["failing", "probe"].message == "HTTP 503"
+    assert "`url`" in found["closed", "probe"].fix

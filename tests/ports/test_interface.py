@@ -6,7 +6,7 @@ import pytest
 
 from console.cluster.snapshot import ServiceState
 from console.cluster.views import ServiceView
-from console.ports.interface import WrongResult, checked
+from console.ports.interface import ResultTypeError, with_result_check
 
 VIEW = ServiceView(node="app1", state=ServiceState.RUNNING)
 
@@ -32,10 +32,10 @@ class Blocking:
 
 
 async def test_a_value_of_the_right_type_is_returned() -> None:
-    assert await checked(Returns(VIEW), "service", "own").look() is VIEW
-    assert await checked(Slotted(), "service", "own").look() is VIEW
+    assert await with_result_check(Returns(VIEW), "service", "own").look() is VIEW
+    assert await with_result_check(Slotted(), "service", "own").look() is VIEW
     for several in ((), []):
-        assert await checked(Returns(several), "replica_set", "own").look() is several
+        assert await with_result_check(Returns(several), "replica_set", "own").look() is several
 
 
 @pytest.mark.parametrize(
@@ -49,10 +49,10 @@ async def test_a_value_of_the_right_type_is_returned() -> None:
     ],
 )
 async def test_any_other_value_is_an_error(port: str, value: object, says: str) -> None:
-    with pytest.raises(WrongResult, match=f"plugin 'own': `look` {says}"):
-        await checked(Returns(value), port, "own").look()
+    with pytest.raises(ResultTypeError, match=f"plugin 'own': `look` {says}"):
+        await with_result_check(Returns(value), port, "own").look()
 
 
 async def test_a_blocking_look_is_an_error() -> None:
-    with pytest.raises(WrongResult, match="plugin 'own': `look` must be declared with `async def`"):
-        await checked(Blocking(), "service", "own").look()
+    with pytest.raises(ResultTypeError, match="plugin 'own': `look` must be declared with `async def`"):
+        await with_result_check(Blocking(), "service", "own").look()

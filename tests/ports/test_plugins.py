@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from console.ports.interface import PROTOCOLS
-from console.ports.plugins import PORTS, PluginError, Plugins, bundled
+from console.ports.interface import PROTOCOL_BY_PORT
+from console.ports.plugins import PORT_NAMES, PluginError, PluginLoader, find_bundled_dir
 
 CLASS = """\
 class Kiosk:
@@ -45,41 +45,41 @@ def folder(path: Path, **files: str) -> Path:
 def test_a_plugin_is_a_file_or_a_folder(tmp_path: Path) -> None:
     folder(tmp_path, kiosk=KIOSK)
     folder(tmp_path / "stall", __init__=KIOSK.replace("Kiosk", "Stall"))
-    plugins = Plugins((tmp_path,))
+    plugins = PluginLoader((tmp_path,))
     assert plugins.load("kiosk", "health").__name__ == "Kiosk"
     assert plugins.load("stall", "health").__name__ == "Stall"
 
 
 def test_a_plugin_folder_imports_its_own_modules(tmp_path: Path) -> None:
     folder(tmp_path / "stall", __init__="from .inner import Kiosk\nPROVIDES = {'health': Kiosk}", inner=CLASS)
-    assert Plugins((tmp_path,)).load("stall", "health").__name__ == "Kiosk"
+    assert PluginLoader((tmp_path,)).load("stall", "health").__name__ == "Kiosk"
 
 
 def test_a_plugin_can_import_another_by_name_from_any_folder(tmp_path: Path) -> None:
     folder(tmp_path, one_kiosk=KIOSK, other_kiosk="from plugins.one_kiosk import Kiosk\nPROVIDES = {'health': Kiosk}")
-    plugins = Plugins((tmp_path,))
+    plugins = PluginLoader((tmp_path,))
     assert plugins.load("other_kiosk", "health") is plugins.load("one_kiosk", "health")
 
 
 def test_threads_never_get_a_half_loaded_plugin(tmp_path: Path) -> None:
     slow = "import time\nNAMED = 'half'\ntime.sleep(0.05)\n" + KIOSK
-    plugins = Plugins((folder(tmp_path, kiosk=slow),))
+    plugins = PluginLoader((folder(tmp_path, kiosk=slow),))
     with ThreadPoolExecutor(8) as threads:
         loaded = set(threads.map(lambda _: plugins.load("kiosk", "health"), range(8)))
     assert [one.__name__ for one in loaded] == ["Kiosk"]
 
 
 def test_a_plugin_is_loaded_once(tmp_path: Path) -> None:
-    plugins = Plugins((folder(tmp_path, kiosk=KIOSK),))
+    plugins = PluginLoader((folder(tmp_path, kiosk=KIOSK),))
     assert plugins.load("kiosk", "health") is plugins.load("kiosk", "health")
 
 
 def test_the_first_folder_with_the_name_wins(tmp_path: Path) -> None:
     own = folder(tmp_path / "own", kiosk=KIOSK.replace("Kiosk", "Own"))
     shipped = folder(tmp_path / "shipped", kiosk=KIOSK, stall=KIOSK)
-    plugins = Plugins((own, shipped))
+    plugins = PluginLoader((own, shipped))
     assert plugins.load("kiosk", "health").__name__ == "Own"
-    assert plugins.names() == ("kiosk", "stall")
+    assert plugins.list_names() == ("kiosk", "stall")
 
 
 def test_names_are_listed_without_importing_anything(tmp_path: Path) -> None:
@@ -88,7 +88,7 @@ def test_names_are_listed_without_importing_anything(tmp_path: Path) -> None:
     (tmp_path / "notes.txt").write_text("")
     (tmp_path / "empty").mkdir()
     (tmp_path / ".hidden.py").write_text("")
-    assert Plugins((tmp_path, tmp_path / "not-there")).names() == ("broken", "kiosk", "stall")
+    assert PluginLoader((tmp_path, tmp_path / "not-there")).list_names() == ("broken", "kiosk", "stall")
 
 
 @pytest.mark.parametrize(
@@ -101,7 +101,7 @@ def test_names_are_listed_without_importing_anything(tmp_path: Path) -> None:
     ],
 )
 def test_a_broken_plugin_is_reported_with_its_path_and_affects_no_other(tmp_path: Path, text: str, says: str) -> None:
-    plugins = Plugins((folder(tmp_path, broken=text, kiosk=KIOSK),))
+    plugins = PluginLoader((folder(tmp_path, broken=text, kiosk=KIOSK),))
     for _ in range(2):
         with pytest.raises(PluginError, match=rf"plugin 'broken' failed to load from .*broken\.py: {says}"):
             plugins.load("broken", "health")
@@ -109,7 +109,7 @@ def test_a_broken_plugin_is_reported_with_its_path_and_affects_no_other(tmp_path
 
 
 def test_a_broken_plugin_loads_after_it_was_fixed(tmp_path: Path) -> None:
-    plugins = Plugins((folder(tmp_path, kiosk="1 / 0"),))
+    plugins = PluginLoader((folder(tmp_path, kiosk="1 / 0"),))
     with pytest.raises(PluginError):
         plugins.load("kiosk", "health")
     folder(tmp_path, kiosk=f"{KIOSK}# fixed")
@@ -117,7 +117,7 @@ def test_a_broken_plugin_loads_after_it_was_fixed(tmp_path: Path) -> None:
 
 
 def test_an_unknown_name_gives_the_nearest_and_the_list(tmp_path: Path) -> None:
-    plugins = Plugins((folder(tmp_path, kiosk=KIOSK, till=KIOSK),))
+    plugins = PluginLoader((folder(tmp_path, kiosk=KIOSK, till=KIOSK),))
     with pytest.raises(PluginError, match=r"no plugin 'kisok'; did you mean 'kiosk'\? there are: kiosk, till"):
         plugins.load("kisok", "health")
 
@@ -135,12 +135,12 @@ def test_an_unknown_name_gives_the_nearest_and_the_list(tmp_path: Path) -> None:
 )
 def test_a_port_that_a_plugin_lacks_is_reported_with_those_it_has(tmp_path: Path, text: str, says: str) -> None:
     with pytest.raises(PluginError, match=re.escape(says)):
-        Plugins((folder(tmp_path, kiosk=text),)).load("kiosk", "balancer")
+        PluginLoader((folder(tmp_path, kiosk=text),)).load("kiosk", "balancer")
 
 
 REQUIRED = [
     (port, name)
-    for port, protocol in PROTOCOLS.items()
+    for port, protocol in PROTOCOL_BY_PORT.items()
     for name in vars(protocol)
     if not name.startswith("_") and name != "close"
 ]
@@ -152,11 +152,11 @@ def test_a_plugin_without_a_required_method_is_refused_with_its_name(tmp_path: P
     text = f"class Kiosk:\n    class Settings: ...\n{methods}PROVIDES = {{'{port}': Kiosk}}\n"
     says = f"plugin 'kiosk': class Kiosk lacks the method `{name}`, required for {port}"
     with pytest.raises(PluginError, match=says):
-        Plugins((folder(tmp_path, kiosk=text),)).load("kiosk", port)
+        PluginLoader((folder(tmp_path, kiosk=text),)).load("kiosk", port)
 
 
 def test_every_port_has_a_protocol() -> None:
-    assert set(PROTOCOLS) == set(PORTS)
+    assert set(PROTOCOL_BY_PORT) == set(PORT_NAMES)
 
 
 @pytest.mark.parametrize(
@@ -168,14 +168,14 @@ def test_every_port_has_a_protocol() -> None:
 )
 def test_a_class_that_cannot_be_created_is_refused(tmp_path: Path, provides: str, says: str) -> None:
     with pytest.raises(PluginError, match=f"plugin 'kiosk': {re.escape(says)}"):
-        Plugins((folder(tmp_path, kiosk=f"{CLASS}PROVIDES = {provides}\n"),)).load("kiosk", "health")
+        PluginLoader((folder(tmp_path, kiosk=f"{CLASS}PROVIDES = {provides}\n"),)).load("kiosk", "health")
 
 
 def test_every_bundled_plugin_loads_for_a_port_that_it_provides() -> None:
-    plugins = Plugins((bundled("plugins"),))
-    assert {"haproxy", "http", "linux", "mongodb", "passwork", "ssh"} <= set(plugins.names())
-    for name in plugins.names():
-        provided = [port for port in PORTS if _provides(plugins, name, port)]
+    plugins = PluginLoader((find_bundled_dir("plugins"),))
+    assert {"haproxy", "http", "linux", "mongodb", "passwork", "ssh"} <= set(plugins.list_names())
+    for name in plugins.list_names():
+        provided = [port for port in PORT_NAMES if _provides(plugins, name, port)]
         assert provided, name
 
 
@@ -184,12 +184,12 @@ def test_a_plugin_that_imports_a_bundled_one_loads_when_installed(tmp_path: Path
     script = f"""
 import sys
 from pathlib import Path
-from console.ports.plugins import Plugins
-plugins = Plugins((Path({str(bundled("plugins"))!r}),))
+from console.ports.plugins import PluginLoader
+plugins = PluginLoader((Path({str(find_bundled_dir("plugins"))!r}),))
 assert "plugins" not in sys.modules
 print(plugins.load("passwork", "health").__module__, plugins.load("http", "health").__module__)
 """
-    console = Path(bundled("plugins")).parent / "console"
+    console = Path(find_bundled_dir("plugins")).parent / "console"
     (tmp_path / "console").symlink_to(console)
     done = subprocess.run(
         [sys.executable, "-c", script], cwd=tmp_path, env={"PYTHONPATH": str(tmp_path)}, capture_output=True, text=True
@@ -197,7 +197,7 @@ print(plugins.load("passwork", "health").__module__, plugins.load("http", "healt
     assert (done.stdout, done.stderr) == ("plugins.passwork plugins.http\n", "")
 
 
-def _provides(plugins: Plugins, name: str, port: str) -> bool:
+def _provides(plugins: PluginLoader, name: str, port: str) -> bool:
     try:
         plugins.load(name, port)
     except PluginError as error:
@@ -208,12 +208,12 @@ def _provides(plugins: Plugins, name: str, port: str) -> bool:
 
 
 def test_plugin_names_have_dashes_and_file_names_underscores(tmp_path: Path) -> None:
-    plugins = Plugins((folder(tmp_path, big_kiosk=KIOSK),))
-    assert plugins.names() == ("big-kiosk",)
+    plugins = PluginLoader((folder(tmp_path, big_kiosk=KIOSK),))
+    assert plugins.list_names() == ("big-kiosk",)
     assert plugins.load("big-kiosk", "health") is plugins.load("big_kiosk", "health")
     with pytest.raises(PluginError, match="did you mean 'big-kiosk'"):
         plugins.load("bik-kiosk", "health")
 
 
 def test_modules_shared_by_plugins_are_not_listed(tmp_path: Path) -> None:
-    assert Plugins((folder(tmp_path, _shared=KIOSK),)).names() == ()
+    assert PluginLoader((folder(tmp_path, _shared=KIOSK),)).list_names() == ()

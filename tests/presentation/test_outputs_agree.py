@@ -11,19 +11,19 @@ from textual.content import Content
 
 from console.change.journal import Record
 from console.change.model.plan import Plan
-from console.change.planning.plan_storage import encoded
-from console.change.planning.registry import action_named
-from console.change.runbook.observation import seen
+from console.change.planning.plan_storage import encode_plan
+from console.change.planning.registry import find_action
+from console.change.runbook.cluster_state import capture_state
 from console.cli.output.plan_text import print_plan
 from console.cli.output.tables import print_sections, print_snapshot
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Admin, Hold, Snapshot
-from console.presentation.nodes import list_parts, present_node
-from console.presentation.plan_json import plan_document
+from console.presentation.nodes import list_components, present_node
+from console.presentation.plan_json import plan_to_json
 from console.presentation.records import present_record, summarize_record
 from console.presentation.rows import Row
-from console.presentation.status_json import status_document
-from console.tui.screens.plan.text import plan_page
+from console.presentation.status_json import status_to_json
+from console.tui.screens.plan.text import draw_plan
 from console.tui.widgets.rows import draw_sections
 from tests.cluster.pictures import AT, calm, draining, failing, primary_lost, unknown, with_member, with_spares
 from tests.tui.fakes import StillSession, opened, shown
@@ -42,8 +42,8 @@ PLANS = {
 
 def make_plan(result: str) -> Plan:
     name, target, snapshot = PLANS[result]
-    action = action_named(name)
-    plan = action.plan(snapshot, target, action.values({}))
+    action = find_action(name)
+    plan = action.make_plan(snapshot, target, action.parse_parameters({}))
     return replace(plan, steps=tuple(replace(step, command="first command") for step in plan.steps))
 
 
@@ -60,7 +60,7 @@ def read_screen(lines: Iterable[Content]) -> str:
 def test_a_plan_has_the_same_result_checks_and_steps_in_every_output(result: str, capsys: Capture) -> None:
     plan = make_plan(result)
     print_plan(plan)
-    document, text, screen = plan_document(plan), capsys.readouterr().out, read_screen(plan_page(plan, WIDTH))
+    document, text, screen = plan_to_json(plan), capsys.readouterr().out, read_screen(draw_plan(plan, WIDTH))
     assert document["result"] == result
     assert f": {result}: " in text.splitlines()[1]
     assert keep_words(screen).startswith(result)
@@ -76,7 +76,7 @@ def test_a_plan_has_the_same_result_checks_and_steps_in_every_output(result: str
 
 @pytest.mark.parametrize(("result", "word"), [("warning", "warning"), ("refused", "failed")])
 def test_the_result_of_a_check_matches_the_released_keys(result: str, word: str) -> None:
-    checks = plan_document(make_plan(result))["preflight"]
+    checks = plan_to_json(make_plan(result))["preflight"]
     meanings = {(True, False): "ok", (True, True): "warning", (False, False): "failed"}
     assert [check["result"] for check in checks] == [meanings[check["ok"], check["warning"]] for check in checks]
     assert word in [check["result"] for check in checks]
@@ -84,7 +84,7 @@ def test_the_result_of_a_check_matches_the_released_keys(result: str, word: str)
 
 @pytest.mark.parametrize("snapshot", [with_spares(draining()), primary_lost(), unknown(), failing("app1")])
 def test_a_node_has_the_same_facts_on_the_screen_and_as_text(snapshot: Snapshot, capsys: Capture) -> None:
-    for tier, parts in list_parts(snapshot).items():
+    for tier, parts in list_components(snapshot).items():
         for part in parts:
             sections = present_node(snapshot, tier, part.name)
             print_sections(sections)
@@ -108,7 +108,7 @@ async def test_a_hold_has_one_wording_and_its_date_if_that_is_not_today(
     print_snapshot(snapshot)
     assert expected in capsys.readouterr().out
     assert Row("hold", expected) in present_node(snapshot, "app", "app2")[0].rows
-    assert status_document(snapshot)["holds"][0]["says"].replace("2026-11-23 ", "") == expected
+    assert status_to_json(snapshot)["holds"][0]["says"].replace("2026-11-23 ", "") == expected
     async with opened(StillSession(snapshot)) as pilot:
         assert keep_words(expected) in keep_words(shown(pilot, "now"))
         assert pilot.app.screen.query_one("#now").content_size.height >= len(shown(pilot, "now").splitlines())
@@ -122,9 +122,9 @@ def test_a_time_of_another_zone_is_shown_in_utc() -> None:
 @pytest.mark.parametrize(
     ("kind", "detail", "expected"),
     [
-        ("plan.confirmed", {"plan": encoded(make_plan("degraded"))}, "drain app1 on every load balancer"),
+        ("plan.confirmed", {"plan": encode_plan(make_plan("degraded"))}, "drain app1 on every load balancer"),
         ("plan.confirmed", {"plan": "cut"}, "does not contain the complete plan"),
-        ("runbook.reached", {"runbook_run": "1a", "seen": seen(unknown()), "compared": False}, "compared no"),
+        ("runbook.reached", {"runbook_run": "1a", "seen": capture_state(unknown()), "compared": False}, "compared no"),
         ("runbook.answered", {"way": "unwind", "targets": ["app1", "app2"]}, "answer roll back targets app1 app2"),
         ("runbook.started", {"way_back": {"action": "ready", "parameters": {}}}, "reversed by action ready"),
     ],

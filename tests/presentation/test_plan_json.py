@@ -2,15 +2,15 @@
 
 from typing import Any
 
-from console.change.planning.registry import action_named
+from console.change.planning.registry import find_action
 from console.cluster.snapshot import Snapshot
-from console.presentation.plan_json import plan_document
+from console.presentation.plan_json import plan_to_json
 from tests.cluster.pictures import calm, with_member
 
 
 def make_document(name: str, target: str, snapshot: Snapshot) -> dict[str, Any]:
-    action = action_named(name)
-    return plan_document(action.plan(snapshot, target, action.values({})))
+    action = find_action(name)
+    return plan_to_json(action.make_plan(snapshot, target, action.parse_parameters({})))
 
 
 def test_a_failed_check_that_does_not_refuse_the_plan_is_ok_with_a_warning() -> None:

@@ -8,12 +8,12 @@ import pytest
 from textual.pilot import Pilot
 
 from console.cluster.snapshot import Snapshot
-from console.ports.inspection.logs import Log
-from console.ports.inspection.raw import Raw
+from console.ports.inspection.logs import LogTail
+from console.ports.inspection.raw import RawOutput
 from console.ports.protocols import RawDocument
 from console.tui.app import Console
 from console.tui.widgets.common import RowActionRequested
-from plugins.mongodb.log import log_record
+from plugins.mongodb.log import parse_log_line
 from tests.cluster.pictures import AT, calm, draining, primary_lost, unknown
 from tests.screens.approved import Gallery
 from tests.tui.fakes import StillSession, console_on, shown
@@ -31,10 +31,10 @@ def detail(tier: str, name: str, before: Snapshot | None = None, count: int = 18
         assert isinstance(pilot.app, Console)
         session.samples = samples(session.picture, count, gap)
         if before is not None:
-            pilot.app.feed.noting = False
-            pilot.app.feed.show(before)
-            pilot.app.feed.noting = True
-            pilot.app.feed.show(session.picture)
+            pilot.app.feed.is_recording = False
+            pilot.app.feed.publish(before)
+            pilot.app.feed.is_recording = True
+            pilot.app.feed.publish(session.picture)
         pilot.app.post_message(RowActionRequested("detail", tier, name))
         while not pilot.app.screen.query("#done") or "reading" in shown(pilot, "done"):
             await pilot.pause()
@@ -146,18 +146,18 @@ def telling(what: str, tier: str, name: str, *names: str, sought: str = "", unti
     return open_it
 
 
-def raw(*documents: RawDocument) -> Raw:
-    return Raw(node="db2", at=AT, took_s=0.01, documents=documents)
+def raw(*documents: RawDocument) -> RawOutput:
+    return RawOutput(node="db2", read_at=AT, duration_s=0.01, documents=documents)
 
 
-def log(*lines: str, problem: str = "") -> Log:
-    return Log(node="app1", at=AT, command="journalctl", lines=lines, problem=problem)
+def log(*lines: str, problem: str = "") -> LogTail:
+    return LogTail(node="app1", read_at=AT, command="journalctl", lines=lines, problem=problem)
 
 
 SILENT = RawDocument(title="hello on 10.0.2.12:27017", problem="no answer within 1.5 s")
 WAITS = "requested 0"
 """What is on screen while nothing has come yet."""
-TOLD: dict[str, tuple[Raw | None, Log, Steps]] = {
+TOLD: dict[str, tuple[RawOutput | None, LogTail, Steps]] = {
     "raw": (raw(*DOCUMENTS), log(), telling("raw", "replica_set", "db2")),
     "raw-searched": (raw(*DOCUMENTS), log(), telling("raw", "replica_set", "db2", sought="10.0.2.11")),
     "raw-unreachable": (raw(SILENT), log(), telling("raw", "replica_set", "db2")),
@@ -168,12 +168,12 @@ TOLD: dict[str, tuple[Raw | None, Log, Steps]] = {
     "logs-unwrapped": (None, log(*LOG), telling("logs", "app", "app1", "w")),
     "logs-records": (
         None,
-        replace(log(*MONGOD, *LOG[:1]), records=(*map(log_record, MONGOD), None)),
+        replace(log(*MONGOD, *LOG[:1]), records=(*map(parse_log_line, MONGOD), None)),
         telling("logs", "replica_set", "db2", "up", "up"),
     ),
     "logs-record": (
         None,
-        replace(log(*MONGOD), records=tuple(map(log_record, MONGOD))),
+        replace(log(*MONGOD), records=tuple(map(parse_log_line, MONGOD))),
         telling("logs", "replica_set", "db2", "up", "up", "up", "enter"),
     ),
     "logs-refused": (None, log(problem=NO_RIGHT), telling("logs", "app", "app1")),

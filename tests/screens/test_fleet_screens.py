@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from textual.pilot import Pilot
 
-from console.fleet import Fleet, Look, in_order
+from console.fleet import ClusterStatus, Fleet, sort_worst_first
 from console.tui.screens.fleet import FleetScreen
 from tests.cluster.pictures import AT, calm, draining, primary_lost
 from tests.screens.approved import Gallery
@@ -17,8 +17,8 @@ FILES = Path("/home/ann/.config/watchkeeper/clusters")
 BROKEN = "$.replica_set.uri: expected mongodb://HOST:PORT,…/?replicaSet=NAME, got 'db1:27017'"
 
 
-def look(name: str, **told: object) -> Look:
-    return Look(name=name, path=FILES / f"{name}.toml", at=AT, **told)  # type: ignore[arg-type]
+def look(name: str, **told: object) -> ClusterStatus:
+    return ClusterStatus(name=name, path=FILES / f"{name}.toml", at=AT, **told)  # type: ignore[arg-type]
 
 
 LOOKS = (
@@ -26,25 +26,25 @@ LOOKS = (
     look("passwork-eu", snapshot=primary_lost()),
     look("passwork-test", snapshot=replace(draining(), environment="test")),
     look("passwork-lab", problem=BROKEN),
-    Look(name="passwork-us", path=FILES / "passwork-us.toml"),
+    ClusterStatus(name="passwork-us", path=FILES / "passwork-us.toml"),
 )
 
 
 class FixedFleet(Fleet):
     """Tells the same looks for ever."""
 
-    def __init__(self, looks: tuple[Look, ...]) -> None:
+    def __init__(self, looks: tuple[ClusterStatus, ...]) -> None:
         self.looks = looks
         self.paths = {one.name: one.path for one in looks}
 
-    async def follow(self) -> AsyncGenerator[tuple[Look, ...]]:
-        yield in_order(self.looks)
+    async def follow(self) -> AsyncGenerator[tuple[ClusterStatus, ...]]:
+        yield sort_worst_first(self.looks)
 
 
-SCREENS: dict[str, tuple[tuple[Look, ...], tuple[str, ...]]] = {
+SCREENS: dict[str, tuple[tuple[ClusterStatus, ...], tuple[str, ...]]] = {
     "fleet": (LOOKS, ("down",)),
     "fleet-broken": (LOOKS, ()),
-    "fleet-loading": (tuple(Look(name=one.name, path=one.path) for one in LOOKS), ()),
+    "fleet-loading": (tuple(ClusterStatus(name=one.name, path=one.path) for one in LOOKS), ()),
     "fleet-empty": ((), ()),
 }
 
@@ -62,5 +62,5 @@ async def test_the_fleet_is_as_approved(name: str, as_approved: Gallery, tmp_pat
         await pilot.press(*keys)
 
     app = console_on(StillSession(calm()), tmp_path)
-    app.fleet = lambda: FixedFleet(looks)
+    app.load_fleet = lambda: FixedFleet(looks)
     await as_approved(app, name, before)

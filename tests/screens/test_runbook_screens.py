@@ -14,8 +14,8 @@ from console.change.model.events import Event, EventKind
 from console.change.model.plan import Plan
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.format import StageTable
-from console.change.runbook.operator import YES, Asks, Moment, Task, Way
-from console.cluster.analysis.assumptions import without_member
+from console.change.runbook.operator import DEFAULT_CHOICES, Choice, RunbookEvent, StageQuestion, Task
+from console.cluster.analysis.simulation import with_member_down
 from console.cluster.snapshot import Approval, Snapshot
 from console.tui.app import Console
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
@@ -57,7 +57,7 @@ WAITED_FOR = replace(
 )
 FIRST = ("1", "2", "3", *(f"4/app1/{number}" for number in range(1, 7)))
 TARGETS = {"4": ("app1", "app2", "app3")}
-EVERY_WAY: tuple[Way, ...] = ("again", *YES, "unwind")
+EVERY_WAY: tuple[Choice, ...] = ("again", *DEFAULT_CHOICES, "unwind")
 
 
 @pytest.fixture(autouse=True)
@@ -71,13 +71,13 @@ def runs(told: Callable[[StillSession], dict[str, Any]], moved: Snapshot | None 
     def with_clock(clock: Clock) -> Steps:
         async def follow(pilot: Pilot[int], session: StillSession) -> None:
             assert isinstance(pilot.app, Console)
-            run = ScriptedRun(pilot.app.guide, clock, **told(session))
-            pilot.app.guide.drive(cast(RunbookRun, run))
-            await pilot.app.push_screen(RunbookRunScreen(pilot.app.feed, pilot.app.guide))
+            run = ScriptedRun(pilot.app.runbook_driver, clock, **told(session))
+            pilot.app.runbook_driver.run_in_background(cast(RunbookRun, run))
+            await pilot.app.push_screen(RunbookRunScreen(pilot.app.feed, pilot.app.runbook_driver))
             await pilot.pause()
             if moved is not None:
                 session.picture = moved
-                pilot.app.feed.show(moved)
+                pilot.app.feed.publish(moved)
                 await pilot.pause()
 
         return follow
@@ -87,7 +87,7 @@ def runs(told: Callable[[StillSession], dict[str, Any]], moved: Snapshot | None 
 
 def drained(app: str, session: StillSession) -> Plan:
     """What a stage carries out, made while the server was still ready."""
-    return StillSession(calm()).plan("drain", app)
+    return StillSession(calm()).make_plan("drain", app)
 
 
 def then(steps: Callable[[Clock], Steps], *names: str) -> Callable[[Clock], Steps]:
@@ -110,7 +110,7 @@ def running(session: StillSession) -> dict[str, Any]:
     told: list[Told] = [
         *gone_through(run, *FIRST),
         (0.0, at(run, "4/app2/1", "stage")),
-        (0.0, Moment(kind="plan", task=task(run, "4/app2/1"), plan=plan, says=plan.title)),
+        (0.0, RunbookEvent(kind="plan", task=task(run, "4/app2/1"), plan=plan, message=plan.title)),
     ]
     for second, (kind, step, says) in enumerate(
         (
@@ -120,20 +120,20 @@ def running(session: StillSession) -> dict[str, Any]:
         ),
         21,
     ):
-        event = Event(at=AT.replace(second=second), run="0123abcd", kind=kind, step=step, says=says)
-        told.append((1.0, Moment(kind="event", task=task(run, "4/app2/1"), event=event)))
+        event = Event(at=AT.replace(second=second), run="0123abcd", kind=kind, step=step, message=says)
+        told.append((1.0, RunbookEvent(kind="event", task=task(run, "4/app2/1"), run_event=event)))
     return {"progress": run, "told": told}
 
 
 def asked(session: StillSession) -> dict[str, Any]:
     run = progress(targets=TARGETS)
-    plan = session.plan("drain", "app2")
+    plan = session.make_plan("drain", "app2")
     here = task(run, "4/app2/1")
     told = [*gone_through(run, *FIRST), (0.0, at(run, "4/app2/1", "stage"))]
     return {
         "progress": run,
         "told": told,
-        "asks": Asks(kind="plan", task=here, says=plan.title, plan=plan, ways=EVERY_WAY),
+        "asks": StageQuestion(kind="plan", task=here, message=plan.title, plan=plan, choices=EVERY_WAY),
     }
 
 
@@ -141,19 +141,23 @@ def unwinding(session: StillSession) -> dict[str, Any]:
     run = progress(targets=TARGETS, unwinding=True, ended=dict.fromkeys((*FIRST, "back/5/db2/1/db2"), "done"))
     stage = StageTable(name="back: ready", action="ready", on="app1")
     here = Task(key="back/4/app1/1/app1", stage=stage, target="app1", values={})
-    plan = session.plan("ready", "app1")
+    plan = session.make_plan("ready", "app1")
     says = "rolling back completed changes, newest first"
     told: list[Told] = [
-        (0.0, Moment(kind="unwinding", says=says)),
-        (4.0, Moment(kind="stage", task=here)),
+        (0.0, RunbookEvent(kind="unwinding", message=says)),
+        (4.0, RunbookEvent(kind="stage", task=here)),
     ]
-    return {"progress": run, "told": told, "asks": Asks(kind="plan", task=here, says=plan.title, plan=plan, ways=YES)}
+    return {
+        "progress": run,
+        "told": told,
+        "asks": StageQuestion(kind="plan", task=here, message=plan.title, plan=plan, choices=DEFAULT_CHOICES),
+    }
 
 
 def question(session: StillSession) -> dict[str, Any]:
     run = progress("failover-drill")
     here = task(run, "3")
-    asks = Asks(kind="question", task=here, says=here.stage.question, ways=(*YES, "unwind"))
+    asks = StageQuestion(kind="question", task=here, message=here.stage.question, choices=(*DEFAULT_CHOICES, "unwind"))
     return {"progress": run, "told": [*gone_through(run, "1", "2"), (0.0, at(run, "3", "stage"))], "asks": asks}
 
 
@@ -161,7 +165,12 @@ def patching(session: StillSession) -> dict[str, Any]:
     changed = {"db2": session.snapshot.at - timedelta(minutes=12)}
     run = progress(targets={**TARGETS, "5": ("db2", "db3", "db1")}, changed_at=changed)
     here = task(run, "5/db2/2")
-    asks = Asks(kind="manual", task=here, says=here.text(here.stage.manual), ways=(*YES, "unwind"))
+    asks = StageQuestion(
+        kind="manual",
+        task=here,
+        message=here.fill_placeholders(here.stage.manual),
+        choices=(*DEFAULT_CHOICES, "unwind"),
+    )
     done = (*FIRST[:3], "5/db2/1")
     return {"progress": run, "told": [*gone_through(run, *done), (0.0, at(run, "5/db2/2", "stage"))], "asks": asks}
 
@@ -179,15 +188,17 @@ def problem(session: StillSession) -> dict[str, Any]:
     summary = "the cluster has changed since the previous stage: "
     says = f"{here.title}: {summary}{differs[0]}"
     told = [*gone_through(run, *FIRST), (10.0, at(run, "4/app2/1", "problem", says))]
-    asks = Asks(kind="problem", task=here, says=says, problem=summary, differences=differs, ways=EVERY_WAY)
+    asks = StageQuestion(
+        kind="problem", task=here, message=says, problem=summary, differences=differs, choices=EVERY_WAY
+    )
     return {"progress": run, "told": told, "asks": asks}
 
 
 def resumed(session: StillSession) -> dict[str, Any]:
     run = progress(targets=TARGETS, ended=dict.fromkeys(FIRST, "done"), reached="4/app2/1")
     again = "Stop app1 (stage 4/app1/1) is no longer in effect: app1 is in drain. The stage is repeated"
-    del run.ended["4/app1/1"]
-    told: list[Told] = [(0.0, Moment(kind="check", says=again)), (0.0, at(run, "4/app1/1", "stage"))]
+    del run.stage_outcomes["4/app1/1"]
+    told: list[Told] = [(0.0, RunbookEvent(kind="check", message=again)), (0.0, at(run, "4/app1/1", "stage"))]
     return {"progress": run, "told": told}
 
 
@@ -195,7 +206,7 @@ def finished(session: StillSession) -> dict[str, Any]:
     run = progress("failover-drill", outcome="done")
     told = [
         *gone_through(run, "1", "2", "3", "4", "5", "6"),
-        (0.0, Moment(kind="finished", says="Planned failover drill: done")),
+        (0.0, RunbookEvent(kind="finished", message="Planned failover drill: done")),
     ]
     return {"progress": run, "told": told, "ends": True}
 
@@ -203,7 +214,7 @@ def finished(session: StillSession) -> dict[str, Any]:
 def stopped(session: StillSession) -> dict[str, Any]:
     run = progress(targets=TARGETS, outcome="stopped")
     says = "stopped by its operator before stop: app2. To resume: `watchkeeper runbook resume 4f3a9c21`"
-    told: list[Told] = [*gone_through(run, *FIRST), (0.0, Moment(kind="stopped", says=says))]
+    told: list[Told] = [*gone_through(run, *FIRST), (0.0, RunbookEvent(kind="stopped", message=says))]
     return {"progress": run, "told": told, "ends": True}
 
 
@@ -221,7 +232,7 @@ def read(name: str, **fields: str) -> Callable[[Clock], Steps]:
             pilot.app.screen.query_one(f"#field-{field} Input", Input).value = value
         screen = pilot.app.screen
         assert isinstance(screen, RunbookPreviewScreen)
-        while screen.reading:
+        while screen.dry_run_pending:
             await pilot.pause()
 
     return lambda _: open_it
@@ -249,7 +260,7 @@ def marked(action: str, *targets: str) -> Callable[[Clock], Steps]:
         await pilot.pause()
         screen = pilot.app.screen
         assert isinstance(screen, RunbookPreviewScreen)
-        while screen.reading:
+        while screen.dry_run_pending:
             await pilot.pause()
 
     return lambda _: open_it
@@ -273,9 +284,9 @@ SCREENS: dict[str, tuple[Snapshot, Callable[[Clock], Steps]]] = {
     "asked-moved": (calm(), runs(asked, moved=draining())),
     "unwinding": (draining("app1"), runs(unwinding)),
     "question": (calm(), runs(question)),
-    "patching": (without_member(calm(), "db2"), runs(patching)),
+    "patching": (with_member_down(calm(), "db2"), runs(patching)),
     "paused": (calm(), runs(paused)),
-    "paused-question": (without_member(calm(), "db2"), then(runs(patching), "p")),
+    "paused-question": (with_member_down(calm(), "db2"), then(runs(patching), "p")),
     "problem": (primary_lost(), runs(problem)),
     "resumed": (draining("app1"), runs(resumed)),
     "finished": (calm(), runs(finished)),

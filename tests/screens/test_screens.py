@@ -15,9 +15,9 @@ from console.change.journal import Journal, Problem, VerificationResult
 from console.change.model.events import Event, EventKind, Outcome
 from console.cluster.snapshot import Admin, Snapshot
 from console.tui.app import Console
-from console.tui.screens.node.actions import Menu
+from console.tui.screens.node.actions import ActionMenu
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
-from console.tui.screens.text import Question
+from console.tui.screens.text import QuestionDialog
 from console.tui.tour import Tour
 from console.tui.widgets.table import Table
 from tests.change.nodes.test_start import stopped
@@ -73,17 +73,23 @@ Told = tuple[EventKind, int | None, str, tuple[str, ...]]
 
 def progress(*events: Told, end: tuple[Outcome, str] | None = None) -> Steps:
     async def run_it(pilot: Pilot[int], session: StillSession) -> None:
-        run = session.start(session.plan("drain", "app2"), Confirmation("kernel update"))
+        run = session.start(session.make_plan("drain", "app2"), Confirmation("kernel update"))
         for second, (kind, step, says, choices) in enumerate(events, 5):
             at = AT.replace(second=second)
             run.events.append(
                 Event(
-                    at=at, run=run.id, kind=kind, step=step, says=says, choices=choices, question=says.partition(":")[0]
+                    at=at,
+                    run=run.id,
+                    kind=kind,
+                    step=step,
+                    message=says,
+                    choices=choices,
+                    question=says.partition(":")[0],
                 )
             )
         if end is not None:
             run.outcome = end[0]
-            last = Event(at=AT.replace(minute=1), run=run.id, kind=EventKind(str(end[0])), step=None, says=end[1])
+            last = Event(at=AT.replace(minute=1), run=run.id, kind=EventKind(str(end[0])), step=None, message=end[1])
             run.events.append(last)
         await pilot.press("R")
         await pilot.pause()
@@ -97,10 +103,10 @@ def events(before: Snapshot) -> Steps:
     async def change(pilot: Pilot[int], session: StillSession) -> None:
         assert isinstance(pilot.app, Console)
         after = session.picture
-        pilot.app.feed.noting = False
-        pilot.app.feed.show(before)
-        pilot.app.feed.noting = True
-        pilot.app.feed.show(after)
+        pilot.app.feed.is_recording = False
+        pilot.app.feed.publish(before)
+        pilot.app.feed.is_recording = True
+        pilot.app.feed.publish(after)
         await pilot.pause()
 
     return change
@@ -116,7 +122,7 @@ def theme(name: str) -> Steps:
 
 async def read_journal(pilot: Pilot[int], _: StillSession) -> None:
     await pilot.press("j")
-    while pilot.app.screen.query_one(Table).selected is None:
+    while pilot.app.screen.query_one(Table).selected_key is None:
         await pilot.pause()
     await pilot.press("v")
     await pilot.pause(0.1)
@@ -138,7 +144,7 @@ async def paused(pilot: Pilot[int], session: StillSession) -> None:
     """What is on screen is 12 s old, and the Primary is lost since."""
     await pilot.press("p")
     assert isinstance(pilot.app, Console)
-    pilot.app.feed.show(replace(primary_lost(), at=session.picture.at + timedelta(seconds=12)))
+    pilot.app.feed.publish(replace(primary_lost(), at=session.picture.at + timedelta(seconds=12)))
     await pilot.pause()
 
 
@@ -146,7 +152,7 @@ async def marked_menu(pilot: Pilot[int], _: StillSession) -> None:
     """What can be done to two, once that is known."""
     await pilot.press("space", "space", "a")
     menu = pilot.app.screen
-    assert isinstance(menu, Menu)
+    assert isinstance(menu, ActionMenu)
     while checking(menu):
         await pilot.pause(0.02)
     await pilot.pause()
@@ -159,7 +165,7 @@ async def together(pilot: Pilot[int], session: StillSession) -> None:
     screen = pilot.app.screen
     assert isinstance(screen, RunbookPreviewScreen)
     screen.query_one("#field-reason Input", Input).value = "kernel update"
-    while screen.reading:
+    while screen.dry_run_pending:
         await pilot.pause(0.02)
     screen.query_one("#page", VerticalScroll).scroll_to(y=4, animate=False)
 
@@ -178,7 +184,7 @@ def moved(then: Snapshot, steps: Steps) -> Steps:
         await steps(pilot, session)
         assert isinstance(pilot.app, Console)
         session.picture = then
-        pilot.app.feed.show(then)
+        pilot.app.feed.publish(then)
 
     return move
 
@@ -187,13 +193,13 @@ async def a_tour(pilot: Pilot[int], _: StillSession) -> None:
     """The second stop of the demo's tour."""
     assert isinstance(pilot.app, Console)
     pilot.app.tour = Tour({})
-    pilot.app.tour.at = 1
+    pilot.app.tour.step_index = 1
     pilot.app.redraw_keys()
 
 
 async def leave_with_changes(pilot: Pilot[int], _: StillSession) -> None:
     await pilot.press("q")
-    while not isinstance(pilot.app.screen, Question):
+    while not isinstance(pilot.app.screen, QuestionDialog):
         await pilot.pause(0.02)
 
 
@@ -328,10 +334,10 @@ async def test_a_screen_is_as_approved(
     snapshot, steps = SCREENS[name]
     kept = _kept(name, snapshot)
     session = StillSession(snapshot, kept, READ_ONLY if name.endswith("read-only") else "")
-    if name.startswith("dashboard-") and snapshot.looked_at:
+    if name.startswith("dashboard-") and snapshot.has_been_read:
         session.samples = samples(snapshot)
     monkeypatch.setattr(
-        "console.tui.screens.journal.verify", lambda _: VerificationResult(9, "5be2f00d00112233", (CHANGED,))
+        "console.tui.screens.journal.verify_chain", lambda _: VerificationResult(9, "5be2f00d00112233", (CHANGED,))
     )
     try:
         await as_approved(console_on(session, tmp_path), name, lambda pilot: steps(pilot, session))
@@ -345,7 +351,7 @@ async def test_a_screen_before_the_first_picture_is_as_approved(
     opens: str, as_approved: Gallery, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It says what is awaited."""
-    monkeypatch.setattr("console.tui.screens.dashboard.screen.WAIT_EVERY_S", 3600.0)
+    monkeypatch.setattr("console.tui.screens.dashboard.screen.WAIT_TICK_INTERVAL_S", 3600.0)
     app = never_connected("passwork-prod")
-    app.opens = opens
+    app.first_view = opens
     await as_approved(app, f"{opens}-connecting", None)

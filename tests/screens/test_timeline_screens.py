@@ -40,7 +40,7 @@ async def test_the_timeline_is_as_approved(name: str, as_approved: Gallery, tmp_
     async def before(pilot: Pilot[int]) -> None:
         assert isinstance(pilot.app, Console)
         for picture in pictures:
-            pilot.app.feed.show(picture)
+            pilot.app.feed.publish(picture)
         await pilot.press("3")
         screen = pilot.app.screen
         assert isinstance(screen, TimelineScreen)

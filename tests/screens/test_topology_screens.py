@@ -16,7 +16,7 @@ from tests.tui.records import journal
 def differing() -> Snapshot:
     """lb1 finds app2 down, which says that it is up; app3 says that its database fails."""
     one = with_pools(calm(), "app2", balancer="lb1", check=Health.DOWN, check_says="L4TOUT in 2001 ms")
-    return with_server(one, "app3", health=Health.DOWN, reason="mongodb: fail", database=Health.DOWN)
+    return with_server(one, "app3", health=Health.DOWN, reason="mongodb: fail", database_health=Health.DOWN)
 
 
 SCREENS: dict[str, tuple[Snapshot, tuple[str, ...]]] = {

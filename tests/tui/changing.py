@@ -10,7 +10,7 @@ from textual.pilot import Pilot
 
 from console.change.engine.run import Confirmation, Run
 from console.change.model.events import Outcome
-from console.ports.plugins import bundled
+from console.ports.plugins import find_bundled_dir
 from console.session import Session
 from console.tui.app import Console
 from console.tui.themes import ThemeLibrary
@@ -28,13 +28,13 @@ async def changing(folder: Path, name: str, deadline_s: int = 60) -> AsyncIterat
         async with memory_session(folder, name=name) as (session, _):
             yield session
 
-    themes = ThemeLibrary.of([bundled("themes")])
+    themes = ThemeLibrary.from_folders([find_bundled_dir("themes")])
     app = Console(name, opened, folder, themes, config_dir=folder, live=False)
     world(name).set_sessions("app2", 3)
     async with app.run_test(size=(120, 40), notifications=True) as pilot:
         await connected(pilot)
         session = app.feed.session
-        plan = session.plan("drain", "app2", {"deadline": deadline_s})
+        plan = session.make_plan("drain", "app2", {"deadline": deadline_s})
         yield pilot, session.start(plan, Confirmation("a test")), world(name)
 
 
@@ -42,7 +42,7 @@ async def finish(run: Run, there: World) -> None:
     """End the sessions, and wait until the change is done."""
     there.set_sessions("app2", 0)
     async with asyncio.timeout(30):
-        assert await run.finished() is Outcome.DONE
+        assert await run.wait() is Outcome.DONE
 
 
 async def until(holds: Callable[[], bool]) -> None:

@@ -9,25 +9,25 @@ from typing import Any
 from textual.pilot import Pilot
 from textual.widgets import OptionList
 
-from console.change.engine.reconcile import StepObservation, look_again
+from console.change.engine.reconcile import StepObservation, observe_steps
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import Journal
 from console.change.model.events import Outcome
 from console.change.model.plan import Plan
-from console.cluster.base.freshness import FRESH_S
+from console.cluster.base.freshness import MAX_AGE_S
 from console.cluster.history.samples import Sample
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.connections import Row
-from console.ports.inspection.logs import LINES, Log
-from console.ports.inspection.raw import Raw
+from console.ports.connections import ConnectionRow
+from console.ports.inspection.logs import DEFAULT_LINES, LogTail
+from console.ports.inspection.raw import RawOutput
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.system.error import OperatorError
-from console.ports.watch.polling import Watch
+from console.ports.watch.polling import Poller
 from console.session import Session
 from console.tui.app import Console
-from console.tui.screens.node.actions import Menu
+from console.tui.screens.node.actions import ActionMenu
 from console.tui.themes import ThemeLibrary
 from console.tui.widgets.common import TextBlock
 from plugins.memory import cluster_file
@@ -36,7 +36,7 @@ from tests.tui.records import FixedJournal
 GIB = 2**30
 
 
-class StillWatch(Watch):
+class StillWatch(Poller):
     """Shows the snapshot that a test sets; reads nothing."""
 
     def __init__(self, picture: Snapshot) -> None:
@@ -50,19 +50,19 @@ class StillWatch(Watch):
     def history(self) -> tuple[Sample, ...]:
         return self.samples
 
-    async def look(self, *, background: bool = True, nodes: Collection[str] = ()) -> Snapshot:
+    async def refresh(self, *, background: bool = True, nodes: Collection[str] = ()) -> Snapshot:
         return self.picture
 
     async def measure(self, nodes: Collection[str] = ()) -> Snapshot:
-        return await self.look(nodes=nodes)
+        return await self.refresh(nodes=nodes)
 
-    def attend(self, node: str) -> None:
+    def note_plan(self, node: str) -> None:
         """Reads nothing."""
 
-    def settle(self, server: str) -> None:
+    def forget_lost_state(self, server: str) -> None:
         """Keeps its snapshot."""
 
-    def use(self) -> None:
+    def note_user_activity(self) -> None:
         """Reads nothing."""
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
@@ -80,20 +80,22 @@ class StillSession(Session):
     watch: StillWatch
 
     def __init__(self, snapshot: Snapshot, journal: Journal | None = None, problem: str = "") -> None:
-        file = ClusterFile.decode(cluster_file("still"), Path("memory.toml"), Plugins((bundled("plugins"),)))
+        file = ClusterFile.decode(
+            cluster_file("still"), Path("memory.toml"), PluginLoader((find_bundled_dir("plugins"),))
+        )
         file.table.name, file.table.environment = snapshot.cluster, snapshot.environment
         super().__init__(
             file,
-            PluginInstances.of(file),
+            PluginInstances.from_file(file),
             StillWatch(snapshot),
             None if problem else journal or FixedJournal(),
             problem,
         )
-        self.told: Raw | None = None
+        self.told: RawOutput | None = None
         """Its raw documents."""
-        self.written = Log(node="", at=snapshot.at)
+        self.written = LogTail(node="", read_at=snapshot.at)
         self.logs_read = 0
-        self.tries: tuple[Row, ...] = ()
+        self.tries: tuple[ConnectionRow, ...] = ()
         """The rows of its connection test."""
         self.waits = False
         """That test does not come to its end, and what a vendor is asked for does not come."""
@@ -116,33 +118,33 @@ class StillSession(Session):
     def samples(self, samples: tuple[Sample, ...]) -> None:
         self.watch.samples = samples
 
-    async def raw(self, node: str, tier: str = "") -> Raw:
+    async def read_raw(self, node: str, tier: str = "") -> RawOutput:
         if self.waits:
             await asyncio.Event().wait()
         if self.told is None:
             raise OperatorError(f"there is no '{node}'")
         return self.told
 
-    async def log(self, node: str, lines: int = LINES) -> Log:
+    async def read_log(self, node: str, lines: int = DEFAULT_LINES) -> LogTail:
         self.logs_read += 1
         if self.waits:
             await asyncio.Event().wait()
         return self.written
 
-    async def connections(self, state_dir: Path) -> AsyncGenerator[Row]:
+    async def test_connections(self, state_dir: Path) -> AsyncGenerator[ConnectionRow]:
         for row in self.tries:
             yield row
         if self.waits:
             await asyncio.Event().wait()
 
-    def interrupted_plan(self, run: str) -> Plan:
+    def load_interrupted_plan(self, run: str) -> Plan:
         """Made anew: a journal of fixed records has no stored plan."""
-        left = next(left for left in self.unfinished() if left.run == run)
-        return self.plan(left.action, left.target, {"memory": 8 * GIB} if left.action == "resize" else {})
+        left = next(left for left in self.list_unfinished_runs() if left.run == run)
+        return self.make_plan(left.action, left.target, {"memory": 8 * GIB} if left.action == "resize" else {})
 
     async def reconcile(self, run: str) -> tuple[StepObservation, ...]:
-        begun = next(left.begun for left in self.unfinished() if left.run == run)
-        return look_again(self.interrupted_plan(run), begun, self.snapshot, FRESH_S)
+        begun = next(left.started_steps for left in self.list_unfinished_runs() if left.run == run)
+        return observe_steps(self.load_interrupted_plan(run), begun, self.snapshot, MAX_AGE_S)
 
     def start(self, plan: Plan, confirmation: Confirmation) -> Run:
         self.started.append((plan, confirmation))
@@ -174,7 +176,7 @@ def console_on(session: StillSession, folder: Path = Path("/nonexistent"), theme
     async def opened() -> AsyncIterator[Session]:
         yield session
 
-    shelf = ThemeLibrary.of([bundled("themes"), *([themes] if themes else [])])
+    shelf = ThemeLibrary.from_folders([find_bundled_dir("themes"), *([themes] if themes else [])])
     return Console(session.cluster, opened, folder, shelf, config_dir=folder, live=False)
 
 
@@ -187,14 +189,16 @@ def never_connected(cluster: str = "nowhere") -> Console:
         yield  # type: ignore[misc]
 
     nothing = Path("/nonexistent")
-    return Console(cluster, never, nothing, ThemeLibrary.of([bundled("themes")]), config_dir=nothing, live=False)
+    return Console(
+        cluster, never, nothing, ThemeLibrary.from_folders([find_bundled_dir("themes")]), config_dir=nothing, live=False
+    )
 
 
 async def connected(pilot: Pilot[int]) -> None:
     """Wait until the console has its session."""
     app = pilot.app
     assert isinstance(app, Console)
-    while not (app.feed.connected and app.feed.noting):
+    while not (app.feed.connected and app.feed.is_recording):
         await pilot.pause()
     await pilot.pause()
 
@@ -212,6 +216,6 @@ def shown(pilot: Pilot[int], id: str) -> str:
     return "\n".join(line.plain for line in pilot.app.screen.query_one(f"#{id}", TextBlock)._lines)
 
 
-def checking(menu: Menu) -> bool:
+def checking(menu: ActionMenu) -> bool:
     """Whether the menu does not know yet of every action if it is possible."""
     return any("checking…" in str(option.prompt) for option in menu.query_one(OptionList).options)

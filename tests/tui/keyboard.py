@@ -5,7 +5,7 @@ import asyncio
 import pytest
 from textual.pilot import Pilot
 
-from console.tui.screens.plan.screen import DELIBERATE_S
+from console.tui.screens.plan.screen import CONFIRM_DELAY_S
 
 paste_keys = Pilot.press
 
@@ -13,7 +13,7 @@ paste_keys = Pilot.press
 async def _type_keys(pilot: Pilot[int], *keys: str) -> None:
     for key in keys:
         if key == "enter":
-            await asyncio.sleep(DELIBERATE_S)
+            await asyncio.sleep(CONFIRM_DELAY_S)
         await paste_keys(pilot, key)
 
 

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 from typing import Any, cast
 
-from console.change.journal import Journal, JournalError, Record, Unfinished, operator
+from console.change.journal import Journal, JournalError, Record, RecordedRun, identify_operator
 
 AT = datetime(2026, 11, 23, 2, 40, tzinfo=UTC)
 
@@ -14,23 +14,23 @@ AT = datetime(2026, 11, 23, 2, 40, tzinfo=UTC)
 class FixedJournal(Journal):
     """Reads what it was given; writes nothing."""
 
-    def __init__(self, *records: Record, left: tuple[Unfinished, ...] = ()) -> None:
+    def __init__(self, *records: Record, left: tuple[RecordedRun, ...] = ()) -> None:
         self._fixed = records
         self._left = left
 
-    def records(self, after: int = 0) -> Iterator[Record]:
+    def read_records(self, after: int = 0) -> Iterator[Record]:
         return iter(self._fixed)
 
-    def newest(self, count: int) -> Iterator[Record]:
-        return iter(list(self.records())[-count:])
+    def read_newest(self, count: int) -> Iterator[Record]:
+        return iter(list(self.read_records())[-count:])
 
     def read_open_records(self) -> list[Record]:
-        return list(self.records())
+        return list(self.read_records())
 
     def read_run(self, run: str) -> list[Record]:
-        return [record for record in self.records() if record.run == run]
+        return [record for record in self.read_records() if record.run == run]
 
-    def unfinished(self) -> list[Unfinished]:
+    def list_unfinished(self) -> list[RecordedRun]:
         return list(self._left)
 
 
@@ -40,12 +40,12 @@ LEFT = (
 )
 
 
-class Left(Unfinished):
+class Left(RecordedRun):
     """An interrupted run that tells the same at any time."""
 
     @property
-    def says(self) -> str:
-        return f"run {self.run}: {self.action} {self.target} by {self.who}, interrupted at step {self.step}"
+    def summary(self) -> str:
+        return f"run {self.run}: {self.action} {self.target} by {self.user}, interrupted at step {self.step}"
 
 
 def interrupted(cluster: str) -> FixedJournal:
@@ -54,47 +54,47 @@ def interrupted(cluster: str) -> FixedJournal:
         "run": "77aa12ff",
         "action": "resize",
         "target": "db3",
-        "steps": 4,
-        "proved": 1,
-        "intent": "resize db3 to 8 GiB of memory, 3.5 GiB of cache",
+        "step_count": 4,
+        "verified_steps": 1,
+        "last_intent": "resize db3 to 8 GiB of memory, 3.5 GiB of cache",
         "step": 2,
     }
     drain = {
         "run": "12cd34ef",
         "action": "drain",
         "target": "app2",
-        "steps": 2,
-        "proved": 0,
-        "intent": "drain app2 on every load balancer",
+        "step_count": 2,
+        "verified_steps": 0,
+        "last_intent": "drain app2 on every load balancer",
         "step": 1,
     }
     same = {
         "cluster": cluster,
-        "who": "ada",
+        "user": "ada",
         "reason": "kernel update",
         "plan_hash": "5be2f00d",
-        "began": AT,
+        "started_at": AT,
         "command": "",
         "intent_kind": "step.intent",
-        "answered": False,
+        "was_answered": False,
         "running": False,
-        "ended": "",
-        "ending": "",
+        "outcome": "",
+        "end_message": "",
     }
-    return FixedJournal(left=tuple(Left(**same, **run, begun=run["step"]) for run in (resize, drain)))  # type: ignore[arg-type]
+    return FixedJournal(left=tuple(Left(**same, **run, started_steps=run["step"]) for run in (resize, drain)))  # type: ignore[arg-type]
 
 
 class UnreadableJournal(FixedJournal):
     """Its disk does not answer any more."""
 
-    def records(self, after: int = 0) -> Iterator[Record]:
+    def read_records(self, after: int = 0) -> Iterator[Record]:
         raise JournalError("Cannot read journal /var/lib/watchkeeper/journal.sqlite3: disk I/O error")
 
-    def newest(self, count: int) -> Iterator[Record]:
-        return self.records()
+    def read_newest(self, count: int) -> Iterator[Record]:
+        return self.read_records()
 
-    def unfinished(self) -> list[Unfinished]:
-        self.records()
+    def list_unfinished(self) -> list[RecordedRun]:
+        self.read_records()
         return []
 
 
@@ -105,7 +105,7 @@ class SlowJournal(FixedJournal):
         super().__init__()
         self.may_answer = threading.Event()
 
-    def records(self, after: int = 0) -> Iterator[Record]:
+    def read_records(self, after: int = 0) -> Iterator[Record]:
         self.may_answer.wait(60)
         return iter(())
 
@@ -123,19 +123,25 @@ def journal() -> FixedJournal:
         {"kind": "step.verified", **drain, "step": 1, "outcome": "success", "detail": {"seen": "drain in 4 places"}},
         {"kind": "plan.finished", **drain, "outcome": "done", "detail": {"says": "Drain app2: done"}},
         {"kind": "refused", "action": "drain", "target": "app1", "detail": {"says": "another server must serve"}},
-        {"kind": "step.result", "corrupt": "its content does not match its hash"},
+        {"kind": "step.result", "corruption": "its content does not match its hash"},
         {"kind": "plan.confirmed", **left, "action": "maint", "reason": "disk", "detail": {"title": "Maint app3"}},
         {"kind": "step.intent", **left, "action": "maint", "step": 1, "detail": {"does": "drain app3 everywhere"}},
     )
     return FixedJournal(
         *(_record(seq, **fields) for seq, fields in enumerate(told, 1)),
-        left=(cast(Unfinished, SimpleNamespace(says=LEFT, cluster="elsewhere", running=False)),),
+        left=(cast(RecordedRun, SimpleNamespace(summary=LEFT, cluster="elsewhere", running=False)),),
     )
 
 
 def left_drained(cluster: str) -> FixedJournal:
     """This operator has drained app2."""
-    drain = {"run": "0123abcd", "action": "drain", "target": "app2", "who": operator(), "body": {"cluster": cluster}}
+    drain = {
+        "run": "0123abcd",
+        "action": "drain",
+        "target": "app2",
+        "user": identify_operator(),
+        "body": {"cluster": cluster},
+    }
     kinds = (("plan.confirmed", None), ("plan.finished", "done"))
     return FixedJournal(
         *(Record(seq=seq, at=AT, kind=kind, outcome=outcome, **drain) for seq, (kind, outcome) in enumerate(kinds, 1))  # type: ignore[arg-type]
@@ -143,4 +149,4 @@ def left_drained(cluster: str) -> FixedJournal:
 
 
 def _record(seq: int, **fields: Any) -> Record:
-    return Record(seq=seq, at=AT + timedelta(seconds=7 * seq), who="ada", body={"seq": seq, **fields}, **fields)
+    return Record(seq=seq, at=AT + timedelta(seconds=7 * seq), user="ada", body={"seq": seq, **fields}, **fields)

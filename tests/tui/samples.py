@@ -3,13 +3,22 @@
 from dataclasses import replace
 from math import sin
 
-from console.cluster.history.samples import EVERY_S, BalancerSample, MemberSample, NodeSample, Sample, sampled
+from console.cluster.history.samples import (
+    SAMPLE_INTERVAL_S,
+    BalancerSample,
+    MemberSample,
+    NodeSample,
+    Sample,
+    make_sample,
+)
 from console.cluster.snapshot import Snapshot
 
 
 def samples(snapshot: Snapshot, count: int = 180, gap: range = range(70, 85)) -> tuple[Sample, ...]:
     """So many, the newest at the end; in the gap nothing was known."""
-    return tuple(_sample(sampled(snapshot, number * EVERY_S), number, number in gap) for number in range(count))
+    return tuple(
+        _sample(make_sample(snapshot, number * SAMPLE_INTERVAL_S), number, number in gap) for number in range(count)
+    )
 
 
 def _sample(sample: Sample, number: int, unknown: bool) -> Sample:
@@ -18,13 +27,13 @@ def _sample(sample: Sample, number: int, unknown: bool) -> Sample:
     if unknown:
         return replace(
             sample,
-            requests_s=None,
-            errors_s=None,
+            requests_per_s=None,
+            errors_per_s=None,
             latency_ms=None,
             lag_s=None,
             servers=(),
             balancers=tuple(
-                BalancerSample(balancer=one.balancer, requests_s=None, sessions=None) for one in sample.balancers
+                BalancerSample(balancer=one.balancer, requests_per_s=None, sessions=None) for one in sample.balancers
             ),
             members=tuple(MemberSample(member=one.member, lag_s=None, ping_ms=None) for one in sample.members),
             nodes=tuple(
@@ -33,21 +42,21 @@ def _sample(sample: Sample, number: int, unknown: bool) -> Sample:
         )
     return replace(
         sample,
-        requests_s=180 * wave,
-        errors_s=sample.errors_s if sample.errors_s and number >= 177 else spike / 20,
+        requests_per_s=180 * wave,
+        errors_per_s=sample.errors_per_s if sample.errors_per_s and number >= 177 else spike / 20,
         latency_ms=4.0 + spike * wave,
         lag_s=spike / 10,
         servers=tuple(
             replace(
                 one,
-                requests_s=30 * wave,
+                requests_per_s=30 * wave,
                 sessions=round(20 * wave),
-                errors_s=spike / 20,
+                errors_per_s=spike / 20,
                 latency_ms=4.0 + spike * wave,
             )
             for one in sample.servers
         ),
-        balancers=tuple(replace(one, requests_s=90 * wave, sessions=round(60 * wave)) for one in sample.balancers),
+        balancers=tuple(replace(one, requests_per_s=90 * wave, sessions=round(60 * wave)) for one in sample.balancers),
         members=tuple(replace(one, lag_s=spike / 10, ping_ms=0.6 * wave) for one in sample.members),
         nodes=tuple(replace(one, load1=0.7 * wave) for one in sample.nodes),
     )

@@ -12,14 +12,14 @@ from console.change.journal import Record
 from console.change.model.action import Value
 from console.change.runbook import Runbook
 from console.change.runbook import progress as told_as
-from console.change.runbook.library import BUNDLED
-from console.change.runbook.operator import Asks, Moment, MomentKind, Task
+from console.change.runbook.library import BUNDLED_DIR
+from console.change.runbook.operator import RunbookEvent, RunbookEventKind, StageQuestion, Task
 from console.change.runbook.progress import Progress
 from console.tui import runbook_driver as guide
 from tests.tui.records import FixedJournal
 
 AT = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
-Told = tuple[float, Moment]
+Told = tuple[float, RunbookEvent]
 """Seconds since the moment before, and what was told."""
 
 
@@ -45,7 +45,7 @@ def stopped_clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
 
 
 def bundled_runbook(name: str) -> Runbook:
-    return Runbook.read(BUNDLED / f"{name}.toml")
+    return Runbook.read(BUNDLED_DIR / f"{name}.toml")
 
 
 def progress(name: str = "rolling-patch", **fields: object) -> Progress:
@@ -56,9 +56,9 @@ def progress(name: str = "rolling-patch", **fields: object) -> Progress:
         runbook=runbook,
         values={p.name: p.default for p in runbook.table.parameters if p.default is not None},
         cluster="passwork-prod",
-        who="ann",
+        operator="ann",
         reason="kernel 6.1.115",
-        began=AT,
+        started_at=AT,
     )
     for field_, value in fields.items():
         setattr(found, field_, value)
@@ -85,23 +85,23 @@ class ScriptedRun:
     clock: Clock
     progress: Progress
     told: Sequence[Told] = ()
-    asks: Asks | None = None
+    asks: StageQuestion | None = None
     paused: bool = False
     ends: bool = False
     said: list[str] = field(default_factory=list)
     """What it was told to do."""
 
-    async def go(self) -> AsyncGenerator[Moment]:
+    async def go(self) -> AsyncGenerator[RunbookEvent]:
         for after_s, moment in self.told:
             self.clock.at_s += after_s
             if moment.task is not None and moment.kind in ("done", "skipped", "left out"):
-                self.progress.ended[moment.task.key] = moment.kind
+                self.progress.stage_outcomes[moment.task.key] = moment.kind
             if moment.kind == "stage" and moment.task is not None:
-                self.progress.reached = moment.task.key
+                self.progress.current_stage = moment.task.key
             yield moment
         if self.asks is not None:
             answer = await self.guide.answer(self.asks)
-            self.said.append(answer.way)
+            self.said.append(answer.choice)
         if not self.ends:
             await asyncio.Event().wait()
 
@@ -126,30 +126,30 @@ def gone_through(run: Progress, *keys: str, each_s: float = 4.0) -> list[Told]:
     return moments
 
 
-def at(run: Progress, key: str, kind: MomentKind, says: str = "") -> Moment:
+def at(run: Progress, key: str, kind: RunbookEventKind, says: str = "") -> RunbookEvent:
     """A moment of one stage."""
     found = task(run, key)
-    return Moment(kind=kind, task=found, says=says or found.title)
+    return RunbookEvent(kind=kind, task=found, message=says or found.title)
 
 
 def earlier_runs(cluster: str) -> FixedJournal:
     """A failover drill that was gone through to its end, and a rolling patch that was stopped after app1."""
     drill, patch = ("11aa22bb", "failover-drill"), ("4f3a9c21", "rolling-patch")
-    told: list[tuple[float, tuple[str, str], str, dict[str, Any]]] = [(0, drill, told_as.BEGAN, _begun(drill[1]))]
+    told: list[tuple[float, tuple[str, str], str, dict[str, Any]]] = [(0, drill, told_as.RUN_BEGAN, _begun(drill[1]))]
     for number in range(1, 7):
         told += _stage(drill, str(number), 2.0 * number)
-    told += [(0, drill, told_as.FINISHED, {"outcome": "done"}), (60, patch, told_as.BEGAN, _begun(patch[1]))]
-    told.append((0, patch, told_as.TARGETS, {"stage": "4", "targets": ["app1", "app2", "app3"]}))
+    told += [(0, drill, told_as.RUN_FINISHED, {"outcome": "done"}), (60, patch, told_as.RUN_BEGAN, _begun(patch[1]))]
+    told.append((0, patch, told_as.TARGETS_CHOSEN, {"stage": "4", "targets": ["app1", "app2", "app3"]}))
     for key in ("1", "2", "3", *(f"4/app1/{number}" for number in range(1, 7))):
         told += _stage(patch, key, 4.0)
-    told.append((0, patch, told_as.REACHED, {"stage": "4/app2/1"}))
-    told.append((20, patch, told_as.FINISHED, {"outcome": "stopped"}))
+    told.append((0, patch, told_as.STAGE_REACHED, {"stage": "4/app2/1"}))
+    told.append((20, patch, told_as.RUN_FINISHED, {"outcome": "stopped"}))
     records, at = [], AT
     for seq, (after_s, (id, _), kind, detail) in enumerate(told, 1):
         at += timedelta(seconds=after_s)
         body = {"seq": seq, "cluster": cluster}
         detail = {"runbook_run": id, **detail}
-        records.append(Record(seq=seq, at=at, who="ann", kind=kind, reason="kernel 6.1.115", detail=detail, body=body))
+        records.append(Record(seq=seq, at=at, user="ann", kind=kind, reason="kernel 6.1.115", detail=detail, body=body))
     return FixedJournal(*records)
 
 
@@ -161,4 +161,4 @@ def _begun(name: str) -> dict[str, Any]:
 
 def _stage(run: tuple[str, str], key: str, took_s: float) -> list[tuple[float, tuple[str, str], str, dict[str, Any]]]:
     ended = {"stage": key, "outcome": "done"}
-    return [(0, run, told_as.REACHED, {"stage": key}), (took_s, run, told_as.ENDED, ended)]
+    return [(0, run, told_as.STAGE_REACHED, {"stage": key}), (took_s, run, told_as.STAGE_ENDED, ended)]

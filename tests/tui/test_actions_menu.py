@@ -9,7 +9,7 @@ from console.change.planning.registry import ACTIONS
 from console.cluster.snapshot import Admin, Health, MemberState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.tui.app import Console
-from console.tui.screens.node.actions import Menu
+from console.tui.screens.node.actions import ActionMenu
 from tests.change.nodes.test_start import DOWN, stopped
 from tests.cluster.pictures import calm, with_member, with_pools, with_server
 from tests.tui.changing import until
@@ -28,7 +28,7 @@ async def listed(snapshot: Snapshot, *targets: str) -> tuple[list[str], str | No
 
 
 def test_every_action_that_removes_or_forces_something_is_marked() -> None:
-    marked = [action.name for action in ACTIONS if action.drastic]
+    marked = [action.name for action in ACTIONS if action.is_destructive]
     assert marked == [action.name for action in ACTIONS if action.effect is Effect.REMOVE or "force" in action.name]
 
 
@@ -61,7 +61,7 @@ async def test_the_list_is_sorted_again_when_the_service_was_read_unless_the_sel
         return session.picture
 
     async with opened(session) as pilot:
-        session.watch.look = look  # type: ignore[method-assign]
+        session.watch.refresh = look  # type: ignore[method-assign]
         assert isinstance(pilot.app, Console)
         pilot.app.open_actions(("db2",))
         await pilot.pause()
@@ -113,7 +113,7 @@ async def test_a_row_that_goes_away_leaves_the_menu_usable() -> None:
         pilot.app.open_actions(("app2",))
         await pilot.pause()
         session.picture = with_server(calm(), "app2", name="app9")
-        pilot.app.feed.show(session.picture)
+        pilot.app.feed.publish(session.picture)
         await pilot.press(*["down"] * 7)
         options = pilot.app.screen.query_one(OptionList)
         reasons = [" ".join(str(option.prompt).split()).partition("unavailable: ")[2] for option in options.options]
@@ -125,7 +125,7 @@ async def test_an_action_that_removes_something_is_never_preselected(monkeypatch
     def only_removing(_: object, action: str, *__: object) -> str:
         return "" if action == "remove-member" else "no"
 
-    monkeypatch.setattr("console.tui.screens.node.actions.refusal", only_removing)
+    monkeypatch.setattr("console.tui.screens.node.actions.find_refusal", only_removing)
     names, first = await listed(with_member(calm(), "db2", priority=0.0), "db2")
     assert (names[0], first) == ("remove-member", None)
 
@@ -148,7 +148,7 @@ async def test_enter_right_after_a_new_order_is_ignored_and_asked_for_again() ->
         pilot.app.open_actions(("app2",))
         await pilot.pause()
         menu = pilot.app.screen
-        assert isinstance(menu, Menu)
+        assert isinstance(menu, ActionMenu)
         menu._sorted_s = float("inf")
         await pilot.press("enter")
         assert "Press Enter again." in shown(pilot, "asks")

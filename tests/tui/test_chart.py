@@ -1,7 +1,7 @@
-from console.cluster.history.samples import EVERY_S, KEPT_S
+from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
 from console.cluster.history.series import Series
-from console.tui.terminal.glyphs import ASCII
-from console.tui.widgets.chart import ceiling, chart, number, spans
+from console.tui.terminal.glyphs import ASCII_CHARSET
+from console.tui.widgets.chart import compute_column_ranges, draw_chart, format_number, round_axis_max
 
 NOW_S = 1000.0
 DOTS, BLOCKS = True, False
@@ -9,13 +9,13 @@ DOTS, BLOCKS = True, False
 
 def series(*values: float | None, most: float | None = None, unit: str = "ms") -> Series:
     """A series of samples at regular intervals; the last one is current."""
-    first_s = NOW_S - EVERY_S * (len(values) - 1)
-    points = tuple((first_s + EVERY_S * number, value) for number, value in enumerate(values))
-    return Series(title="latency", unit=unit, points=points, most=most)
+    first_s = NOW_S - SAMPLE_INTERVAL_S * (len(values) - 1)
+    points = tuple((first_s + SAMPLE_INTERVAL_S * number, value) for number, value in enumerate(values))
+    return Series(title="latency", unit=unit, points=points, maximum=most)
 
 
 def drawn(one: Series, width: int, height: int, by: bool) -> list[str]:
-    return ["".join(cell.text for cell in row) for row in chart(one, NOW_S, width, height, by)]
+    return ["".join(cell.text for cell in row) for row in draw_chart(one, NOW_S, width, height, by)]
 
 
 def test_every_line_is_as_wide_as_asked_for() -> None:
@@ -60,29 +60,31 @@ def test_a_peak_is_not_lost_between_columns() -> None:
 
 def test_the_line_is_interpolated_between_near_samples() -> None:
     points = series(*[5.0] * 180).points
-    found = spans(points, NOW_S, 360)
+    found = compute_column_ranges(points, NOW_S, 360)
     assert all(found[4:])
-    assert spans(((0.0, 1.0), (KEPT_S, 1.0)), KEPT_S, 100)[50] is None
+    assert compute_column_ranges(((0.0, 1.0), (RETENTION_S, 1.0)), RETENTION_S, 100)[50] is None
 
 
 def test_a_column_shows_the_lowest_and_highest_of_its_samples() -> None:
-    assert spans(series(1.0, 9.0, 4.0).points, NOW_S, 10)[-1] == (1.0, 9.0)
+    assert compute_column_ranges(series(1.0, 9.0, 4.0).points, NOW_S, 10)[-1] == (1.0, 9.0)
 
 
 def test_without_braille_bars_are_half_blocks_or_ascii() -> None:
     values = [10.0] * 180
     assert set("".join(row[7:] for row in drawn(series(*values), 30, 2, BLOCKS)[1:])) == {"█"}
     assert set("".join(row[7:] for row in drawn(series(*[0.0] * 180), 30, 2, BLOCKS)[1:])) == {" ", "▄"}
-    assert all(ASCII.shown(row).isascii() for row in drawn(series(*values, None, 0.0), 30, 2, BLOCKS))
+    assert all(
+        ASCII_CHARSET.replace_unsupported(row).isascii() for row in drawn(series(*values, None, 0.0), 30, 2, BLOCKS)
+    )
 
 
 def test_round_numbers_are_1_2_and_5() -> None:
-    assert [ceiling(value) for value in (0.0, 0.03, 1.0, 1.1, 4.0, 5.1, 73.0, 100.0)] == [
+    assert [round_axis_max(value) for value in (0.0, 0.03, 1.0, 1.1, 4.0, 5.1, 73.0, 100.0)] == [
         *(1.0, 0.05, 1.0, 2.0, 5.0, 10.0, 100.0, 100.0)
     ]
 
 
 def test_a_number_takes_no_more_than_six_characters() -> None:
     for value in (0.0, 0.123456, 9.99, 99.5, 1234.5, 9999.0, 12_345.0, 5_000_000.0, 75_000_000.0):
-        assert len(number(value)) <= 6
-    assert (number(0.5), number(12_345.0)) == ("0.5", "12k")
+        assert len(format_number(value)) <= 6
+    assert (format_number(0.5), format_number(12_345.0)) == ("0.5", "12k")

@@ -11,16 +11,16 @@ from textual.widgets import Input, OptionList
 from console.change.journal import Journal
 from console.cluster.snapshot import Admin, Snapshot
 from console.tui.app import Console
-from console.tui.commandline import NotACommand, understand
+from console.tui.commandline import InvalidCommandError, parse_command
 from console.tui.commands import COMMANDS, Command
-from console.tui.keymap import AS_DECLARED
+from console.tui.keymap import DEFAULT_KEYMAP
 from console.tui.palette import Palette
 from console.tui.screens.dashboard.screen import Dashboard
 from console.tui.screens.journal import JournalScreen
-from console.tui.screens.node.actions import Menu
+from console.tui.screens.node.actions import ActionMenu
 from console.tui.screens.node.screen import DetailScreen
 from console.tui.screens.plan.screen import PlanScreen
-from console.tui.screens.text import TooSmall, help_lines
+from console.tui.screens.text import TooSmallScreen, draw_help
 from console.tui.widgets.common import KeyBar, Prompt
 from console.tui.widgets.table import Table
 from tests.cluster.pictures import calm, draining, large, primary_lost, with_pools
@@ -33,8 +33,8 @@ def table(pilot: Pilot[int], id: str) -> Table:
 
 async def test_the_console_shows_connecting_until_there_is_a_session() -> None:
     app = console_on(StillSession(calm()))
-    dashboard = Dashboard(app.feed, app.guide, "passwork-prod")
-    assert dashboard._standing(80)[0].plain.strip() == "connecting…"
+    dashboard = Dashboard(app.feed, app.runbook_driver, "passwork-prod")
+    assert dashboard._draw_status(80)[0].plain.strip() == "connecting…"
 
 
 async def test_tab_moves_between_the_tiers_and_enter_opens_the_details() -> None:
@@ -73,7 +73,7 @@ async def test_the_menu_opens_a_plan_and_changes_nothing() -> None:
     session = StillSession(calm())
     async with opened(session) as pilot:
         await pilot.press("down", "a")
-        assert isinstance(pilot.app.screen, Menu)
+        assert isinstance(pilot.app.screen, ActionMenu)
         await pilot.press("enter")
         await pilot.pause()
         assert isinstance(pilot.app.screen, PlanScreen)
@@ -149,14 +149,14 @@ async def test_the_command_line_completes() -> None:
     ],
 )
 def test_former_titles_and_suggested_shell_commands_can_be_typed(typed: str, id: str) -> None:
-    command = understand(typed, StillSession(calm()))
+    command = parse_command(typed, StillSession(calm()))
     assert isinstance(command, Command)
     assert command.id == id
 
 
 async def test_a_mistyped_action_with_a_target_is_recognized() -> None:
-    with pytest.raises(NotACommand, match=r"'drian app1' is not a command; did you mean 'drain'\?"):
-        understand("drian app1", StillSession(calm()))
+    with pytest.raises(InvalidCommandError, match=r"'drian app1' is not a command; did you mean 'drain'\?"):
+        parse_command("drian app1", StillSession(calm()))
 
 
 async def test_an_invalid_command_is_reported_with_the_nearest_valid_one() -> None:
@@ -170,8 +170,8 @@ async def test_an_invalid_command_is_reported_with_the_nearest_valid_one() -> No
 async def test_the_palette_lists_every_command_of_the_dashboard_and_every_action() -> None:
     session = StillSession(calm())
     async with opened(session) as pilot:
-        found = [entry[0] for entry in Palette(pilot.app.screen)._entries()]
-        told = AS_DECLARED.listed("dashboard", "view", "everywhere")
+        found = [entry[0] for entry in Palette(pilot.app.screen)._list_entries()]
+        told = DEFAULT_KEYMAP.list_commands("dashboard", "view", "everywhere")
         assert {f"{command.title} ({keys})" for keys, command in told} <= set(found)
         assert {f"drain {name}" for name in ("app1", "app2", "app3")} <= set(found)
         assert "theme watchkeeper-light" in found
@@ -185,7 +185,7 @@ async def test_the_palette_lists_every_command_of_the_dashboard_and_every_action
 
 
 async def test_help_names_every_command_that_is_bound() -> None:
-    text = "\n".join(line.plain for line in help_lines(120, AS_DECLARED))
+    text = "\n".join(line.plain for line in draw_help(120, DEFAULT_KEYMAP))
     told = " ".join(text.split())
     for command in COMMANDS:
         assert command.help in told
@@ -207,7 +207,7 @@ async def test_the_journal_is_read_and_verified(tmp_path: Path) -> None:
     async with opened(StillSession(calm(), journal), tmp_path) as pilot:
         await pilot.press("j")
         assert isinstance(pilot.app.screen, JournalScreen)
-        while table(pilot, "records").selected is None:
+        while table(pilot, "records").selected_key is None:
             await pilot.pause()
         assert "not finished" in shown(pilot, "whole")
         await pilot.press("v")
@@ -218,7 +218,7 @@ async def test_the_journal_is_read_and_verified(tmp_path: Path) -> None:
         await pilot.pause()
         await pilot.press("enter")
         assert "reason kernel" in " ".join(shown(pilot, "text").split())
-        assert '"event.reason": "kernel"' in getattr(pilot.app.screen, "copied", "")
+        assert '"event.reason": "kernel"' in getattr(pilot.app.screen, "clipboard_text", "")
     journal.close()
 
 
@@ -226,7 +226,7 @@ async def test_a_terminal_that_is_too_small_shows_a_notice_until_it_is_resized()
     async with opened(StillSession(calm())) as pilot:
         await pilot.resize_terminal(20, 5)
         await pilot.pause()
-        assert isinstance(pilot.app.screen, TooSmall)
+        assert isinstance(pilot.app.screen, TooSmallScreen)
         assert shown(pilot, "too-small").split("\n")[1] == "20x5;"
         await pilot.resize_terminal(80, 24)
         await pilot.pause()
@@ -237,7 +237,7 @@ async def test_changes_appear_in_the_event_list_with_their_utc_time() -> None:
     session = StillSession(calm())
     async with opened(session) as pilot:
         assert isinstance(pilot.app, Console)
-        pilot.app.feed.show(draining())
+        pilot.app.feed.publish(draining())
         await pilot.pause()
         assert "03:00:00 UTC  app2 is set to drain on lb1 and lb2" in shown(pilot, "events")
 
@@ -256,4 +256,4 @@ async def test_only_changed_rows_are_redrawn() -> None:
 
 def show(pilot: Pilot[int], snapshot: Snapshot) -> None:
     assert isinstance(pilot.app, Console)
-    pilot.app.feed.show(snapshot)
+    pilot.app.feed.publish(snapshot)

@@ -8,9 +8,9 @@ import pytest
 from console.change.engine.run import Confirmation
 from console.change.model.action import Reversal
 from console.change.model.events import Event, EventKind, Outcome
-from console.change.reports.aftercare import Aftercare, AftercareResult, Before
+from console.change.reports.aftercare import Baseline, ChangeVerdict, PostChangeReport
 from console.tui.app import Console
-from console.tui.screens.dashboard.running import remaining_s
+from console.tui.screens.dashboard.running import estimate_drain_s
 from tests.cluster.pictures import AT, calm, draining, primary_lost, unknown
 from tests.tui.fakes import StillSession, opened, shown
 from tests.tui.samples import samples
@@ -22,13 +22,13 @@ async def test_the_seconds_without_a_primary_are_counted_on_every_screen() -> No
     async with opened(StillSession(calm())) as pilot:
         assert isinstance(pilot.app, Console)
         assert "HEALTHY" in shown(pilot, "standing")
-        pilot.app.feed.show(primary_lost())
-        pilot.app.feed.show(replace(primary_lost(), at=AT + timedelta(seconds=8)))
+        pilot.app.feed.publish(primary_lost())
+        pilot.app.feed.publish(replace(primary_lost(), at=AT + timedelta(seconds=8)))
         await pilot.pause()
         assert "NO PRIMARY for 8 s" in shown(pilot, "standing")
         await pilot.press("l")
         await pilot.pause()
-        pilot.app.feed.show(replace(primary_lost(), at=AT + timedelta(seconds=9)))
+        pilot.app.feed.publish(replace(primary_lost(), at=AT + timedelta(seconds=9)))
         await pilot.pause()
         assert "NO PRIMARY for 9 s" in shown(pilot, "verdict-line")
 
@@ -38,19 +38,19 @@ async def test_a_running_change_has_its_step_and_the_sessions_that_are_left() ->
     async with opened(session) as pilot:
         assert isinstance(pilot.app, Console)
         assert "nothing is running" in shown(pilot, "now")
-        run = session.start(session.plan("drain", "app2"), Confirmation("kernel update"))
-        run.events.append(Event(at=AT, run=run.id, kind=EventKind.DOING, step=2, says="waiting for sessions"))
+        run = session.start(session.make_plan("drain", "app2"), Confirmation("kernel update"))
+        run.events.append(Event(at=AT, run=run.id, kind=EventKind.DOING, step=2, message="waiting for sessions"))
         session.picture = draining()
-        pilot.app.feed.tick()
+        pilot.app.feed.refresh()
         await pilot.pause()
         now = shown(pilot, "now")
         assert "Drain app2" in now
         assert "step 2 of 2" in now
         assert "8 sessions left" in now
-        session._before = run, Before(snapshot=calm(), samples=())
+        session._baseline = run, Baseline(snapshot=calm(), samples=())
         session.end(Outcome.DONE, "done")
-        await run.finished()
-        pilot.app.feed.tick()
+        await run.wait()
+        pilot.app.feed.refresh()
         await pilot.pause()
         assert "b ready app2" in shown(pilot, "now")
         assert " b reverse" in shown(pilot, "keys")
@@ -67,7 +67,7 @@ async def test_trends_have_current_values_and_mark_changes() -> None:
     session.samples = samples(calm())
     async with opened(session) as pilot:
         assert isinstance(pilot.app, Console)
-        pilot.app.feed.show(draining())
+        pilot.app.feed.publish(draining())
         await pilot.pause()
         told = shown(pilot, "trends").splitlines()
         assert [word for word in told[0].split() if len(word) > 2 and word.isalpha()] == TRENDS
@@ -79,9 +79,9 @@ def test_the_time_until_a_server_has_no_sessions_is_estimated_from_their_decreas
         replace(sample, at_s=5.0 * n, servers=tuple(replace(one, sessions=40 - 4 * n) for one in sample.servers))
         for n, sample in enumerate(samples(calm(), 6, range(0)))
     ]
-    assert remaining_s(falling, "app2") == 25.0
-    assert remaining_s(falling[:1], "app2") is None
-    assert remaining_s([], "app2") is None
+    assert estimate_drain_s(falling, "app2") == 25.0
+    assert estimate_drain_s(falling[:1], "app2") is None
+    assert estimate_drain_s([], "app2") is None
 
 
 async def test_a_change_that_put_something_back_is_not_blamed_for_worse_numbers(
@@ -90,18 +90,18 @@ async def test_a_change_that_put_something_back_is_not_blamed_for_worse_numbers(
     session = StillSession(calm())
     async with opened(session) as pilot:
         assert isinstance(pilot.app, Console)
-        care = Aftercare(
+        care = PostChangeReport(
             title="Set the weight of app2",
-            verdict=AftercareResult.WORSE,
-            says="worse: latency 5 ms before, 80 ms after",
+            verdict=ChangeVerdict.WORSE,
+            summary="worse: latency 5 ms before, 80 ms after",
             watched_s=60.0,
-            measures=(),
-            way_back=Reversal(action="set-weight", target="app2"),
+            metrics=(),
+            reversal=Reversal(action="set-weight", target="app2"),
         )
-        monkeypatch.setattr(session, "aftercare", lambda: care)
-        assert pilot.app.feed.worse == care.says
-        pilot.app.feed.show(primary_lost())
-        assert pilot.app.feed.worse == ""
-        pilot.app.feed.show(calm())
-        care = replace(care, way_back=Reversal(action="stop", target="db1"))
-        assert pilot.app.feed.worse == ""
+        monkeypatch.setattr(session, "assess_last_change", lambda: care)
+        assert pilot.app.feed.regression_warning == care.summary
+        pilot.app.feed.publish(primary_lost())
+        assert pilot.app.feed.regression_warning == ""
+        pilot.app.feed.publish(calm())
+        care = replace(care, reversal=Reversal(action="stop", target="db1"))
+        assert pilot.app.feed.regression_warning == ""

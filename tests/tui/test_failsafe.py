@@ -12,7 +12,7 @@ from textual.app import ComposeResult
 from textual.content import Content
 
 from console.tui.app import Console
-from console.tui.failsafe import crash_line, log_errors
+from console.tui.failsafe import describe_crash, start_error_log
 from console.tui.feed import Feed
 from console.tui.screens.text import TextScreen
 from tests.tui.changing import changing, finish, hurry, until
@@ -61,7 +61,7 @@ class Failing(TextScreen):
             "timer": lambda: self.set_timer(0.01, self.fail),
             "interval": lambda: self.set_interval(0.01, self.fail),
             "worker": lambda: self.run_worker(self.work()),
-            "subscription": lambda: app_feed(self).changed.subscribe(self, self.fail),
+            "subscription": lambda: app_feed(self).change_signal.subscribe(self, self.fail),
             "layout": lambda: self.call_after_refresh(self.fail),
         }
         ways.get(self._part, lambda: None)()
@@ -86,14 +86,14 @@ PARTS = ["compose", "draw", "mount", "timer", "interval", "worker", "subscriptio
 
 
 async def test_a_mistake_in_a_screen_is_shown_and_logged_and_the_change_continues(tmp_path: Path) -> None:
-    log_errors(tmp_path)
+    start_error_log(tmp_path)
     async with changing(tmp_path, "mistakes") as (pilot, run, there):
         assert isinstance(pilot.app, Console)
         feed = pilot.app.feed
 
         def said(words: str) -> bool:
             hurry(pilot, "x")
-            feed.tick()  # as a console with timers does each second
+            feed.refresh()  # as a console with timers does each second
             return any(words in notice.message for notice in pilot.app._notifications)
 
         for part in PARTS:
@@ -114,7 +114,7 @@ async def test_a_picture_that_cannot_be_shown_does_not_close_the_session(
 
     async with changing(tmp_path, "feed") as (pilot, run, there):
         with monkeypatch.context() as broken:
-            broken.setattr("console.tui.feed.Feed.show", fail)
+            broken.setattr("console.tui.feed.Feed.publish", fail)
             await until(lambda: "a mistake in the feed" in caplog.text)
         await finish(run, there)
         assert isinstance(pilot.app, Console)
@@ -125,6 +125,6 @@ async def test_a_picture_that_cannot_be_shown_does_not_close_the_session(
 def test_a_crash_line_has_the_file_and_line() -> None:
     with pytest.raises(ValueError, match=r"^a") as crash:
         raise ValueError("a\x1bb")
-    said = crash_line(crash.value)
+    said = describe_crash(crash.value)
     assert said.startswith("internal error at test_failsafe.py:")
     assert said.endswith("ValueError: a\\x1bb")

@@ -49,7 +49,7 @@ async def test_a_service_that_has_stopped_since_it_was_read_can_be_started() -> 
         return session.picture
 
     async with opened(session) as pilot:
-        session.watch.look = look  # type: ignore[method-assign]
+        session.watch.refresh = look  # type: ignore[method-assign]
         await pilot.press("f")
         assert "start mongod on db3" in shown(pilot, "whole")
         await pilot.press("enter")

@@ -14,6 +14,6 @@ from tests.cluster.assessment.test_verdict import one_member_left
     ],
 )
 def test_the_next_step_is_shown_even_if_the_finding_is_cut(height: int, shown: list[str]) -> None:
-    _, lines = FindingsText(one_member_left(Health.DOWN), 80).part(height)
+    _, lines = FindingsText(one_member_left(Health.DOWN), 80).draw_panel(height)
     assert len(lines) == len(shown)
     assert all(text in line.plain for text, line in zip(shown, lines, strict=True))

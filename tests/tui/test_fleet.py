@@ -5,9 +5,9 @@ from pathlib import Path
 from console.change.engine.run import Confirmation
 from console.fleet import Fleet
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.tui.screens.fleet import FleetScreen
-from console.tui.screens.text import Question
+from console.tui.screens.text import QuestionDialog
 from plugins.memory import cluster_file
 from tests.cluster.pictures import calm
 from tests.tui.fakes import StillSession, connected, console_on
@@ -16,14 +16,14 @@ from tests.tui.fakes import StillSession, connected, console_on
 def fleet(folder: Path) -> Fleet:
     (folder / "other.toml").write_text(cluster_file("other"))
     (folder / "bad.toml").write_text("name = 7")
-    plugins = Plugins((bundled("plugins"),))
+    plugins = PluginLoader((find_bundled_dir("plugins"),))
     paths = {name: folder / f"{name}.toml" for name in ("other", "bad")}
     return Fleet(paths, lambda path: ClusterFile.read(path, plugins), folder)
 
 
 async def test_enter_leaves_for_another_cluster(tmp_path: Path) -> None:
     app = console_on(StillSession(calm()))
-    app.fleet = lambda: fleet(tmp_path)
+    app.load_fleet = lambda: fleet(tmp_path)
     async with app.run_test(size=(120, 40)) as pilot:
         await connected(pilot)
         await pilot.press("9")
@@ -34,15 +34,15 @@ async def test_enter_leaves_for_another_cluster(tmp_path: Path) -> None:
             await pilot.pause(0.05)
         await pilot.press("end")
         await pilot.press("enter")
-        while app.wanted is None:
+        while app.next_cluster is None:
             await pilot.pause(0.02)
-    assert app.wanted.table.name == "other"
+    assert app.next_cluster.table.name == "other"
     assert app.return_code == 0
 
 
 async def test_a_cluster_whose_file_is_wrong_is_told_and_nothing_is_left(tmp_path: Path) -> None:
     app = console_on(StillSession(calm()))
-    app.fleet = lambda: fleet(tmp_path)
+    app.load_fleet = lambda: fleet(tmp_path)
     async with app.run_test(size=(120, 40)) as pilot:
         await connected(pilot)
         await pilot.press("colon", *"cluster bad", "enter", "colon", *"cluster nowhere", "enter")
@@ -51,19 +51,19 @@ async def test_a_cluster_whose_file_is_wrong_is_told_and_nothing_is_left(tmp_pat
         told = " ".join(notice.message for notice in app._notifications)
         assert "$.name" in told
         assert "No cluster 'nowhere'; available: other, bad" in told
-        assert app.wanted is None
+        assert app.next_cluster is None
 
 
 async def test_a_running_change_is_asked_about_before_another_cluster_is_gone_to(tmp_path: Path) -> None:
     session = StillSession(calm())
     app = console_on(session)
-    app.fleet = lambda: fleet(tmp_path)
+    app.load_fleet = lambda: fleet(tmp_path)
     async with app.run_test(size=(120, 40)) as pilot:
         await connected(pilot)
-        session.start(session.plan("drain", "app2"), Confirmation("kernel"))
+        session.start(session.make_plan("drain", "app2"), Confirmation("kernel"))
         await pilot.press("colon", *"cluster other", "enter")
-        while not isinstance(app.screen, Question):
+        while not isinstance(app.screen, QuestionDialog):
             await pilot.pause(0.02)
         await pilot.press("escape")
         await pilot.pause()
-        assert app.wanted is None
+        assert app.next_cluster is None

@@ -13,11 +13,11 @@ from console.change.engine.run import Confirmation
 from console.change.journal import Record
 from console.change.model.events import EventKind
 from console.cluster.diagnoses import diagnose
-from console.cluster.diagnoses.finding import in_order, warning
+from console.cluster.diagnoses.finding import sort_findings, warning
 from console.cluster.snapshot import Snapshot
 from console.tui.app import Console
 from console.tui.terminal.glyphs import CharacterSet
-from console.tui.terminal.safety import SupportedCharacters, printable
+from console.tui.terminal.safety import CharacterFilter, make_printable
 from console.tui.widgets.table import Table
 from tests.cluster.pictures import AT, calm, with_server
 from tests.tui.fakes import StillSession, connected, console_on
@@ -50,7 +50,7 @@ def hostile() -> Snapshot:
                 name=f"app{n}{CANARIES[n]}",
                 reason=EVIL,
                 domain=EVIL,
-                pools=tuple(replace(p, server=CANARIES[n], check_says=EVIL) for p in s.pools),
+                entries=tuple(replace(p, server=CANARIES[n], check_says=EVIL) for p in s.entries),
             )
             for n, s in enumerate(was.app_servers, 1)
         ),
@@ -60,7 +60,7 @@ def hostile() -> Snapshot:
             name=EVIL,
             members=tuple(replace(m, version=EVIL, reason=EVIL, sync_source=EVIL) for m in was.replica_set.members),
         ),
-        findings=in_order([warning(canary, canary) for canary in CANARIES]),
+        findings=sort_findings([warning(canary, canary) for canary in CANARIES]),
     )
 
 
@@ -85,19 +85,19 @@ async def every_screen(pilot: Pilot[int], session: StillSession) -> set[str]:
     await pilot.pause()
     seen |= drawn(pilot)
     await pilot.press("escape")
-    run = session.start(session.plan("drain", name), Confirmation(EVIL))
-    await run.tell(EventKind.DOING, 1, EVIL, ("wait", "undo"))
+    run = session.start(session.make_plan("drain", name), Confirmation(EVIL))
+    await run.emit(EventKind.DOING, 1, EVIL, ("wait", "undo"))
     await pilot.press("R")
     await pilot.pause()
     seen |= drawn(pilot)
-    app.tell(EVIL, "warning")
+    app.show_notice(EVIL, "warning")
     await pilot.pause()
     return seen | drawn(pilot)
 
 
 def session() -> StillSession:
     records: list[dict[str, Any]] = [{"kind": c, "action": c, "target": c, "reason": EVIL} for c in CANARIES]
-    journal = FixedJournal(*(Record(seq=n, at=AT, who=EVIL, body=r, **r) for n, r in enumerate(records, 1)))
+    journal = FixedJournal(*(Record(seq=n, at=AT, user=EVIL, body=r, **r) for n, r in enumerate(records, 1)))
     return StillSession(hostile(), journal)
 
 
@@ -124,7 +124,7 @@ async def test_clicking_on_injected_links_does_nothing() -> None:
 
 @pytest.mark.parametrize("character", ["\x1b", "\x9b", "\x07", "\u202e", "\x7f", "\u200b"])
 def test_the_filter_replaces_each_character_by_one_character(character: str) -> None:
-    assert printable(f"a{character}b") == "a\ufffdb"
+    assert make_printable(f"a{character}b") == "a\ufffdb"
 
 
 class Bare(App[None]):
@@ -139,7 +139,7 @@ class Bare(App[None]):
 
 class Gated(Bare):
     def get_line_filters(self) -> Sequence[LineFilter]:
-        return [*super().get_line_filters(), SupportedCharacters(CharacterSet())]
+        return [*super().get_line_filters(), CharacterFilter(CharacterSet())]
 
 
 @pytest.mark.parametrize(("app", "leaks"), [(Bare, True), (Gated, False)])

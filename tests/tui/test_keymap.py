@@ -6,33 +6,33 @@ import pytest
 from click.testing import CliRunner
 
 from console.cli.root import root
-from console.tui.commands import COMMANDS, commands
-from console.tui.keymap import TAKEN, Keymap
-from console.tui.screens.node.actions import Menu
-from console.tui.screens.text import WHERE
+from console.tui.commands import COMMANDS, list_commands
+from console.tui.keymap import RESERVED_KEYS, Keymap
+from console.tui.screens.node.actions import ActionMenu
+from console.tui.screens.text import SCREEN_TITLES
 from tests.cluster.pictures import calm
 from tests.tui.fakes import StillSession, connected, console_on, opened, shown
 
 
 def test_no_declared_key_is_one_that_tmux_screen_or_a_shell_takes() -> None:
     declared = {key for command in COMMANDS for key in command.keys.split(",")}
-    assert not declared & set(TAKEN)
+    assert not declared & set(RESERVED_KEYS)
 
 
 def test_ids_are_unique_and_every_screen_is_in_the_help() -> None:
     ids = [command.id for command in COMMANDS]
     assert len(ids) == len(set(ids))
-    assert {command.where for command in COMMANDS} == set(WHERE)
+    assert {command.scope for command in COMMANDS} == set(SCREEN_TITLES)
 
 
-@pytest.mark.parametrize("where", WHERE)
+@pytest.mark.parametrize("where", SCREEN_TITLES)
 def test_no_screen_uses_a_key_twice(where: str) -> None:
-    keys = [key for command in COMMANDS if command.where == where for key in command.keys.split(",")]
+    keys = [key for command in COMMANDS if command.scope == where for key in command.keys.split(",")]
     assert len(keys) == len(set(keys))
 
 
 def test_the_key_of_a_screen_overrides_the_same_key_of_all_views() -> None:
-    by_id = {command.id: command.keys for command in commands("unfinished", "view")}
+    by_id = {command.id: command.keys for command in list_commands("unfinished", "view")}
     assert by_id["unfinished.undo"] == "u"
     assert by_id["view.unfinished"] == "8"
 
@@ -51,15 +51,15 @@ def test_the_key_of_a_screen_overrides_the_same_key_of_all_views() -> None:
     ],
 )
 def test_an_invalid_key_is_reported_and_the_default_is_kept(id: str, said: object, told: str) -> None:
-    keymap = Keymap.of({id: said})
+    keymap = Keymap.from_table({id: said})
     assert not keymap.keys
-    [mistake] = keymap.mistakes
+    [mistake] = keymap.errors
     assert told in mistake
 
 
 def test_two_commands_can_swap_keys() -> None:
-    keymap = Keymap.of({"view.findings": "j", "view.journal": ["f", "F5"]})
-    assert not keymap.mistakes
+    keymap = Keymap.from_table({"view.findings": "j", "view.journal": ["f", "F5"]})
+    assert not keymap.errors
     assert keymap.keys == {"view.findings": "j", "view.journal": "f,f5"}
 
 
@@ -67,8 +67,8 @@ def test_with_an_invalid_file_the_default_keys_are_used(tmp_path: Path) -> None:
     (tmp_path / "keys.toml").write_text("dashboard.actions = ")
     keymap = Keymap.read(tmp_path)
     assert not keymap.keys
-    assert "the default keys are used" in keymap.mistakes[0]
-    assert Keymap.read(tmp_path / "nowhere").mistakes == ()
+    assert "the default keys are used" in keymap.errors[0]
+    assert Keymap.read(tmp_path / "nowhere").errors == ()
 
 
 async def test_a_changed_key_works_and_is_in_the_key_bar_and_the_help(tmp_path: Path) -> None:
@@ -79,9 +79,9 @@ async def test_a_changed_key_works_and_is_in_the_key_bar_and_the_help(tmp_path: 
         assert " x actions" in shown(pilot, "keys")
         assert any("no command 'view.nothing'" in notice.message for notice in app._notifications)
         await pilot.press("a")
-        assert not isinstance(app.screen, Menu)
+        assert not isinstance(app.screen, ActionMenu)
         await pilot.press("x")
-        assert isinstance(app.screen, Menu)
+        assert isinstance(app.screen, ActionMenu)
         await pilot.press("escape", "question_mark")
         assert "x f5" in shown(pilot, "text")
 
@@ -89,7 +89,7 @@ async def test_a_changed_key_works_and_is_in_the_key_bar_and_the_help(tmp_path: 
 async def test_without_a_keymap_the_default_keys_work() -> None:
     async with opened(StillSession(calm())) as pilot:
         await pilot.press("a")
-        assert isinstance(pilot.app.screen, Menu)
+        assert isinstance(pilot.app.screen, ActionMenu)
 
 
 def test_the_keys_command_lists_keys_and_mistakes(tmp_path: Path) -> None:

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from console.tui import last_state
-from console.tui.last_state import FOLDER
+from console.tui.last_state import LAST_STATE_DIR
 from console.tui.screens.dashboard.screen import Dashboard
 from tests.cluster.pictures import calm
 from tests.tui.fakes import never_connected, shown
@@ -19,21 +19,21 @@ from tests.tui.fakes import never_connected, shown
 @pytest.fixture
 def kept(tmp_path: Path) -> Path:
     last_state.write(tmp_path, replace(calm(), at=datetime.now(UTC) - timedelta(minutes=3)))
-    [path] = (tmp_path / FOLDER).iterdir()
+    [path] = (tmp_path / LAST_STATE_DIR).iterdir()
     return path
 
 
 async def test_it_is_shown_in_grey_with_its_age(tmp_path: Path, kept: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     app = never_connected(calm().cluster)
     found = last_state.read(tmp_path, calm().cluster)
-    monkeypatch.setattr(app, "get_default_screen", lambda: Dashboard(app.feed, app.guide, app.cluster, found))
+    monkeypatch.setattr(app, "get_default_screen", lambda: Dashboard(app.feed, app.runbook_driver, app.cluster, found))
     async with app.run_test(size=(120, 40)) as pilot:
         text = shown(pilot, "before")
         assert "Last known state, 3 min old" in text
         assert "PRIMARY" in text
         assert app.feed.snapshot is None
     assert found is not None
-    assert {span.style for line in last_state.lines(found, 120) for span in line.spans} <= {"$quiet", ""}
+    assert {span.style for line in last_state.draw_last_state(found, 120) for span in line.spans} <= {"$quiet", ""}
 
 
 def test_the_file_is_readable_by_its_owner_only(kept: Path) -> None:
@@ -49,7 +49,7 @@ def test_the_file_is_readable_by_its_owner_only(kept: Path) -> None:
         lambda text: text + " " * last_state.SIZE_LIMIT_BYTES,
         lambda text: json.dumps({**json.loads(text), "version": 2}),
         lambda text: json.dumps({**json.loads(text), "cluster": "another"}),
-        lambda text: json.dumps({**json.loads(text), "at_s": time.time() - last_state.AGE_LIMIT_S - 1}),
+        lambda text: json.dumps({**json.loads(text), "at_s": time.time() - last_state.MAX_AGE_S - 1}),
         lambda text: json.dumps({**json.loads(text), "at_s": time.time() + 60}),
         lambda text: json.dumps({**json.loads(text), "members": ["db1"]}),
     ],
@@ -61,6 +61,6 @@ def test_a_damaged_old_or_foreign_file_is_ignored(tmp_path: Path, kept: Path, da
 
 
 def test_a_directory_that_cannot_be_written_to_is_no_problem(tmp_path: Path) -> None:
-    (tmp_path / FOLDER).write_text("")
+    (tmp_path / LAST_STATE_DIR).write_text("")
     last_state.write(tmp_path, calm())
     assert last_state.read(tmp_path, calm().cluster) is None

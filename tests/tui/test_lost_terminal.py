@@ -4,18 +4,18 @@ import os
 import sys
 from pathlib import Path
 
-from console.change.journal import FILE, Journal
+from console.change.journal import JOURNAL_FILE, Journal
 from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
 
 
 def has_runs(state: Path) -> bool:
     """Whether a change was begun."""
-    if not (state / FILE).exists():
+    if not (state / JOURNAL_FILE).exists():
         return False
     journal = Journal.open(state, "w", read_only=True)
     try:
-        return any(record.run for record in journal.records())
+        return any(record.run for record in journal.read_records())
     finally:
         journal.close()
 

@@ -6,12 +6,12 @@ import pytest
 from textual.pilot import Pilot
 from textual.timer import Timer
 
-from console.ports.inspection.logs import Log
-from console.ports.inspection.raw import Raw
+from console.ports.inspection.logs import LogTail
+from console.ports.inspection.raw import RawOutput
 from console.ports.protocols import LogRecord, RawDocument
 from console.tui.screens.node.output import LogScreen, RawScreen
 from console.tui.widgets.common import RowActionRequested
-from console.tui.widgets.pager import Pager, folded, logged
+from console.tui.widgets.pager import Pager, parse_log_line, wrap_line
 from tests.cluster.pictures import AT, calm
 from tests.tui.fakes import StillSession, opened, shown
 
@@ -20,8 +20,8 @@ TEXT = "\n".join(f"line {number} of the answer" for number in range(300))
 
 def session(*lines: str, text: str = TEXT) -> StillSession:
     made = StillSession(calm())
-    made.told = Raw(node="app1", at=AT, took_s=0.1, documents=(RawDocument(title="hello", text=text),))
-    made.written = Log(node="app1", at=AT, lines=lines)
+    made.told = RawOutput(node="app1", read_at=AT, duration_s=0.1, documents=(RawDocument(title="hello", text=text),))
+    made.written = LogTail(node="app1", read_at=AT, lines=lines)
     return made
 
 
@@ -114,10 +114,10 @@ async def test_the_age_of_what_was_read_grows_and_ctrl_r_reads_again() -> None:
         await pilot.press("l")
         await until_read(pilot)
         made.picture = replace(calm(), at=AT + timedelta(seconds=30))
-        pilot.app.feed.tick()  # type: ignore[attr-defined]
+        pilot.app.feed.refresh()  # type: ignore[attr-defined]
         await pilot.pause()
         assert "30 s ago" in shown(pilot, "standing")
-        made.written = Log(node="app1", at=AT + timedelta(seconds=30), lines=("one", "two"))
+        made.written = LogTail(node="app1", read_at=AT + timedelta(seconds=30), lines=("one", "two"))
         await pilot.press("ctrl+r")
         while "2 lines" not in shown(pilot, "standing"):
             await pilot.pause()
@@ -167,7 +167,7 @@ async def test_a_log_begins_at_its_end_and_a_read_that_fails_later_keeps_the_lin
         pager = await until_read(pilot)
         while not any("entry 299" in row for row in rows(pager)):
             await pilot.pause()
-        made.written = Log(node="app1", at=AT, problem="the connection was lost")
+        made.written = LogTail(node="app1", read_at=AT, problem="the connection was lost")
         await pilot.press("ctrl+r")
         while "the connection was lost" not in shown(pilot, "problem"):
             await pilot.pause()
@@ -184,11 +184,11 @@ async def test_m_reads_more_lines_if_there_may_be_some(
     asked: list[int] = []
     made = session(*["a line"] * written)
 
-    async def log(node: str, lines: int = 0) -> Log:
+    async def log(node: str, lines: int = 0) -> LogTail:
         asked.append(lines)
         return made.written
 
-    monkeypatch.setattr(made, "log", log)
+    monkeypatch.setattr(made, "read_log", log)
     async with opened(made) as pilot:
         await pilot.press("l")
         await until_read(pilot)
@@ -234,7 +234,7 @@ async def test_all_of_it_is_what_is_copied() -> None:
     ],
 )
 def test_the_level_of_a_line_is_a_word_beside_it(text: str, word: str) -> None:
-    assert logged(text).word == word
+    assert parse_log_line(text).severity == word
 
 
 RECORDS = (
@@ -246,7 +246,7 @@ RECORDS = (
 def recorded(*more: str) -> StillSession:
     made = session()
     lines = (*(f'{{"msg":"{record.message}","attr":{{"uuid":"4711"}}}}' for record in RECORDS), *more)
-    made.written = Log(node="db2", at=AT, lines=lines, records=(*RECORDS, *(None for _ in more)))
+    made.written = LogTail(node="db2", read_at=AT, lines=lines, records=(*RECORDS, *(None for _ in more)))
     return made
 
 
@@ -284,14 +284,14 @@ async def test_search_and_faults_work_on_what_is_shown() -> None:
 
 
 def test_hostile_text_is_spelt_out() -> None:
-    assert "\x1b" not in logged("a\x1b[2Jb\tc").text
+    assert "\x1b" not in parse_log_line("a\x1b[2Jb\tc").text
 
 
 def test_a_long_line_is_parted_between_words_and_nothing_is_lost() -> None:
     text = "some words that are too long for the room " + "x" * 50
-    parts = folded(text, 20)
+    parts = wrap_line(text, 20)
     assert "".join(parts) == text
     assert all(len(part) <= 20 for part in parts)
-    assert folded("", 20) == [""]
+    assert wrap_line("", 20) == [""]
     wide = "漢字" * 20
-    assert "".join(folded(wide, 20)) == wide
+    assert "".join(wrap_line(wide, 20)) == wide

@@ -4,7 +4,7 @@ from pathlib import Path
 from textual.pilot import Pilot
 
 from console.change.journal import Journal, JournalError, Record
-from console.tui.screens.node.actions import Menu
+from console.tui.screens.node.actions import ActionMenu
 from console.tui.screens.node.screen import DetailScreen
 from console.tui.widgets.common import RowActionRequested
 from tests.cluster.pictures import calm, draining, with_pools, with_spares
@@ -14,7 +14,7 @@ from tests.tui.samples import samples
 
 
 class Unreadable(FixedJournal):
-    def newest(self, count: int) -> list[Record]:  # type: ignore[override]
+    def read_newest(self, count: int) -> list[Record]:  # type: ignore[override]
         raise JournalError("Cannot read journal /x: disk I/O error. Run `watchkeeper journal verify`")
 
 
@@ -39,7 +39,7 @@ async def test_enter_and_d_open_the_details_of_the_selected_row_and_esc_leads_ba
 async def test_only_the_events_of_this_thing_are_shown() -> None:
     session = StillSession(calm(), journal())
     async with opened(session) as pilot:
-        pilot.app.feed.show(with_pools(draining(), "app1", weight=3))  # type: ignore[attr-defined]
+        pilot.app.feed.publish(with_pools(draining(), "app1", weight=3))  # type: ignore[attr-defined]
         await on(pilot, "app", "app2")
         assert "app2 is set to drain" in shown(pilot, "changed")
         assert "app1" not in shown(pilot, "changed")
@@ -72,13 +72,13 @@ async def test_a_run_that_ends_is_there_without_opening_the_screen_again(tmp_pat
         from console.change.engine.run import Confirmation
         from console.change.model.events import Outcome
 
-        run = session.start(session.plan("drain", "app2"), Confirmation("kernel"))
+        run = session.start(session.make_plan("drain", "app2"), Confirmation("kernel"))
         await kept.append("plan.confirmed", run=run.id, action="drain", target="app2", reason="kernel")
         await kept.append("plan.finished", run=run.id, action="drain", target="app2", outcome="done")
         session.end(Outcome.DONE, "done")
         while run.outcome is None:
             await pilot.pause()
-        pilot.app.feed.tick()  # type: ignore[attr-defined]
+        pilot.app.feed.refresh()  # type: ignore[attr-defined]
         while "● done" not in shown(pilot, "done"):
             await pilot.pause()
     kept.close()
@@ -90,12 +90,12 @@ async def test_charts_grow_with_the_samples_and_say_since_when() -> None:
         await on(pilot, "app", "app1")
         assert "collecting data: first sample" in shown(pilot, "charts")
         session.samples = samples(session.picture, 13, range(0))
-        pilot.app.feed.tick()  # type: ignore[attr-defined]
+        pilot.app.feed.refresh()  # type: ignore[attr-defined]
         await pilot.pause()
         assert "requests" in shown(pilot, "charts")
         assert "data since 02:59:00 UTC, 60 s ago" in shown(pilot, "charts")
         session.samples = samples(session.picture)
-        pilot.app.feed.tick()  # type: ignore[attr-defined]
+        pilot.app.feed.refresh()  # type: ignore[attr-defined]
         await pilot.pause()
         assert "collecting" not in shown(pilot, "charts")
 
@@ -114,7 +114,7 @@ async def test_what_is_gone_is_said_and_nothing_fails() -> None:
     async with opened(session) as pilot:
         await on(pilot, "app", "app3")
         session.picture = replace(calm(), app_servers=calm().app_servers[:2])
-        pilot.app.feed.tick()  # type: ignore[attr-defined]
+        pilot.app.feed.refresh()  # type: ignore[attr-defined]
         await pilot.pause()
         assert "app3 is no longer in the cluster" in shown(pilot, "facts")
 
@@ -124,7 +124,7 @@ async def test_a_opens_its_actions() -> None:
         await on(pilot, "app", "app2")
         await pilot.press("a")
         await pilot.pause()
-        assert isinstance(pilot.app.screen, Menu)
+        assert isinstance(pilot.app.screen, ActionMenu)
 
 
 async def test_on_a_narrow_screen_the_charts_stand_between_facts_and_events() -> None:

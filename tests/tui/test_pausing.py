@@ -14,11 +14,11 @@ async def test_a_paused_screen_shows_for_how_long_and_can_be_resumed() -> None:
         await connected(pilot)
         await pilot.press("p")
         session.picture = replace(primary_lost(), at=calm().at + timedelta(seconds=12))
-        app.feed.show(session.picture)
+        app.feed.publish(session.picture)
         await pilot.pause()
         assert "PAUSED 12 s" in shown(pilot, "header")
         assert app.feed.snapshot == calm()
-        assert any("db1" in change.says for _, change in app.feed.events)
+        assert any("db1" in change.message for _, change in app.feed.events)
         await pilot.press("p")
         assert app.feed.snapshot == session.picture
         assert "PAUSED" not in shown(pilot, "header")

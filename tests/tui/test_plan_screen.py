@@ -17,7 +17,7 @@ from console.cluster.snapshot import Admin, Health, Lease, SetChange, Snapshot
 from console.tui.app import Console
 from console.tui.screens.plan.run import RunScreen
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput, PlanScreen
-from console.tui.shell_command import change
+from console.tui.shell_command import format_run
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import calm, with_member, with_pools, with_server
 from tests.tui.fakes import StillSession, opened, shown
@@ -46,7 +46,7 @@ def started(session: StillSession) -> list[tuple[Plan, Confirmation]]:
 async def show(pilot: Pilot[int], session: StillSession, snapshot: Snapshot) -> None:
     assert isinstance(pilot.app, Console)
     session.picture = snapshot
-    pilot.app.feed.show(snapshot)
+    pilot.app.feed.publish(snapshot)
     await pilot.pause()
 
 
@@ -70,7 +70,7 @@ async def test_an_unsafe_plan_needs_the_name_of_the_cluster_and_a_reason(monkeyp
         await pilot.press("enter")
         await pilot.pause()
         [(_, confirmation)] = started(session)
-        assert (confirmation.reason, confirmation.words) == ("the rack is on fire", session.cluster)
+        assert (confirmation.reason, confirmation.typed_name) == ("the rack is on fire", session.cluster)
 
 
 @pytest.mark.parametrize("keys", [("tab", "tab", "enter"), ("enter", "enter")])
@@ -149,7 +149,7 @@ async def test_a_safe_plan_takes_one_deliberate_move_to_the_button() -> None:
         await pilot.pause()
         [(made, confirmation)] = started(session)
         assert (made.action, made.target) == ("drain", "app2")
-        assert confirmation == Confirmation(reason="kernel", words=None, plan_hash=made.hash, interactive=True)
+        assert confirmation == Confirmation(reason="kernel", typed_name=None, plan_hash=made.hash, interactive=True)
         assert isinstance(pilot.app.screen, RunScreen)
 
 
@@ -172,7 +172,7 @@ async def test_a_degraded_plan_is_confirmed_by_typing_its_target() -> None:
         await pilot.press("backspace", "2", "enter")
         await pilot.pause()
         [(_, confirmation)] = started(session)
-        assert confirmation.words == "app2"
+        assert confirmation.typed_name == "app2"
 
 
 async def test_a_change_needs_a_reason_and_enter_leads_to_its_field_and_back_to_the_button() -> None:
@@ -229,17 +229,17 @@ async def test_a_plan_with_a_failed_check_is_never_called_safe(capsys: pytest.Ca
         async with planned(session, action="step-down", target=target) as pilot:
             assert word in shown(pilot, "text")
             assert "SAFE" not in shown(pilot, "text")
-        print_plan(session.plan("step-down", target))
+        print_plan(session.make_plan("step-down", target))
         printed = capsys.readouterr().out
         assert "impact: " in printed
         assert "safe" not in printed
 
 
 async def test_a_change_without_the_lease_is_confirmed_with_the_name_of_the_cluster() -> None:
-    session = StillSession(replace(calm(), lease_reason="the replica set has no Primary"))
+    session = StillSession(replace(calm(), lease_error="the replica set has no Primary"))
     async with planned(session) as pilot:
         assert "The lease is not available: the replica set has no Primary." in " ".join(shown(pilot, "state").split())
-        assert "--confirm passwork-prod --without-lease" in pilot.app.screen.copied
+        assert "--confirm passwork-prod --without-lease" in pilot.app.screen.clipboard_text
         because(pilot)
         pilot.app.screen.query_one(ConfirmInput).focus()
         await pilot.press("enter")
@@ -247,11 +247,11 @@ async def test_a_change_without_the_lease_is_confirmed_with_the_name_of_the_clus
         pilot.app.screen.query_one(ConfirmInput).value = session.cluster
         await pilot.press("enter")
         [(_, confirmation)] = started(session)
-        assert (confirmation.words, confirmation.without_lease) == (session.cluster, True)
+        assert (confirmation.typed_name, confirmation.without_lease) == (session.cluster, True)
 
 
 async def test_a_step_down_without_the_lease_cannot_be_confirmed() -> None:
-    session = StillSession(replace(calm(), lease_reason="not authorized"))
+    session = StillSession(replace(calm(), lease_error="not authorized"))
     async with planned(session, action="step-down", target="db1") as pilot:
         assert "Not possible without the lease: not authorized" in shown(pilot, "state")
         assert not pilot.app.screen.query_one("#go").display
@@ -259,7 +259,7 @@ async def test_a_step_down_without_the_lease_cannot_be_confirmed() -> None:
 
 async def test_a_second_election_within_minutes_is_confirmed_with_a_name() -> None:
     change = SetChange(what="step-down db2", by="ann@one", run="0badcafe", at=calm().at, finished=True, ago_s=40.0)
-    session = StillSession(replace(calm(), set_change=change))
+    session = StillSession(replace(calm(), last_set_change=change))
     async with planned(session, action="step-down", target="db1") as pilot:
         assert "was changed 40 s ago (step-down db2 by ann@one)" in " ".join(shown(pilot, "state").split())
         because(pilot)
@@ -267,7 +267,7 @@ async def test_a_second_election_within_minutes_is_confirmed_with_a_name() -> No
         pilot.app.screen.query_one(ConfirmInput).focus()
         await pilot.press("enter")
         [(_, confirmation)] = started(session)
-        assert confirmation.again
+        assert confirmation.skip_cooldown
 
 
 @pytest.mark.parametrize(
@@ -351,7 +351,7 @@ async def test_an_edited_parameter_is_in_the_plan_that_starts() -> None:
         assert "deadline: expected a duration such as 90s" in shown(pilot, "state")
         field.value = "5"
         await pilot.pause()
-        assert "--deadline=5" in pilot.app.screen.copied
+        assert "--deadline=5" in pilot.app.screen.clipboard_text
         because(pilot)
         pilot.app.screen.query_one("#go").focus()
         await pilot.press("enter")
@@ -386,11 +386,11 @@ def _aged(snapshot: Snapshot, balancer: str, age_s: float) -> Snapshot:
 
 async def test_the_line_for_a_shell_says_only_what_is_otherwise_than_by_itself(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        drain, resize = session.plan("drain", "app2"), session.plan("resize", "db2", {"memory": "4GiB"})
-        assert change(drain, "kernel update") == (
+        drain, resize = session.make_plan("drain", "app2"), session.make_plan("resize", "db2", {"memory": "4GiB"})
+        assert format_run(drain, "kernel update") == (
             f"watchkeeper run drain app2 --reason 'kernel update' --yes --plan {drain.hash}"
         )
-        assert change(resize, "more memory").startswith(
+        assert format_run(resize, "more memory").startswith(
             "watchkeeper run resize db2 --memory=4GiB --reason 'more memory' "
         )
 

@@ -8,7 +8,7 @@ from textual.widgets import Button, Input, OptionList
 
 from console.cluster.snapshot import ServiceState, Size, Snapshot
 from console.tui.app import Console
-from console.tui.screens.node.actions import refusal
+from console.tui.screens.node.actions import find_refusal
 from console.tui.screens.plan.screen import ConfirmInput, PlanScreen
 from tests.cluster.pictures import calm, with_node, with_pools
 from tests.tui.changing import hurry, until
@@ -27,7 +27,7 @@ def type_like_a_person(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize(("action", "target"), SETTINGS)
 async def test_the_current_value_is_where_the_form_starts_and_cannot_be_confirmed(action: str, target: str) -> None:
     session = StillSession(calm())
-    assert refusal(session, action, (target,)) == ""
+    assert find_refusal(session, action, (target,)) == ""
     async with opened(session) as pilot:
         assert isinstance(pilot.app, Console)
         pilot.app.open_plan(action, target)
@@ -41,7 +41,7 @@ async def test_the_current_value_is_where_the_form_starts_and_cannot_be_confirme
 
 
 async def test_a_member_is_resized_from_its_row_by_typing_one_value() -> None:
-    session = StillSession(with_node(calm(), "db2", size_most=Size(cpus=8.0, memory_bytes=24 * GIB)))
+    session = StillSession(with_node(calm(), "db2", max_size=Size(cpus=8.0, memory_bytes=24 * GIB)))
     async with opened(session) as pilot:
         await pilot.press("tab", "down", "a")
         menu = pilot.app.screen.query_one(OptionList)
@@ -74,11 +74,11 @@ async def test_a_typed_cache_does_not_follow_the_memory_and_an_empty_one_does() 
         pilot.app.open_plan("resize", "db2")
         await pilot.pause()
         await pilot.press(*"8GiB", "tab", "tab", *"2GiB")
-        assert "--memory=8GiB --cache=2GiB" in pilot.app.screen.copied
+        assert "--memory=8GiB --cache=2GiB" in pilot.app.screen.clipboard_text
         await pilot.press("ctrl+u", "tab")
         await pilot.pause()
         assert pilot.app.screen.query_one("#field-cache Input", Input).value == "3.5GiB"
-        assert "--cache" not in pilot.app.screen.copied
+        assert "--cache" not in pilot.app.screen.clipboard_text
 
 
 @pytest.mark.parametrize("gap_s", [0.0, 0.03])
@@ -114,11 +114,11 @@ async def test_the_successor_of_the_primary_can_be_chosen_in_the_form() -> None:
     ],
 )
 def test_the_menu_shows_what_prevents_every_new_value(changes: dict[str, Any], says: str) -> None:
-    assert says in refusal(StillSession(with_node(calm(), "db2", **changes)), "resize", ("db2",))
+    assert says in find_refusal(StillSession(with_node(calm(), "db2", **changes)), "resize", ("db2",))
 
 
 def test_several_targets_can_get_a_new_value_together() -> None:
-    assert refusal(StillSession(calm()), "resize", ("app1", "app2")) == ""
+    assert find_refusal(StillSession(calm()), "resize", ("app1", "app2")) == ""
 
 
 def different_weights() -> Snapshot:

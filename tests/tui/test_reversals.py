@@ -4,29 +4,29 @@ from pathlib import Path
 
 from console.change.engine.run import Confirmation
 from console.session import Session
-from console.tui.reversals import Reversals
+from console.tui.reversals import ReversalStack
 from tests.change.memory_session import memory_session
 
 
 async def done(session: Session, action: str, target: str, **given: int) -> None:
-    await session.look()
-    plan = session.plan(action, target, given)
-    await session.start(plan, Confirmation("a test", words=plan.confirm_words)).finished()
+    await session.refresh()
+    plan = session.make_plan(action, target, given)
+    await session.start(plan, Confirmation("a test", typed_name=plan.confirm_text)).wait()
 
 
 async def test_each_reversal_leads_to_the_change_before_it(tmp_path: Path) -> None:
     async with memory_session(tmp_path, name="reversals") as (session, _):
-        reversals = Reversals(session)
-        assert reversals.next is None
+        reversals = ReversalStack(session)
+        assert reversals.next_reversal is None
         await done(session, "set-weight", "app1", weight=50)
-        assert str(reversals.next) == "set-weight app1 --weight 100"
+        assert str(reversals.next_reversal) == "set-weight app1 --weight 100"
         await done(session, "set-weight", "app1", weight=20)
-        assert str(reversals.next) == "set-weight app1 --weight 50"
+        assert str(reversals.next_reversal) == "set-weight app1 --weight 50"
         await done(session, "maint", "app2")
-        assert str(reversals.next) == "ready app2"
+        assert str(reversals.next_reversal) == "ready app2"
         await done(session, "ready", "app2")
-        assert str(reversals.next) == "set-weight app1 --weight 50"
+        assert str(reversals.next_reversal) == "set-weight app1 --weight 50"
         await done(session, "set-weight", "app1", weight=50)
-        assert str(reversals.next) == "set-weight app1 --weight 100"
+        assert str(reversals.next_reversal) == "set-weight app1 --weight 100"
         await done(session, "set-weight", "app1", weight=100)
-        assert reversals.next is None
+        assert reversals.next_reversal is None

@@ -13,11 +13,11 @@ from textual.widgets import Button, Input
 from console.change.journal import Journal, JournalError
 from console.change.model.events import EventKind
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import runbook_named
-from console.change.runbook.operator import Answer, Moment
-from console.change.runbook.progress import Progress, progress
+from console.change.runbook.library import load_runbook
+from console.change.runbook.operator import Answer, RunbookEvent
+from console.change.runbook.progress import Progress, list_runbook_runs
 from console.cluster.snapshot import Approval
-from console.ports.plugins import bundled
+from console.ports.plugins import find_bundled_dir
 from console.session import Session
 from console.tui.app import Console
 from console.tui.screens.confirm import ConfirmDialog
@@ -26,7 +26,7 @@ from console.tui.screens.plan.screen import ConfirmInput
 from console.tui.screens.runbooks.library import RunbooksScreen
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.screens.runbooks.run import RunbookRunScreen
-from console.tui.screens.text import Question
+from console.tui.screens.text import QuestionDialog
 from console.tui.themes import ThemeLibrary
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.table import Table
@@ -88,10 +88,10 @@ async def opened(folder: Path, size: tuple[int, int] = (120, 40)) -> AsyncIterat
         async def given() -> AsyncIterator[Session]:
             yield session
 
-        shelf = ThemeLibrary.of([bundled("themes")])
+        shelf = ThemeLibrary.from_folders([find_bundled_dir("themes")])
         console = Console(session.cluster, given, folder, shelf, config_dir=folder, live=False)
         async with console.run_test(size=size) as pilot:
-            await until(pilot, lambda: console.feed.connected and console.feed.noting)
+            await until(pilot, lambda: console.feed.connected and console.feed.is_recording)
             yield pilot, console, world
 
 
@@ -114,7 +114,7 @@ async def read(pilot: Pilot[int], *, server: str = "app2", reason: str = "kernel
     screen.query_one("#field-server Input", Input).value = server
     screen.query_one("#field-reason Input", Input).value = reason
     await pilot.pause()
-    await until(pilot, lambda: not screen.reading)
+    await until(pilot, lambda: not screen.dry_run_pending)
     return screen
 
 
@@ -125,7 +125,7 @@ async def test_without_a_reason_the_runbook_does_not_start_and_the_reason_is_req
         await pilot.press("enter")
         await until(pilot, lambda: "enter a reason" in shown(pilot, "says-reason"))
         assert console.screen is screen
-        assert not console.guide.going
+        assert not console.runbook_driver.is_active
         await pilot.press(*"disk")
         await until(pilot, lambda: "saved in the journal" in shown(pilot, "says-reason"))
 
@@ -140,7 +140,7 @@ async def test_the_form_of_a_runbook_starts_in_its_first_empty_field_and_enter_l
         assert console.focused is screen.query_one("#field-reason Input")
         await pilot.press("enter", *"disk", "enter")
         assert console.focused is screen.query_one("#go")
-        assert not console.guide.going
+        assert not console.runbook_driver.is_active
 
 
 async def test_a_runbook_that_would_stop_early_says_what_stays_changed_and_needs_the_cluster_s_name(
@@ -148,7 +148,7 @@ async def test_a_runbook_that_would_stop_early_says_what_stays_changed_and_needs
 ) -> None:
     async with opened(tmp_path) as (pilot, console, world):
         world.kill("db3")
-        console.feed.show(await console.feed.session.look())
+        console.feed.publish(await console.feed.session.refresh())
         screen = await read(pilot)
         assert "Would stop at stage 3, all replicate" in shown(pilot, "state")
         assert "stays changed: Set the weight of app2 to 0" in shown(pilot, "state")
@@ -158,20 +158,20 @@ async def test_a_runbook_that_would_stop_early_says_what_stays_changed_and_needs
         typed = screen.query_one(ConfirmInput)
         await until(pilot, lambda: console.focused is typed)
         await pilot.press("x", "enter")
-        assert not console.guide.going
+        assert not console.runbook_driver.is_active
         typed.value = console.feed.session.cluster
         await pilot.press("enter")
-        await until(pilot, lambda: console.guide.going)
+        await until(pilot, lambda: console.runbook_driver.is_active)
 
 
 async def test_a_dry_run_that_has_found_a_problem_is_repeated_until_the_problem_is_over(tmp_path: Path) -> None:
     async with opened(tmp_path) as (pilot, console, world):
         world.kill("db3")
-        console.feed.show(await console.feed.session.look())
+        console.feed.publish(await console.feed.session.refresh())
         await read(pilot)
         assert "Would stop at stage 3" in shown(pilot, "state")
         world.revive("db3")
-        await console.feed.session.look()
+        await console.feed.session.refresh()
         await until(pilot, lambda: "Would stop" not in shown(pilot, "state"))
 
 
@@ -199,7 +199,9 @@ async def begin(pilot: Pilot[int], console: Console) -> RunbookRunScreen:
     screen.query_one("#go").focus()
     await pilot.pause()
     await pilot.press("enter")
-    await until(pilot, lambda: console.guide.asks is not None and isinstance(console.screen, RunbookRunScreen))
+    await until(
+        pilot, lambda: console.runbook_driver.question is not None and isinstance(console.screen, RunbookRunScreen)
+    )
     await pilot.pause()
     assert isinstance(console.screen, RunbookRunScreen)
     return console.screen
@@ -207,12 +209,16 @@ async def begin(pilot: Pilot[int], console: Console) -> RunbookRunScreen:
 
 async def yes(pilot: Pilot[int], console: Console) -> None:
     """Answer yes, and wait for the next question."""
-    asked = console.guide.asks
+    asked = console.runbook_driver.question
     console.screen.query_one("#go").focus()
     await pilot.pause()
     await pilot.press("enter")
     await until(
-        pilot, lambda: console.guide.asks is not asked and (console.guide.asks is not None or not console.guide.going)
+        pilot,
+        lambda: (
+            console.runbook_driver.question is not asked
+            and (console.runbook_driver.question is not None or not console.runbook_driver.is_active)
+        ),
     )
     await pilot.pause()
 
@@ -221,7 +227,7 @@ def kept(console: Console) -> Progress:
     """The run as recorded in the journal."""
     journal = console.feed.session.journal
     assert journal is not None
-    [found] = progress(journal.records())
+    [found] = list_runbook_runs(journal.read_records())
     return found
 
 
@@ -233,7 +239,10 @@ async def test_a_new_question_is_visible_after_the_page_was_scrolled(tmp_path: P
         await until(pilot, lambda: page.scroll_offset.y > 0)
         screen.query_one("#go").focus()
         await pilot.press("enter")
-        await until(pilot, lambda: console.guide.asks is not None and console.guide.asks.kind == "question")
+        await until(
+            pilot,
+            lambda: console.runbook_driver.question is not None and console.runbook_driver.question.kind == "question",
+        )
         await until(pilot, lambda: page.scroll_offset.y == 0)
 
 
@@ -255,7 +264,7 @@ async def test_enter_alone_does_not_confirm_a_plan(tmp_path: Path) -> None:
     async with opened(tmp_path) as (pilot, console, world):
         await begin(pilot, console)
         await pilot.press("enter", "enter")
-        assert console.guide.asks is not None
+        assert console.runbook_driver.question is not None
         assert not world.commands
 
 
@@ -285,13 +294,13 @@ async def test_it_does_not_start_without_a_reason_or_with_an_invalid_value(tmp_p
         await pilot.press("enter")
         assert console.screen is screen
         assert console.focused is screen.query_one("#field-reason Input")
-        assert not console.guide.going
+        assert not console.runbook_driver.is_active
 
 
 async def test_a_degraded_plan_is_confirmed_by_typing_its_target(tmp_path: Path) -> None:
     async with opened(tmp_path) as (pilot, console, world):
         world.kill("app3")
-        await console.feed.session.look()
+        await console.feed.session.refresh()
         screen = await begin(pilot, console)
         assert "type app2 to confirm" in shown(pilot, "says-confirm")
         screen.query_one(ConfirmInput).focus()
@@ -309,13 +318,16 @@ async def test_a_problem_is_shown_with_its_choices_and_the_stage_can_be_retried_
         await yes(pilot, console)
         world.kill("db3")
         await yes(pilot, console)
-        assert console.guide.asks is not None
-        assert console.guide.asks.kind == "problem"
+        assert console.runbook_driver.question is not None
+        assert console.runbook_driver.question.kind == "problem"
         assert "2 of 3, not db3" in shown(pilot, "text")
         assert "Read the cluster again" in shown(pilot, "state")
         world.revive("db3")
         await pilot.press("r")
-        await until(pilot, lambda: console.guide.asks is not None and console.guide.asks.kind == "plan")
+        await until(
+            pilot,
+            lambda: console.runbook_driver.question is not None and console.runbook_driver.question.kind == "plan",
+        )
 
 
 async def test_a_stage_is_skipped_only_with_a_reason(tmp_path: Path) -> None:
@@ -334,7 +346,7 @@ async def test_a_stage_is_skipped_only_with_a_reason(tmp_path: Path) -> None:
         sure.query_one("#go").focus()
         await pilot.pause()
         await pilot.press("enter")
-        await until(pilot, lambda: kept(console).ended.get("1") == "skipped")
+        await until(pilot, lambda: kept(console).stage_outcomes.get("1") == "skipped")
         assert not world.commands
 
 
@@ -346,7 +358,7 @@ async def test_the_runbook_continues_when_its_screen_is_closed_and_r_reopens_it(
         assert "answer (r)  out" in shown(pilot, "header")
         await pilot.press("r")
         assert isinstance(console.screen, RunbookRunScreen)
-        assert console.guide.going
+        assert console.runbook_driver.is_active
 
 
 async def test_a_pause_begins_before_the_next_stage_and_lasts_until_it_is_ended(tmp_path: Path) -> None:
@@ -357,12 +369,12 @@ async def test_a_pause_begins_before_the_next_stage_and_lasts_until_it_is_ended(
         console.screen.query_one("#go").focus()
         await pilot.pause()
         await pilot.press("enter")
-        await until(pilot, lambda: console.guide.moments[0][1].kind == "paused")
+        await until(pilot, lambda: console.runbook_driver.events[0][1].kind == "paused")
         assert "PAUSED" in shown(pilot, "state")
-        assert kept(console).reached == "1"
+        assert kept(console).current_stage == "1"
         await pilot.press("c")
-        await until(pilot, lambda: console.guide.asks is not None)
-        assert kept(console).reached == "2"
+        await until(pilot, lambda: console.runbook_driver.question is not None)
+        assert kept(console).current_stage == "2"
         await until(pilot, lambda: "waiting for your answer" in shown(pilot, "state"))
         assert str(console.screen.query_one("#no", Button).label) == "No, stop the runbook"
         await pilot.press("p")
@@ -375,17 +387,17 @@ async def test_stop_asks_for_confirmation_and_the_run_can_be_resumed(tmp_path: P
         await begin(pilot, console)
         await yes(pilot, console)
         await pilot.press("x")
-        assert isinstance(console.screen, Question)
+        assert isinstance(console.screen, QuestionDialog)
         await pilot.press("enter")
-        assert console.guide.going, "staying has the focus"
+        assert console.runbook_driver.is_active, "staying has the focus"
         await pilot.press("x", "tab", "enter")
-        await until(pilot, lambda: not console.guide.going)
+        await until(pilot, lambda: not console.runbook_driver.is_active)
         assert kept(console).outcome == "stopped"
         await pilot.press("escape", "r")
         assert isinstance(console.screen, RunbooksScreen)
         left = console.screen.query_one("#left", Table)
         await until(pilot, lambda: console.focused is left)
-        assert left.selected == kept(console).id
+        assert left.selected_key == kept(console).id
         assert "resume" in shown(pilot, "keys")
         await pilot.press("down")
         await until(pilot, lambda: console.focused is console.screen.query_one("#shelf"))
@@ -393,36 +405,38 @@ async def test_stop_asks_for_confirmation_and_the_run_can_be_resumed(tmp_path: P
         await pilot.press("up")
         await until(pilot, lambda: console.focused is left)
         await pilot.press("enter")
-        await until(pilot, lambda: isinstance(console.screen, RunbookPreviewScreen) and not console.screen.reading)
+        await until(
+            pilot, lambda: isinstance(console.screen, RunbookPreviewScreen) and not console.screen.dry_run_pending
+        )
         await until(pilot, lambda: "press Enter on [Resume]" in shown(pilot, "state"))
         assert console.focused is console.screen.query_one("#go")
         await pilot.press("enter")
-        await until(pilot, lambda: console.guide.asks is not None)
-        assert console.guide.asks is not None
-        assert console.guide.asks.task.key == "2", "what was done is not asked again"
+        await until(pilot, lambda: console.runbook_driver.question is not None)
+        assert console.runbook_driver.question is not None
+        assert console.runbook_driver.question.task.key == "2", "what was done is not asked again"
 
 
 async def test_a_resumed_change_shows_its_completed_steps_with_their_results(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("console.change.journal.unfinished.alive", lambda body: False)
+    monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)
     async with opened(tmp_path) as (pilot, console, _):
-        runbook = runbook_named("rolling-patch", tmp_path)
-        run = await RunbookRun.begin(console.feed.session, Says(), runbook, runbook.values({}), "a test")
+        runbook = load_runbook("rolling-patch", tmp_path)
+        run = await RunbookRun.start(console.feed.session, Says(), runbook, runbook.resolve_values({}), "a test")
         with monkeypatch.context() as killed, suppress(JournalError):
 
-            def at(_: RunbookRun, moment: Moment) -> None:
-                if moment.event and (moment.event.kind, moment.event.step) == (EventKind.PROVED, 2):
+            def at(_: RunbookRun, moment: RunbookEvent) -> None:
+                if moment.run_event and (moment.run_event.kind, moment.run_event.step) == (EventKind.PROVED, 2):
                     killed.setattr(Journal, "append", AsyncMock(side_effect=JournalError("killed")))
 
             await followed(run, at)
-        await console.guide.resume(console.feed.session, run.progress.id)
-        await console.push_screen(RunbookRunScreen(console.feed, console.guide))
-        await until(pilot, lambda: console.guide.asks is not None)
+        await console.runbook_driver.resume(console.feed.session, run.progress.id)
+        await console.push_screen(RunbookRunScreen(console.feed, console.runbook_driver))
+        await until(pilot, lambda: console.runbook_driver.question is not None)
         await pilot.pause()
         await yes(pilot, console)
-        assert console.guide.asks is not None
-        assert console.guide.asks.task.key == "4/app1/2"
+        assert console.runbook_driver.question is not None
+        assert console.runbook_driver.question.task.key == "4/app1/2"
         events = shown(pilot, "text").partition("EVENTS")[2]
         assert "● proved   step 2" in events
         assert "running" not in events
@@ -433,18 +447,21 @@ async def test_a_rollback_consists_of_plans_that_are_confirmed(tmp_path: Path) -
         await begin(pilot, console)
         await yes(pilot, console)
         await pilot.press("u", "tab", "enter")
-        await until(pilot, lambda: console.guide.asks is not None and console.guide.asks.kind == "plan")
+        await until(
+            pilot,
+            lambda: console.runbook_driver.question is not None and console.runbook_driver.question.kind == "plan",
+        )
         await pilot.pause()
         assert "roll back stage 1: app2" in shown(pilot, "stages")
         await pilot.press("x", "tab", "enter")
-        await until(pilot, lambda: not console.guide.going)
+        await until(pilot, lambda: not console.runbook_driver.is_active)
         await pilot.press("escape", "r")
         await until(pilot, lambda: console.focused is console.screen.query_one("#left"))
         await pilot.press("enter")
         await until(pilot, lambda: "Each rollback asks for confirmation" in shown(pilot, "state"))
         assert "DRY RUN" not in shown(pilot, "text")
         await pilot.press("enter")
-        await until(pilot, lambda: console.guide.asks is not None)
+        await until(pilot, lambda: console.runbook_driver.question is not None)
         await pilot.pause()
         await yes(pilot, console)
         assert kept(console).outcome == "unwound"
@@ -457,12 +474,12 @@ async def test_a_plan_must_be_updated_before_confirmation_if_the_cluster_has_cha
         screen = await begin(pilot, console)
         for balancer in world.balancers.values():
             balancer.weights |= {place: 7 for place in balancer.weights if place[1] == "app2"}
-        console.feed.show(await console.feed.session.look())
+        console.feed.publish(await console.feed.session.refresh())
         await until(pilot, lambda: "The cluster has changed" in shown(pilot, "state"))
         assert not screen.query_one("#buttons").display
-        asked = console.guide.asks
+        asked = console.runbook_driver.question
         await pilot.press("r")
-        await until(pilot, lambda: console.guide.asks not in (asked, None))
+        await until(pilot, lambda: console.runbook_driver.question not in (asked, None))
         await yes(pilot, console)
         assert "lb1: set server app/app2 weight 0" in world.commands
 
@@ -471,7 +488,7 @@ async def test_quitting_during_a_question_stops_the_runbook_and_it_can_be_resume
     async with opened(tmp_path) as (pilot, console, world):
         await begin(pilot, console)
         await pilot.press("q")
-        await until(pilot, lambda: isinstance(console.screen, Question))
+        await until(pilot, lambda: isinstance(console.screen, QuestionDialog))
         await pilot.press("tab", "enter")
         await until(pilot, lambda: console.return_code == 0)
         assert kept(console).outcome == "stopped"
@@ -482,30 +499,30 @@ async def test_another_operator_approves_in_their_own_console_after_a_confirmati
     async with opened(tmp_path) as (pilot, console, world):
         says, since = "Remove db3", console.feed.session.snapshot.at
         asked = Approval(id="9c0d1e2f/5", owner="bob@bastion2", says=says, reason="rack c moves", since=since)
-        world.kept.approvals[asked.id] = asked
-        console.feed.show(await console.feed.session.look())
+        world.lease_store.approvals[asked.id] = asked
+        console.feed.publish(await console.feed.session.refresh())
         await pilot.press("r")
         console.screen.query_one("#approvals").focus()
         await pilot.pause()
         assert "Remove db3, requested by bob@bastion2" in shown(pilot, "whole")
         await pilot.press("y", "enter")
-        assert world.kept.approvals[asked.id].agreed is None, "to do nothing has the focus"
+        assert world.lease_store.approvals[asked.id].agreed is None, "to do nothing has the focus"
         await pilot.press("y", "tab", "enter")
-        await until(pilot, lambda: world.kept.approvals[asked.id].agreed is True)
+        await until(pilot, lambda: world.lease_store.approvals[asked.id].agreed is True)
         journal = console.feed.session.journal
         assert journal is not None
-        assert [record.kind for record in journal.records()][-1] == "approval.given"
+        assert [record.kind for record in journal.read_records()][-1] == "approval.given"
 
 
 async def test_a_late_answer_does_not_answer_the_next_question(tmp_path: Path) -> None:
     async with opened(tmp_path) as (pilot, console, _):
         await begin(pilot, console)
-        first = console.guide.asks
+        first = console.runbook_driver.question
         await yes(pilot, console)
-        second = console.guide.asks
-        console.guide.reply(first, Answer(way="stop"))
+        second = console.runbook_driver.question
+        console.runbook_driver.reply(first, Answer(choice="stop"))
         await pilot.pause(0.1)
-        assert console.guide.asks is second
+        assert console.runbook_driver.question is second
 
 
 async def test_a_journal_that_cannot_be_written_is_reported_and_only_ends_the_runbook(
@@ -521,7 +538,7 @@ async def test_a_journal_that_cannot_be_written_is_reported_and_only_ends_the_ru
         console.screen.query_one("#go").focus()
         await pilot.pause()
         await pilot.press("enter")
-        await until(pilot, lambda: not console.guide.going)
+        await until(pilot, lambda: not console.runbook_driver.is_active)
         await pilot.pause()
         assert "disk full" in shown(pilot, "state")
         assert console.screen.query_one("#cluster").query(TextBlock)

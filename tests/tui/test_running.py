@@ -9,7 +9,7 @@ from console.change.model.events import Outcome
 from console.cluster.snapshot import Admin
 from console.tui.screens.dashboard.screen import Dashboard
 from console.tui.screens.plan.run import RunScreen
-from console.tui.screens.text import Question
+from console.tui.screens.text import QuestionDialog
 from tests.cluster.pictures import calm, draining, with_spares
 from tests.tui.changing import changing, finish, until
 from tests.tui.fakes import StillSession, opened, shown
@@ -24,16 +24,16 @@ async def test_the_question_is_answered_by_a_key_and_only_while_it_is_asked(tmp_
         await pilot.press("colon", "s", "u", "d", "o", "escape")  # typed text changes nothing
         assert run.choice is None
         await pilot.press("u", "tab", "enter")
-        assert await run.finished() is Outcome.FAILED
-        assert world.admins("app2") == {Admin.READY}
+        assert await run.wait() is Outcome.FAILED
+        assert world.get_admin_states("app2") == {Admin.READY}
         assert not any("shutdown sessions" in command for command in world.commands)
 
 
 async def test_a_change_that_is_refused_because_another_one_runs_shows_the_reason(tmp_path: Path) -> None:
     async with changing(tmp_path, "second") as (pilot, run, _):
         session = pilot.app.feed.session
-        second = session.start(session.plan("drain", "app1"), Confirmation("another change"))
-        pilot.app._started(second)
+        second = session.start(session.make_plan("drain", "app1"), Confirmation("another change"))
+        pilot.app._show_started_run(second)
         await pilot.pause()
         await until(lambda: "another change is running: Drain app2" in shown(pilot, "question"))
         assert run.outcome is None
@@ -59,7 +59,7 @@ async def test_quit_ends_the_console() -> None:
 async def test_the_question_before_quitting_says_when_the_change_has_ended(tmp_path: Path) -> None:
     async with changing(tmp_path, "ending") as (pilot, run, world):
         await pilot.press("q")
-        await until(lambda: isinstance(pilot.app.screen, Question))
+        await until(lambda: isinstance(pilot.app.screen, QuestionDialog))
         assert "Drain app2 is running" in shown(pilot, "asks")
         await finish(run, world)
         await until(lambda: "Drain app2 has ended: done" in shown(pilot, "asks"))
@@ -68,7 +68,7 @@ async def test_the_question_before_quitting_says_when_the_change_has_ended(tmp_p
 async def test_the_arrow_keys_go_from_button_to_button(tmp_path: Path) -> None:
     async with changing(tmp_path, "arrows") as (pilot, _, _):
         await pilot.press("q")
-        await until(lambda: isinstance(pilot.app.screen, Question))
+        await until(lambda: isinstance(pilot.app.screen, QuestionDialog))
         for key, button in (("right", "yes"), ("left", "no")):
             await pilot.press(key)
             assert pilot.app.focused is pilot.app.screen.query_one(f"#{button}")
@@ -77,12 +77,12 @@ async def test_the_arrow_keys_go_from_button_to_button(tmp_path: Path) -> None:
 async def test_quit_asks_while_a_change_is_running_and_staying_is_the_default(tmp_path: Path) -> None:
     async with changing(tmp_path, "quitting") as (pilot, run, _):
         await pilot.press("q")
-        await until(lambda: isinstance(pilot.app.screen, Question))
+        await until(lambda: isinstance(pilot.app.screen, QuestionDialog))
         await pilot.press("enter")
         assert isinstance(pilot.app.screen, Dashboard)
         assert run.stopped_by is None
         await pilot.press("q")
-        await until(lambda: isinstance(pilot.app.screen, Question))
+        await until(lambda: isinstance(pilot.app.screen, QuestionDialog))
         await pilot.press("tab", "enter")
         await until(lambda: pilot.app.return_code == 0)
         assert run.stopped_by == "quit"
@@ -96,15 +96,15 @@ async def test_the_dashboard_names_interrupted_work_until_it_is_closed(tmp_path:
     journal.append_now("step.intent", **restart, step=1, detail={"command": "stop db3"})
     journal.append_now("plan.finished", **restart, outcome="unknown")
     async with opened(StillSession(calm(), journal), tmp_path) as pilot:
-        await until(lambda: bool(pilot.app.feed.interrupted))
-        pilot.app.feed.tick()
+        await until(lambda: bool(pilot.app.feed.interrupted_notices))
+        pilot.app.feed.refresh()
         await pilot.pause()
         assert "restart db3 by" in shown(pilot, "now")
         assert "1 not finished (u)" in shown(pilot, "header")
         journal.append_now("plan.abandoned", **restart, reason="done by hand")
         await pilot.press("j")
         await pilot.press("escape")
-        await until(lambda: not pilot.app.feed.interrupted)
+        await until(lambda: not pilot.app.feed.interrupted_notices)
     journal.close()
 
 
@@ -112,15 +112,15 @@ async def test_the_dashboard_names_a_run_that_is_interrupted_while_it_is_open(tm
     journal = Journal.open(tmp_path, calm().cluster)
     session = StillSession(with_spares(calm()), journal)
     async with opened(session, tmp_path) as pilot:
-        pilot.app.feed.tick()
+        pilot.app.feed.refresh()
         await pilot.pause()
         assert "Drain app2, step 2" in shown(pilot, "now")
         drain: dict[str, Any] = {"run": "1a", "action": "drain", "target": "app2"}
         journal.append_now("plan.confirmed", **drain, reason="kernel")
         journal.append_now("plan.finished", **drain, outcome="unknown")
         session.picture = calm()
-        pilot.app.feed.tick()
-        await until(lambda: bool(pilot.app.feed.interrupted))
+        pilot.app.feed.refresh()
+        await until(lambda: bool(pilot.app.feed.interrupted_notices))
     journal.close()
 
 
@@ -131,7 +131,7 @@ async def test_quit_tells_what_this_operator_has_left_changed_and_staying_is_the
     journal.append_now("plan.finished", **drain, outcome="done")
     async with opened(StillSession(draining(), journal), tmp_path) as pilot:
         await pilot.press("q")
-        await until(lambda: isinstance(pilot.app.screen, Question))
+        await until(lambda: isinstance(pilot.app.screen, QuestionDialog))
         assert "app2 stays drained since" in shown(pilot, "asks")
         await pilot.press("q")
         await pilot.pause(0.2)
@@ -139,7 +139,7 @@ async def test_quit_tells_what_this_operator_has_left_changed_and_staying_is_the
         await pilot.press("enter")
         assert isinstance(pilot.app.screen, Dashboard)
         await pilot.press("q")
-        await until(lambda: isinstance(pilot.app.screen, Question))
+        await until(lambda: isinstance(pilot.app.screen, QuestionDialog))
         await pilot.press("tab", "enter")
         await until(lambda: pilot.app.return_code == 0)
     journal.close()

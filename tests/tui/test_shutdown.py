@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from console.change.journal import Journal
-from console.change.runbook.progress import progress
+from console.change.runbook.progress import list_runbook_runs
 from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
 
@@ -213,7 +213,7 @@ def test_a_running_change_ends_between_two_steps_before_the_console_does(
     terminal.process.send_signal(number)
     assert ended(terminal) == code
     journal = Journal.open(tmp_path / "state", "w", read_only=True)
-    kinds = [record.kind for record in journal.records()]
+    kinds = [record.kind for record in journal.read_records()]
     journal.close()
     assert kinds[-2:] == ["session.lost", "plan.finished"]
 
@@ -236,6 +236,6 @@ def test_a_runbook_with_an_open_question_is_stopped_before_the_console_ends_and_
     terminal.process.send_signal(number)
     assert ended(terminal) == code
     journal = Journal.open(state, "w", read_only=True)
-    [left] = progress(journal.records())
+    [left] = list_runbook_runs(journal.read_records())
     journal.close()
-    assert (left.runbook.name, left.outcome, left.over) == ("failover-drill", "stopped", False)
+    assert (left.runbook.name, left.outcome, left.is_finished) == ("failover-drill", "stopped", False)

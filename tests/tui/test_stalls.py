@@ -19,7 +19,7 @@ import sys
 from pathlib import Path
 from console.tui import app
 from plugins.memory import world
-ticks, app.TICK_S = Path(sys.argv.pop(1)), 0.02
+ticks, app.TICK_INTERVAL_S = Path(sys.argv.pop(1)), 0.02
 world("w").set_sessions("app2", 2)
 def tick(self):
     with ticks.open("a") as lines:
@@ -119,6 +119,6 @@ def shows(terminal: Terminal, words: bytes) -> None:
 def kinds(state: Path) -> list[str]:
     journal = Journal.open(state, "w", read_only=True)
     try:
-        return [record.kind for record in journal.records()]
+        return [record.kind for record in journal.read_records()]
     finally:
         journal.close()

@@ -10,15 +10,15 @@ from textual import events
 from textual.keys import _character_to_key
 
 from console.change.engine.run import Confirmation
-from console.change.runbook.batch import several
-from console.cluster.base.matching import matches, problem
-from console.tui.screens.node.actions import Menu, refusal
+from console.change.runbook.batch import make_batch_runbook
+from console.cluster.base.row_filter import find_pattern_error, make_matcher
+from console.tui.screens.node.actions import ActionMenu, find_refusal
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
-from console.tui.terminal.app import clipboard
+from console.tui.terminal.app import make_clipboard_sequence
 from console.tui.widgets.common import Prompt
-from console.tui.widgets.sheet import LazyRows, Order, Row, ordered
 from console.tui.widgets.styled_text import Cell
-from console.tui.widgets.table import HEAD, Table
+from console.tui.widgets.table import HEADER_HEIGHT, Table
+from console.tui.widgets.table_data import LazyRows, Row, SortOrder, sort_rows
 from tests.cluster.pictures import calm, crowd, large, primary_lost
 from tests.tui.fakes import StillSession, checking, connected, console_on, opened, shown
 
@@ -41,14 +41,14 @@ from tests.tui.fakes import StillSession, checking, connected, console_on, opene
     ],
 )
 def test_a_filter_is_a_pattern_a_negated_pattern_or_letters_in_order(words: str, text: str, is_shown: bool) -> None:
-    assert matches(words)(text) is is_shown
+    assert make_matcher(words)(text) is is_shown
 
 
 def test_an_invalid_pattern_is_reported_with_the_reason() -> None:
-    assert problem("[") == "not a valid pattern: unterminated character set"
-    assert problem("! (") != ""
-    assert problem("-f [") == ""
-    assert problem("app1") == ""
+    assert find_pattern_error("[") == "not a valid pattern: unterminated character set"
+    assert find_pattern_error("! (") != ""
+    assert find_pattern_error("-f [") == ""
+    assert find_pattern_error("app1") == ""
 
 
 @pytest.mark.parametrize(
@@ -63,8 +63,8 @@ def test_an_invalid_pattern_is_reported_with_the_reason() -> None:
 )
 def test_numbers_are_sorted_by_value_and_unknown_values_come_last(least_first: list[str], down: list[str]) -> None:
     rows = [Row(text, (Cell(text),)) for text in sorted(least_first)]
-    assert [row.key for row in ordered(rows, Order(0, down=False))] == least_first
-    assert [row.key for row in ordered(rows, Order(0, down=True))] == down
+    assert [row.key for row in sort_rows(rows, SortOrder(0, descending=False))] == least_first
+    assert [row.key for row in sort_rows(rows, SortOrder(0, descending=True))] == down
 
 
 async def test_a_letter_sorts_by_its_column_then_in_reverse_then_resets() -> None:
@@ -76,7 +76,7 @@ async def test_a_letter_sorts_by_its_column_then_in_reverse_then_resets() -> Non
         assert "sess▲" in table.render_line(0).text
         await pilot.press("S")
         assert [row.key for row in table._rows] == ["app3", "app2", "app1"]
-        assert table.selected == "app1"
+        assert table.selected_key == "app1"
         await pilot.press("S")
         assert [row.key for row in table._rows] == before
         assert table.order is None
@@ -89,7 +89,7 @@ async def test_the_sort_order_is_kept_when_the_cluster_changes() -> None:
         await pilot.press("N", "N")
         servers = session.picture.app_servers
         session.picture = replace(session.picture, app_servers=(*servers, replace(servers[0], name="app4")))
-        pilot.app.feed.show(session.picture)  # type: ignore[attr-defined]
+        pilot.app.feed.publish(session.picture)  # type: ignore[attr-defined]
         await pilot.pause()
         assert [row.key for row in table._rows] == ["app4", "app3", "app2", "app1"]
 
@@ -98,17 +98,17 @@ async def test_an_action_applies_to_all_marked_rows_and_shows_their_combined_imp
     async with opened(StillSession(calm())) as pilot:
         await pilot.press("space", "space")
         table = pilot.app.screen.query_one("#app", Table)
-        assert table.marked == ("app1", "app2")
+        assert table.marked_keys == ("app1", "app2")
         assert "* 2 marked" in str(table.border_title)
         await pilot.press("a")
-        assert isinstance(pilot.app.screen, Menu)
+        assert isinstance(pilot.app.screen, ActionMenu)
         assert "2 marked: app1, app2" in shown(pilot, "asks")
         assert "watchkeeper runbook run drain app1 app2 --dry-run" in shown(pilot, "script")
         await pilot.press("enter")
         await pilot.pause()
         screen = pilot.app.screen
         assert isinstance(screen, RunbookPreviewScreen)
-        while screen.reading:
+        while screen.dry_run_pending:
             await pilot.pause(0.02)
         text = " ".join(shown(pilot, "text").split())
         assert "Drain app1: 2 of 3 application servers stay in service" in text
@@ -125,11 +125,11 @@ async def test_plans_for_many_targets_are_made_in_the_background(monkeypatch: py
         assert may_go.wait(60)
         return ""
 
-    monkeypatch.setattr("console.tui.screens.node.actions.refusal", slowly)
+    monkeypatch.setattr("console.tui.screens.node.actions.find_refusal", slowly)
     async with opened(StillSession(calm())) as pilot:
         await pilot.press("space", "space", "a")
         menu = pilot.app.screen
-        assert isinstance(menu, Menu)
+        assert isinstance(menu, ActionMenu)
         assert await asyncio.to_thread(asked.wait, 60)
         await pilot.press("down", "up")
         assert "watchkeeper runbook run drain app1 app2 --dry-run" in shown(pilot, "script")
@@ -144,14 +144,14 @@ async def test_an_action_is_refused_if_no_server_would_be_left_after_it() -> Non
     async with opened(session) as pilot:
         await pilot.press("space", "space", "space", "a")
         menu = pilot.app.screen
-        assert isinstance(menu, Menu)
+        assert isinstance(menu, ActionMenu)
         while checking(menu):
             await pilot.pause(0.02)
         assert "unavailable: drain app3: other servers in service in every backend of app3: 0" in " ".join(
             str(pilot.app.screen.query_one("OptionList").get_option("drain").prompt).split()  # type: ignore[attr-defined]
         )
-    assert refusal(session, "drain", ("app1", "app2")) == ""
-    assert refusal(session, "ready", ("app1", "app2")) == "no change needed"
+    assert find_refusal(session, "drain", ("app1", "app2")) == ""
+    assert find_refusal(session, "ready", ("app1", "app2")) == "no change needed"
 
 
 async def test_esc_clears_filter_and_marks_and_a_removed_row_loses_its_mark() -> None:
@@ -160,9 +160,9 @@ async def test_esc_clears_filter_and_marks_and_a_removed_row_loses_its_mark() ->
         table = pilot.app.screen.query_one("#app", Table)
         await pilot.press("space", "space")
         session.picture = replace(session.picture, app_servers=session.picture.app_servers[1:])
-        pilot.app.feed.show(session.picture)  # type: ignore[attr-defined]
+        pilot.app.feed.publish(session.picture)  # type: ignore[attr-defined]
         await pilot.pause()
-        assert table.marked == ("app2",)
+        assert table.marked_keys == ("app2",)
         await pilot.press("escape")
         assert not table.marks
 
@@ -183,12 +183,12 @@ async def test_changed_rows_are_marked_for_a_moment() -> None:
     async with opened(session) as pilot:
         members = pilot.app.screen.query_one("#replica_set", Table)
         assert members.render_line(1).text[0] != "~"
-        pilot.app.feed.show(primary_lost())  # type: ignore[attr-defined]
+        pilot.app.feed.publish(primary_lost())  # type: ignore[attr-defined]
         await pilot.pause()
         marked = [members.render_line(line).text[0] for line in (1, 2, 3)]
         assert marked == ["~", " ", " "]
-        members._changed._until["db1"] = 0.0  # its time is over
-        members._settle()
+        members._changed._expiry_s["db1"] = 0.0  # its time is over
+        members._expire_highlights()
         await pilot.pause()
         assert members.render_line(1).text[0] == " "
 
@@ -196,17 +196,17 @@ async def test_changed_rows_are_marked_for_a_moment() -> None:
 async def test_only_visible_rows_of_a_large_table_are_made() -> None:
     async with opened(StillSession(large(300))) as pilot:
         nodes = pilot.app.screen.query_one("#node", Table)
-        rows = nodes._sheet.rows
+        rows = nodes._data.rows
         assert isinstance(rows, LazyRows)
         assert len(rows) > 300
-        assert 0 < len(rows._made) <= nodes.size.height
+        assert 0 < len(rows._cache) <= nodes.size.height
 
 
 async def test_completions_are_determined_once_for_a_command_and_never_for_a_filter(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     asked = []
-    monkeypatch.setattr("console.tui.app.Console.completions", lambda _: asked.append(1) or ["drain app1"])
+    monkeypatch.setattr("console.tui.app.Console.list_completions", lambda _: asked.append(1) or ["drain app1"])
     async with opened(StillSession(calm())) as pilot:
         await pilot.press("slash", *"app2", "escape")
         assert not asked
@@ -216,7 +216,7 @@ async def test_completions_are_determined_once_for_a_command_and_never_for_a_fil
 
 
 def test_one_action_for_several_targets_is_a_runbook_that_can_be_parsed_again() -> None:
-    runbook = several(calm(), "resize", ("db2", "db3", "db2"))
+    runbook = make_batch_runbook(calm(), "resize", ("db2", "db3", "db2"))
     again = type(runbook).decode(runbook.name, runbook.text, runbook.path)
     assert [stage.on for stage in again.table.stages] == ["db2", "db3"]
     assert {parameter.name for parameter in again.table.parameters} >= {"memory", "cache"}
@@ -225,7 +225,7 @@ def test_one_action_for_several_targets_is_a_runbook_that_can_be_parsed_again() 
 
 def test_an_invalid_target_is_reported_with_the_valid_ones() -> None:
     with pytest.raises(Exception, match="drain is not possible for db1; possible targets: app1, app2, app3"):
-        several(calm(), "drain", ("app1", "db1"))
+        make_batch_runbook(calm(), "drain", ("app1", "db1"))
 
 
 async def test_c_copies_the_selected_name_to_the_terminal_s_clipboard() -> None:
@@ -239,11 +239,13 @@ async def test_c_copies_the_selected_name_to_the_terminal_s_clipboard() -> None:
 
 def test_copying_works_through_tmux_and_screen() -> None:
     plain = f"\x1b]52;c;{base64.b64encode('Größe'.encode()).decode()}\a"
-    assert clipboard("Größe", {}) == plain
-    assert clipboard("Größe", {"TMUX": "/tmp/tmux-0/default,1,0"}) == f"{plain}\x1bPtmux;\x1b{plain}\x1b\\"
-    pieces = clipboard("x" * 3000, {"STY": "1.pts"}).split("\x1b\\")
+    assert make_clipboard_sequence("Größe", {}) == plain
+    assert (
+        make_clipboard_sequence("Größe", {"TMUX": "/tmp/tmux-0/default,1,0"}) == f"{plain}\x1bPtmux;\x1b{plain}\x1b\\"
+    )
+    pieces = make_clipboard_sequence("x" * 3000, {"STY": "1.pts"}).split("\x1b\\")
     assert all(piece.startswith("\x1bP") and len(piece) <= 260 for piece in pieces[:-1])
-    assert "".join(piece[2:] for piece in pieces[:-1]) == clipboard("x" * 3000, {})
+    assert "".join(piece[2:] for piece in pieces[:-1]) == make_clipboard_sequence("x" * 3000, {})
 
 
 async def test_numbers_open_views_and_brackets_go_back_and_forward() -> None:
@@ -253,7 +255,7 @@ async def test_numbers_open_views_and_brackets_go_back_and_forward() -> None:
         seen = []
         for key in ("4", "6", "left_square_bracket", "left_square_bracket", "right_square_bracket", "7", "1"):
             await pilot.press(key)
-            seen.append(getattr(app.screen, "where", ""))
+            seen.append(getattr(app.screen, "key_scope", ""))
         assert seen == ["findings", "journal", "findings", "dashboard", "findings", "text", "dashboard"]
         assert len(app.screen_stack) == 1
 
@@ -275,10 +277,10 @@ async def test_an_unambiguous_beginning_of_a_command_is_enough() -> None:
     async with opened(StillSession(calm())) as pilot:
         await pilot.press("colon", *"find", "enter")
         await pilot.pause()
-        assert pilot.app.screen.where == "findings"  # type: ignore[attr-defined]
+        assert pilot.app.screen.key_scope == "findings"  # type: ignore[attr-defined]
         await pilot.press("colon", *"drain app2", "enter")
         await pilot.pause()
-        assert pilot.app.screen.where == "plan"  # type: ignore[attr-defined]
+        assert pilot.app.screen.key_scope == "plan"  # type: ignore[attr-defined]
 
 
 async def test_the_selected_row_stays_visible_in_a_smaller_window() -> None:
@@ -288,7 +290,7 @@ async def test_the_selected_row_stays_visible_in_a_smaller_window() -> None:
         await pilot.resize_terminal(80, 24)
         while table.size.width > 80:
             await pilot.pause()
-        seen = table.size.height - HEAD
+        seen = table.size.height - HEADER_HEIGHT
         assert table.scroll_offset.y <= table.cursor < table.scroll_offset.y + seen
 
 
@@ -302,7 +304,7 @@ async def test_of_many_servers_only_those_that_differ_have_rows_until_a_filter_o
         assert "▼" in grid[1]
         assert "■" in grid[2]
         await pilot.press("slash", *"app77", "enter")
-        assert table.selected == "app77"
+        assert table.selected_key == "app77"
         await pilot.press("escape", "S")
         assert len(table._rows) == 200
 
@@ -313,8 +315,8 @@ async def test_marks_are_removed_after_an_action_has_started() -> None:
         table = pilot.app.screen.query_one("#app", Table)
         await pilot.press("space")
         assert table.marks
-        run = session.start(session.plan("drain", "app1"), Confirmation("a test"))
-        pilot.app._started(run)  # type: ignore[attr-defined]
+        run = session.start(session.make_plan("drain", "app1"), Confirmation("a test"))
+        pilot.app._show_started_run(run)  # type: ignore[attr-defined]
         assert not table.marks
 
 
@@ -329,6 +331,6 @@ async def test_the_selection_continues_in_the_table_below_and_above() -> None:
     async with opened(StillSession(calm())) as pilot:
         app, members = (pilot.app.screen.query_one(f"#{tier}", Table) for tier in ("app", "replica_set"))
         await pilot.press("down", "down", "down")
-        assert (pilot.app.focused, members.selected) == (members, "db1")
+        assert (pilot.app.focused, members.selected_key) == (members, "db1")
         await pilot.press("up")
-        assert (pilot.app.focused, app.selected) == (app, "app3")
+        assert (pilot.app.focused, app.selected_key) == (app, "app3")

@@ -9,8 +9,16 @@ from pathlib import Path
 import pyte
 import pytest
 
-from console.tui.terminal.glyphs import ASCII, CONSOLE, TWINS, CharacterSet
-from console.tui.widgets.symbols import DEED, EVENT, HEALTH, LEVEL, OUTCOME, SEVERITY, STATE
+from console.tui.terminal.glyphs import ASCII_CHARSET, ASCII_FALLBACKS, LINUX_CONSOLE_GLYPHS, CharacterSet
+from console.tui.widgets.symbols import (
+    EVENT_CELLS,
+    HEALTH_CELLS,
+    JOURNAL_OUTCOME_CELLS,
+    LEVEL_SYMBOLS,
+    MEMBER_STATE_SYMBOLS,
+    OUTCOME_CELLS,
+    SEVERITY_CELLS,
+)
 from plugins.memory import cluster_file
 from tests.bench.terminal import Terminal
 
@@ -124,35 +132,47 @@ def test_in_gnu_screen_the_mouse_stays_off_because_it_would_delay_esc(opens: Ope
 
 
 def test_the_symbols_of_states_also_differ_in_ascii() -> None:
-    cells = [c for each in (HEALTH, STATE, SEVERITY, LEVEL, EVENT, OUTCOME, DEED) for c in each.values()]
+    cells = [
+        c
+        for each in (
+            HEALTH_CELLS,
+            MEMBER_STATE_SYMBOLS,
+            SEVERITY_CELLS,
+            LEVEL_SYMBOLS,
+            EVENT_CELLS,
+            OUTCOME_CELLS,
+            JOURNAL_OUTCOME_CELLS,
+        )
+        for c in each.values()
+    ]
     signs = {cell.text[0] for cell in cells}
-    assert len({ASCII.shown(sign) for sign in signs}) == len(signs)
+    assert len({ASCII_CHARSET.replace_unsupported(sign) for sign in signs}) == len(signs)
 
 
 def test_every_symbol_of_the_screens_has_an_ascii_replacement() -> None:
     room = Path(sys.modules["console.tui.terminal.glyphs"].__file__ or "").parent
     drawn = {c for path in (*room.glob("*.py"), *room.glob("*.tcss")) for c in path.read_text("utf-8") if c > "\x7f"}
-    assert drawn - TWINS.keys() == set()
-    assert all(twin.isascii() for twin in TWINS.values())
-    assert TWINS.keys() >= CONSOLE
+    assert drawn - ASCII_FALLBACKS.keys() == set()
+    assert all(twin.isascii() for twin in ASCII_FALLBACKS.values())
+    assert ASCII_FALLBACKS.keys() >= LINUX_CONSOLE_GLYPHS
 
 
 def test_other_characters_keep_their_width_in_ascii_and_are_unchanged_elsewhere() -> None:
-    assert ASCII.shown("München 世界 ● up") == "M?nchen ???? + up"
-    assert CharacterSet().shown("München 世界 ● up") == "München 世界 ● up"
+    assert ASCII_CHARSET.replace_unsupported("München 世界 ● up") == "M?nchen ???? + up"
+    assert CharacterSet().replace_unsupported("München 世界 ● up") == "München 世界 ● up"
 
 
 @pytest.mark.parametrize(
     ("environment", "coerced", "wanted"),
     [
-        ({}, False, ASCII),
-        ({"LC_CTYPE": "C.UTF-8"}, True, ASCII),
+        ({}, False, ASCII_CHARSET),
+        ({"LC_CTYPE": "C.UTF-8"}, True, ASCII_CHARSET),
         ({"LC_CTYPE": "C.UTF-8"}, False, CharacterSet()),
         ({"LANG": "de_DE.utf8", "LC_CTYPE": "C.UTF-8"}, True, CharacterSet()),
-        ({"LANG": "de_DE.UTF-8", "LC_ALL": "POSIX"}, False, ASCII),
+        ({"LANG": "de_DE.UTF-8", "LC_ALL": "POSIX"}, False, ASCII_CHARSET),
     ],
 )
 def test_the_locale_determines_whether_utf_8_is_used(
     environment: dict[str, str], coerced: bool, wanted: CharacterSet
 ) -> None:
-    assert CharacterSet.of(environment, coerced) == wanted
+    assert CharacterSet.from_environment(environment, coerced) == wanted

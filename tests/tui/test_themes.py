@@ -10,15 +10,15 @@ from textual.theme import Theme
 
 from console.cluster.snapshot import Health
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.tui import run_console
 from console.tui.app import Console
-from console.tui.themes import ThemeLibrary, own_variables, remember, remembered
-from console.tui.widgets.symbols import HEALTH
+from console.tui.themes import ThemeLibrary, get_variable_defaults, read_saved_theme, save_theme
+from console.tui.widgets.symbols import HEALTH_CELLS
 from tests.cluster.pictures import calm, primary_lost
 from tests.tui.fakes import StillSession, connected, console_on
 
-ALL = ThemeLibrary.of([bundled("themes")]).themes
+ALL = ThemeLibrary.from_folders([find_bundled_dir("themes")]).themes
 OURS = tuple(theme for theme in ALL if not theme.ansi)
 """Themes that do not use the colours of the terminal."""
 VGA = {
@@ -47,7 +47,7 @@ CUBE = {0, 0x5F, 0x87, 0xAF, 0xD7, 0xFF}
 
 
 def colours(theme: Theme) -> dict[str, Color]:
-    generated = {**own_variables(theme), **theme.to_color_system().generate(), **theme.variables}
+    generated = {**get_variable_defaults(theme), **theme.to_color_system().generate(), **theme.variables}
     return {name: Color.parse(generated[name]) for name in {*WORDS, *GROUNDS, "panel", "loud", "on-loud"}}
 
 
@@ -90,7 +90,7 @@ def test_there_are_five_themes() -> None:
 
 
 def test_the_sixteen_colours_can_be_read_on_a_linux_console() -> None:
-    theme = ThemeLibrary.of([bundled("themes")]).find("terminal")
+    theme = ThemeLibrary.from_folders([find_bundled_dir("themes")]).find("terminal")
     given = {name: str(getattr(theme, name)) for name in ("primary", "success", "warning", "error", "accent")}
     given |= {name: str(theme.variables[name]) for name in ("unknown", "changing", "off", "cursor", "loud", "on-loud")}
     named = {name: Color.parse(VGA[value.removeprefix("ansi_")]) for name, value in given.items()}
@@ -128,7 +128,7 @@ def seen_with(deficiency: str, colour: Color) -> tuple[float, float, float]:
 
 @pytest.mark.parametrize("deficiency", DEFICIENT)
 def test_the_colour_blind_safe_theme_keeps_its_states_apart(deficiency: str) -> None:
-    named = colours(ThemeLibrary.of([bundled("themes")]).find("colour-blind-safe"))
+    named = colours(ThemeLibrary.from_folders([find_bundled_dir("themes")]).find("colour-blind-safe"))
     states = ("success", "error", "unknown", "changing")
     seen = {name: seen_with(deficiency, named[name]) for name in states}
     apart = {
@@ -164,15 +164,15 @@ async def test_a_theme_is_saved_for_a_cluster(tmp_path: Path) -> None:
         await pilot.pause()
         kept = app.theme
         assert kept != "watchkeeper-dark"
-    assert remembered(tmp_path, "passwork-prod") == kept
-    assert remembered(tmp_path, "another") == ""
-    remember(tmp_path, "another", "high-contrast")
-    assert remembered(tmp_path, "passwork-prod") == kept
+    assert read_saved_theme(tmp_path, "passwork-prod") == kept
+    assert read_saved_theme(tmp_path, "another") == ""
+    save_theme(tmp_path, "another", "high-contrast")
+    assert read_saved_theme(tmp_path, "passwork-prod") == kept
 
 
 def test_an_invalid_file_of_saved_themes_is_ignored(tmp_path: Path) -> None:
     (tmp_path / "themes.toml").write_text("= nothing")
-    assert remembered(tmp_path, "prod") == ""
+    assert read_saved_theme(tmp_path, "prod") == ""
 
 
 async def test_every_screen_can_be_drawn_in_sixteen_colours() -> None:
@@ -190,16 +190,16 @@ def test_an_invalid_theme_is_reported_and_the_others_are_available(tmp_path: Pat
     (tmp_path / "b.toml").write_text('name = "bad"\nprimary = "#005faf"\nbackgroud = "#000000"\n')
     (tmp_path / "c.toml").write_text('name = "worse"\nprimary = "bleu"\n')
     (tmp_path / "d.toml").write_text("name = ")
-    shelf = ThemeLibrary.of([bundled("themes"), tmp_path])
+    shelf = ThemeLibrary.from_folders([find_bundled_dir("themes"), tmp_path])
     assert shelf.find("mine").primary == "#005faf"
-    assert len(shelf.failures) == 3
-    assert "unknown field 'backgroud'; did you mean 'background'?" in shelf.failures[0]
-    assert "'primary' is not a colour: 'bleu'" in shelf.failures[1]
+    assert len(shelf.errors) == 3
+    assert "unknown field 'backgroud'; did you mean 'background'?" in shelf.errors[0]
+    assert "'primary' is not a colour: 'bleu'" in shelf.errors[1]
 
 
 def test_an_unknown_theme_is_reported_with_the_nearest_name() -> None:
     with pytest.raises(ValueError, match="did you mean 'high-contrast'"):
-        ThemeLibrary.of([bundled("themes")]).find("high-contrst")
+        ThemeLibrary.from_folders([find_bundled_dir("themes")]).find("high-contrst")
 
 
 def test_an_unknown_theme_in_a_cluster_file_is_reported_and_the_saved_one_is_used(
@@ -211,16 +211,16 @@ def test_an_unknown_theme_in_a_cluster_file_is_reported_and_the_saved_one_is_use
         opened.append(console)
 
     monkeypatch.setattr(Console, "run", no_screen)
-    monkeypatch.setattr("console.tui.select", lambda *_: None)  # it applies to the whole process
-    remember(tmp_path, "prod", "watchkeeper-light")
+    monkeypatch.setattr("console.tui.select_cluster", lambda *_: None)  # it applies to the whole process
+    save_theme(tmp_path, "prod", "watchkeeper-light")
     path = tmp_path / "prod.toml"
     path.write_text('name = "prod"\ntheme = "watchkeeper-lihgt"\n')
-    file = ClusterFile.read(path, Plugins((bundled("plugins"),)))
+    file = ClusterFile.read(path, PluginLoader((find_bundled_dir("plugins"),)))
     run = partial(run_console, file, tmp_path, read_only=True, config_dir=tmp_path)
     assert run(theme=None) == 0
     [console] = opened
     assert console.theme == "watchkeeper-light"
-    assert "did you mean 'watchkeeper-light'?" in console.shelf.failures[-1]
+    assert "did you mean 'watchkeeper-light'?" in console.theme_library.errors[-1]
     assert run(theme="watchkeeper-drak") == 2
     assert len(opened) == 1
 
@@ -258,7 +258,7 @@ async def test_no_color_removes_all_colours_and_states_are_still_words(monkeypat
 
 
 def test_unknown_differs_from_up_and_down_in_word_and_colour() -> None:
-    unknown, up, down = (HEALTH[health] for health in (Health.UNKNOWN, Health.UP, Health.DOWN))
+    unknown, up, down = (HEALTH_CELLS[health] for health in (Health.UNKNOWN, Health.UP, Health.DOWN))
     assert len({unknown.text, up.text, down.text}) == 3
     assert len({unknown.style, up.style, down.style}) == 3
     for theme in OURS:

@@ -1,7 +1,7 @@
 """The topology on screen: the way along it, and what is done from it."""
 
 from console.cluster.snapshot import Health
-from console.tui.screens.node.actions import Menu
+from console.tui.screens.node.actions import ActionMenu
 from console.tui.screens.node.screen import DetailScreen
 from console.tui.screens.topology.screen import TopologyScreen
 from console.tui.widgets.table import Table
@@ -36,7 +36,7 @@ async def test_enter_opens_the_node_or_the_failure_domain_and_a_the_actions_of_a
         await pilot.press("2", "down", "enter")
         assert isinstance(pilot.app.screen, DetailScreen)
         await pilot.press("escape", "a")
-        assert isinstance(pilot.app.screen, Menu)
+        assert isinstance(pilot.app.screen, ActionMenu)
         await pilot.press("escape", "tab", "tab", "a")
         assert isinstance(pilot.app.screen, TopologyScreen)
         await pilot.press("enter")
@@ -51,7 +51,7 @@ async def test_what_stands_in_one_domain_stands_at_one_height() -> None:
         await pilot.press("2")
         screen = pilot.app.screen
         balancers, servers, members = (screen.query_one(f"#{id}", Table) for id in ("balancer", "app", "replica_set"))
-        assert [table.lines for table in (balancers, servers, members)] == [5, 5, 5]
+        assert [table.full_height for table in (balancers, servers, members)] == [5, 5, 5]
         balancers.focus()
         await pilot.press("end")
         assert shown(pilot, "about-node").startswith("── failure domain rack-c")  # it has no balancer

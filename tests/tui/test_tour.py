@@ -5,8 +5,8 @@ from textual.pilot import Pilot
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
 from console.cluster.snapshot import Snapshot
-from console.tui.app import TOUR_S, Console
-from console.tui.tour import STOPS, Tour
+from console.tui.app import TOUR_CHECK_INTERVAL_S, Console
+from console.tui.tour import TOUR_STEPS, Tour
 from tests.cluster.pictures import calm
 from tests.tui.fakes import StillSession, connected, console_on, shown
 
@@ -22,15 +22,15 @@ def touring(snapshot: Snapshot, faults: dict[str, list[str]]) -> tuple[Console, 
 async def reached(pilot: Pilot[int], app: Console, stop: int) -> None:
     """Wait for an instruction of the tour, and check that none was skipped."""
     assert app.tour is not None
-    while app.tour.at < stop:
+    while app.tour.step_index < stop:
         await pilot.pause(0.02)
-    assert app.tour.at == stop
+    assert app.tour.step_index == stop
 
 
 def test_every_instruction_fits_on_a_line_of_80_columns() -> None:
     tour = Tour({})
-    for tour.at in range(len(STOPS)):
-        [line] = tour.lines(80, 24)
+    for tour.step_index in range(len(TOUR_STEPS)):
+        [line] = tour.draw_instruction(80, 24)
         assert len(line.plain) <= 80
 
 
@@ -42,10 +42,10 @@ async def test_following_an_instruction_advances_the_tour() -> None:
         for stop, keys in enumerate((["down", "enter"], ["escape"], ["a"], ["enter"]), 1):
             await pilot.press(*keys)
             await reached(pilot, app, stop)
-        run = session.start(session.plan("drain", "app2"), Confirmation("tour"))
+        run = session.start(session.make_plan("drain", "app2"), Confirmation("tour"))
         await reached(pilot, app, 5)
         session.end(Outcome.DONE, "done")
-        await run.finished()
+        await run.wait()
         await pilot.press("escape")
         await reached(pilot, app, 6)
         await pilot.press("colon", *"kill db1", "enter")
@@ -61,12 +61,12 @@ async def test_the_tour_is_above_the_key_bar_of_every_screen_and_can_be_hidden()
         await connected(pilot)
         assert shown(pilot, "keys").splitlines()[0].startswith(" TOUR 1/9")
         await pilot.press("a")
-        await pilot.pause(TOUR_S)
+        await pilot.pause(TOUR_CHECK_INTERVAL_S)
         box, script = (app.screen.query_one(part).region for part in ("#box", "#script"))
         assert (script.height, script.bottom) == (2, box.bottom - 1), "the menu's command is seen whole"
         await pilot.press("escape")
         await pilot.press("f")
-        await pilot.pause(TOUR_S)
+        await pilot.pause(TOUR_CHECK_INTERVAL_S)
         assert shown(pilot, "keys").splitlines()[0].startswith(" TOUR 4/9")
         await pilot.press("f2")
         assert "TOUR" not in shown(pilot, "keys")

@@ -11,7 +11,7 @@ from aiohttp import ClientResponse, ClientSession, ClientWebSocketResponse, Cook
 from aiohttp.test_utils import TestServer, unused_port
 
 from console.web.authentication import Authenticator
-from console.web.server import COOKIE, ServerAddress, WebConsole
+from console.web.server import COOKIE_NAME, ServerAddress, WebConsole
 
 PROGRAM = """
 import os, signal, sys, tty
@@ -119,9 +119,9 @@ async def test_every_answer_forbids_caches_frames_and_anything_from_elsewhere() 
 def test_a_browser_may_leave_out_the_usual_port() -> None:
     """It does so in every request."""
     for url in ("https://console.example:443", "http://console.example:80"):
-        assert "console.example" in ServerAddress(host="10.0.0.1", port=1, public_url=url).names
+        assert "console.example" in ServerAddress(host="10.0.0.1", port=1, public_url=url).allowed_hosts
     for url in ("https://console.example:80", "https://console.example:8443"):
-        assert "console.example" not in ServerAddress(host="10.0.0.1", port=1, public_url=url).names
+        assert "console.example" not in ServerAddress(host="10.0.0.1", port=1, public_url=url).allowed_hosts
 
 
 @pytest.mark.parametrize("host", ["evil.example", "127.0.0.1:1", "localhost"])
@@ -184,7 +184,7 @@ async def test_a_closed_tab_ends_its_console_as_a_dropped_line_does() -> None:
         pid = int((await told(tab, "size")).split()[1])
         await tab.close()
         await gone(pid)
-        assert there.console.open_consoles == 0
+        assert there.console.console_count == 0
 
 
 async def test_a_console_that_is_left_closes_its_tab() -> None:
@@ -275,5 +275,5 @@ async def test_the_end_of_the_server_ends_every_console() -> None:
 
 async def test_a_cookie_of_another_server_is_nobody_s() -> None:
     async with site() as there:
-        there.session.cookie_jar.update_cookies({COOKIE: "x" * 43})
+        there.session.cookie_jar.update_cookies({COOKIE_NAME: "x" * 43})
         assert (await there.get("/")).status == 401

@@ -2,36 +2,36 @@
 
 import shlex
 
-from console.change.engine.lease import HeldLease, NotGranted, holder_says
+from console.change.engine.lease import HeldLease, LeaseTaken, describe_holder
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
 from console.change.journal.host_lock import HostLock, HostLockTaken
-from console.change.journal.record import writer
-from console.change.model.events import EventKind, sentences
-from console.change.model.plan import refusals
-from console.change.planning.planner import make_takeover_check
-from console.change.planning.registry import action_named
+from console.change.journal.record import identify_writer
+from console.change.model.events import EventKind, join_sentences
+from console.change.model.plan import describe_refusals
+from console.change.planning.planner import check_lease_takeover
+from console.change.planning.registry import find_action
 from console.cluster.snapshot.activity import Activity
 from console.ports.protocols import Holder, Refused, Unclear
 
-ONLY_WITHOUT = "Without it you can only change app servers and load balancers, or repair the replica set"
-HOW_WITHOUT = "To continue without it, make sure that no other change is running, give --without-lease and type"
+NO_LEASE_LIMITS = "Without it you can only change app servers and load balancers, or repair the replica set"
+NO_LEASE_HINT = "To continue without it, make sure that no other change is running, give --without-lease and type"
 
 
 class LockLost(Exception):
     """The run no longer holds the lock and must not send anything; the message gives the reason."""
 
 
-def owner() -> str:
+def format_owner() -> str:
     """The user and host of this console: `ann@bastion1`."""
-    return f"{writer()['user.name']}@{writer()['host.name']}"
+    return f"{identify_writer()['user.name']}@{identify_writer()['host.name']}"
 
 
 class ClusterLock:
     """The right of one run to change the cluster."""
 
     def __init__(self, run: Run, cluster: LiveCluster) -> None:
-        self.degraded = False
+        self.without_lease = False
         """The lease could not be acquired, and the operator continues without it."""
         self._run = run
         self._cluster = cluster
@@ -44,8 +44,7 @@ class ClusterLock:
         return self._lease.state.last if self._lease else None
 
     @property
-    def details(self) -> dict[str, object]:
-        """Details for the journal."""
+    def journal_details(self) -> dict[str, object]:
         return {"fence": self._lease.state.fence} if self._lease else {}
 
     async def acquire(self) -> None:
@@ -56,18 +55,18 @@ class ClusterLock:
             self._host_lock = HostLock.acquire(journal.path.parent, journal.cluster, run.id, change)
             if self._cluster.lease_store is None:
                 return
-            self._lease = await HeldLease.begin(
+            self._lease = await HeldLease.acquire(
                 self._cluster.lease_store,
-                owner=owner(),
+                owner=format_owner(),
                 run=run.id,
                 reason=run.confirmation.reason,
-                words=lambda: ": ".join([run.plan.title, *(event.says for event in run.events[-1:])]),
+                status=lambda: ": ".join([run.plan.title, *(event.message for event in run.events[-1:])]),
                 activity=Activity(run.plan.action, run.plan.target, run.plan.effect),
                 ttl_s=self._cluster.safety.lease_ttl_s,
-                takes_over=(run.id, *self._host_lock.dead),
+                takes_over=(run.id, *self._host_lock.dead_runs),
             )
-        except (HostLockTaken, NotGranted) as other:
-            raise RunRefused(f"another change is running: {other}") from None
+        except (HostLockTaken, LeaseTaken) as error:
+            raise RunRefused(f"another change is running: {error}") from None
         except (Refused, Unclear) as problem:
             await self._continue_without_lease(f"Could not acquire the lease: {problem}")
         else:
@@ -75,57 +74,61 @@ class ClusterLock:
             if run.plan.causes_election:
                 await self._check_last_set_change(self._lease)
 
-    async def check(self, step: int | None = None, *, changes_set: bool = False) -> None:
+    async def check_held(self, step: int | None = None, *, changes_set: bool = False) -> None:
         """Make sure that the run still holds the lock. Raises LockLost or JournalError.
 
         `changes_set`: the replica set must also store that this run changes it.
         """
         reason = ""
-        if self._host_lock and not self._host_lock.held:
+        if self._host_lock and not self._host_lock.is_held:
             reason = "the loss of the lock on this machine: its file was deleted, so another console can get the lock"
         elif self._lease:
-            reason = await self._lease.lost(f"{self._run.plan.action} {self._run.plan.target}" if changes_set else "")
+            reason = await self._lease.detect_loss(
+                f"{self._run.plan.action} {self._run.plan.target}" if changes_set else ""
+            )
         if reason:
-            detail = {"says": reason, **self.details}
+            detail = {"says": reason, **self.journal_details}
             await self._cluster.journal.append("lease.lost", run=self._run.id, step=step, detail=detail)
             raise LockLost(reason)
 
     async def release(self) -> None:
         """Release it, whatever the outcome of the run; never raises."""
         if self._lease:
-            await self._lease.end()
+            await self._lease.release()
         if self._host_lock:
             # Dead runs stay recorded until a lease was acquired: only then are their leases certainly gone.
-            self._host_lock.release(settled=self._lease is not None or self._cluster.lease_store is None)
+            self._host_lock.release(forget_dead=self._lease is not None or self._cluster.lease_store is None)
 
     async def _continue_without_lease(self, problem: str) -> None:
         """Raises RunRefused unless the operator has confirmed it."""
         run, journal = self._run, self._cluster.journal
         if run.plan.refusals:  # without a Primary there is no lease: show the cause
-            problem = f"{refusals(run.plan.refusals)}; {problem}"
-        if action_named(run.plan.action).needs_lease:
-            raise RunRefused(sentences(problem, ONLY_WITHOUT))
+            problem = f"{describe_refusals(run.plan.refusals)}; {problem}"
+        if find_action(run.plan.action).needs_lease:
+            raise RunRefused(join_sentences(problem, NO_LEASE_LIMITS))
         if not run.confirmation.without_lease:
             option = f"`--confirm {shlex.quote(journal.cluster)}`"
-            raise RunRefused(sentences(problem, f"{HOW_WITHOUT} {journal.cluster} ({option})"))
-        self.degraded = True
+            raise RunRefused(join_sentences(problem, f"{NO_LEASE_HINT} {journal.cluster} ({option})"))
+        self.without_lease = True
         reason = run.confirmation.reason
         await journal.append("lease.degraded", run=run.id, reason=reason, detail={"says": problem})
-        await run.tell(EventKind.DOING, None, sentences(problem, "Continuing without it, as confirmed"))
+        await run.emit(EventKind.DOING, None, join_sentences(problem, "Continuing without it, as confirmed"))
 
     async def _report_takeover(self, lease: HeldLease, host_lock: HostLock) -> None:
         """Report a lease that its previous holder did not release. Raises RunRefused if a person has not seen it."""
-        before, journal = lease.state.before, self._cluster.journal
-        if before is None or before.run == self._run.id:
+        previous, journal = lease.state.before, self._cluster.journal
+        if previous is None or previous.run == self._run.id:
             return
-        message = f"taken over (fence {lease.state.fence}); not released before: {holder_says(before)}"
-        if interrupted := next((left.says for left in journal.unfinished() if left.run == before.run), ""):
+        message = f"taken over (fence {lease.state.fence}); not released before: {describe_holder(previous)}"
+        if interrupted := next((run.summary for run in journal.list_unfinished() if run.run == previous.run), ""):
             message = f"{message}; {interrupted}"
-        await journal.append("lease.taken_over", run=self._run.id, detail={"says": message, **self.details})
-        was_shown = before.run in host_lock.dead or make_takeover_check(before) in self._run.plan.checks
+        await journal.append("lease.taken_over", run=self._run.id, detail={"says": message, **self.journal_details})
+        was_shown = previous.run in host_lock.dead_runs or check_lease_takeover(previous) in self._run.plan.checks
         if self._run.confirmation.interactive and not was_shown:
-            raise RunRefused(f"another change did not finish: {holder_says(before)}. Check it, then confirm again")
-        await self._run.tell(EventKind.DOING, None, f"lease {message}")
+            raise RunRefused(
+                f"another change did not finish: {describe_holder(previous)}. Check it, then confirm again"
+            )
+        await self._run.emit(EventKind.DOING, None, f"lease {message}")
 
     async def _check_last_set_change(self, lease: HeldLease) -> None:
         """Refuse a second election or reconfiguration within `block_s`, which would cause flapping."""
@@ -135,7 +138,7 @@ class ClusterLock:
         when = f"{change.what} by {change.by} (run {change.run}), {change.ago_s:.0f} s ago"
         state = f"less than {block_s:g} s" if change.finished else "and its run has not ended"
         message = f"the replica set has just been changed: {when}, {state}"
-        if not run.confirmation.again:
+        if not run.confirmation.skip_cooldown:
             raise RunRefused(f"{message}. Wait, or check the set and give --again")
         reason = run.confirmation.reason
         await self._cluster.journal.append("override", run=run.id, reason=reason, detail={"says": message})

@@ -10,15 +10,15 @@ from console.change.engine.interrupted import check_resumed_run, check_rollback
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.preflight import check_new_run
 from console.change.engine.run import Run, RunRefused
-from console.change.engine.step_runner import CHECK_FIRST, StepRunner
+from console.change.engine.step_runner import CHECK_CLUSTER_HINT, StepRunner
 from console.change.journal import JournalError
-from console.change.model.events import Outcome, sentences
+from console.change.model.events import Outcome, join_sentences
 from console.change.model.plan import PlanError
-from console.change.planning.plan_storage import encoded
+from console.change.planning.plan_storage import encode_plan
 from console.ports.secrets import describe_error
 
 
-class Mode(StrEnum):
+class RunMode(StrEnum):
     """What a run does with its plan; the value is the kind of its first journal record."""
 
     START = "plan.confirmed"
@@ -26,52 +26,54 @@ class Mode(StrEnum):
     ROLL_BACK = "plan.undoing"
 
 
-async def execute(run: Run, mode: Mode, cluster: LiveCluster) -> tuple[Outcome, str]:
+async def execute_run(run: Run, mode: RunMode, cluster: LiveCluster) -> tuple[Outcome, str]:
     """Execute the plan of a run; return the outcome and its message. Whatever happens, the journal shows the end."""
     lock = ClusterLock(run, cluster)
-    steps = StepRunner(run, cluster, lock)
+    runner = StepRunner(run, cluster, lock)
     started = False
     try:
         await lock.acquire()
-        step = await _check(run, mode, cluster, lock)
-        await cluster.record(run, mode, reason=run.confirmation.reason, detail=_start_detail(run, mode, step, lock))
+        step = await _check_run(run, mode, cluster, lock)
+        await cluster.record(
+            run, mode, reason=run.confirmation.reason, detail=_make_start_detail(run, mode, step, lock)
+        )
         started = True
-        with cluster.watch.hurry(run.plan.target):  # the proofs need new data often
-            if mode is Mode.ROLL_BACK:
-                outcome, message = await steps.roll_back(step)
+        with cluster.watch.poll_fast(run.plan.target):  # the proofs need new data often
+            if mode is RunMode.ROLL_BACK:
+                outcome, message = await runner.roll_back(step)
             else:
-                outcome, message = await steps.run(step)
+                outcome, message = await runner.run(step)
         if outcome is Outcome.DONE:
-            message += await record_holds(run, cluster, lock, rolled_back=mode is Mode.ROLL_BACK)
+            message += await record_holds(run, cluster, lock, rolled_back=mode is RunMode.ROLL_BACK)
     except (RunRefused, PlanError) as refusal:
         outcome, message = Outcome.REFUSED, str(refusal)
     except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001 - a bug must not leave a run without an end
-        changed = started and (steps.has_sent or mode is not Mode.START)
-        outcome, message = _outcome_of(error, started, changed)
+        changed = started and (runner.has_sent or mode is not RunMode.START)
+        outcome, message = _classify_error(error, started, changed)
     try:
         return await _record_end(run, cluster, outcome, message)
     finally:
         await lock.release()
 
 
-async def _check(run: Run, mode: Mode, cluster: LiveCluster, lock: ClusterLock) -> int:
+async def _check_run(run: Run, mode: RunMode, cluster: LiveCluster, lock: ClusterLock) -> int:
     """Check the run on fresh data; return the step to begin with. Raises RunRefused, PlanError or JournalError."""
     match mode:
-        case Mode.START:
+        case RunMode.START:
             await check_new_run(run, cluster, lock)
             return 1
-        case Mode.RESUME:
+        case RunMode.RESUME:
             return await check_resumed_run(run, cluster, lock)
-        case Mode.ROLL_BACK:
+        case RunMode.ROLL_BACK:
             return await check_rollback(run, cluster, lock)
 
 
-def _start_detail(run: Run, mode: Mode, step: int, lock: ClusterLock) -> dict[str, Any]:
+def _make_start_detail(run: Run, mode: RunMode, step: int, lock: ClusterLock) -> dict[str, Any]:
     """Details of the first record; for a new run the whole plan, so that another process can resume it."""
     plan = run.plan
-    detail = {"steps": len(plan.steps), "step": step, **lock.details}
-    if mode is Mode.START:
-        detail |= {"title": plan.title, "impact": plan.impact.says, "plan": encoded(plan)}
+    detail = {"steps": len(plan.steps), "step": step, **lock.journal_details}
+    if mode is RunMode.START:
+        detail |= {"title": plan.title, "impact": plan.impact.summary, "plan": encode_plan(plan)}
     return detail
 
 
@@ -85,16 +87,16 @@ async def _record_end(run: Run, cluster: LiveCluster, outcome: Outcome, message:
             await cluster.record(run, "plan.finished", outcome=str(outcome), detail=detail)
     except JournalError as error:
         if outcome not in (Outcome.REFUSED, Outcome.UNKNOWN):
-            both = message if str(error) in message else f"{message}. {error}"
-            return Outcome.UNKNOWN, sentences(both, CHECK_FIRST)
+            combined = message if str(error) in message else f"{message}. {error}"
+            return Outcome.UNKNOWN, join_sentences(combined, CHECK_CLUSTER_HINT)
     return outcome, message
 
 
-def _outcome_of(error: BaseException, started: bool, changed: bool) -> tuple[Outcome, str]:
+def _classify_error(error: BaseException, started: bool, changed: bool) -> tuple[Outcome, str]:
     """The outcome of a run that an error has ended."""
     reason = str(error) if isinstance(error, JournalError) else f"internal error: {describe_error(error)}"
     if isinstance(error, asyncio.CancelledError):
         reason = "interrupted by the end of the console"
     if changed:
-        return Outcome.UNKNOWN, sentences(reason, CHECK_FIRST)
+        return Outcome.UNKNOWN, join_sentences(reason, CHECK_CLUSTER_HINT)
     return (Outcome.FAILED if started else Outcome.REFUSED), f"No changes were made: {reason}"

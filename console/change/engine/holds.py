@@ -2,10 +2,10 @@
 
 from datetime import UTC, datetime, timedelta
 
-from console.change.engine.cluster_lock import ClusterLock, LockLost, owner
+from console.change.engine.cluster_lock import ClusterLock, LockLost, format_owner
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
-from console.change.model.plan import Holding
+from console.change.model.plan import PlannedHold
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Admin, Hold
 from console.ports.protocols import LeaseStore, Refused, Unclear
@@ -18,10 +18,10 @@ async def record_holds(run: Run, cluster: LiveCluster, lock: ClusterLock, *, rol
     """
     ready = run.plan.hold is not None and run.plan.hold.admin is Admin.READY
     if run.plan.effect.puts_back and ready and not rolled_back:
-        cluster.watch.settle(run.plan.target)  # a drain that was lost in a reload is no longer wanted
-    store = None if lock.degraded else cluster.lease_store
-    held = await _record_hold(run, cluster, lock, store, rolled_back)
-    return held + await _record_bars(run, lock, store, rolled_back)
+        cluster.watch.forget_lost_state(run.plan.target)  # a drain that was lost in a reload is no longer wanted
+    store = None if lock.without_lease else cluster.lease_store
+    message = await _record_hold(run, cluster, lock, store, rolled_back)
+    return message + await _record_election_blocks(run, lock, store, rolled_back)
 
 
 async def _record_hold(
@@ -31,19 +31,19 @@ async def _record_hold(
     if holding is None or (rolled_back and holding.admin is Admin.READY):
         return ""
     if rolled_back:
-        holding = Holding(admin=Admin.READY)
-    if store and not run.plan.steps and (other := await _existing_hold(store, target, holding)):
+        holding = PlannedHold(admin=Admin.READY)
+    if store and not run.plan.steps and (other := await _find_existing_hold(store, target, holding)):
         return f"; {other.describe()}"
     since = datetime.now(UTC)
-    until = None if holding.for_s is None else since + timedelta(seconds=holding.for_s)
+    until = None if holding.duration_s is None else since + timedelta(seconds=holding.duration_s)
     hold = Hold(
         target=target,
         admin=holding.admin,
-        owner=owner(),
+        owner=format_owner(),
         reason=reason,
         since=since,
         until=until,
-        stopped=holding.stopped,
+        stopped=holding.service_stopped,
     )
     ready = holding.admin is Admin.READY
     detail = {"admin": holding.admin, "owner": hold.owner, "until": until and until.isoformat()}
@@ -52,22 +52,22 @@ async def _record_hold(
     if store is None:
         return ""
     try:
-        await lock.check()
+        await lock.check_held()
         await (store.let_go(target) if ready else store.hold(hold))
     except (Refused, Unclear, LockLost) as problem:
-        what = "end of the hold" if ready else "hold"
-        return f"; the {what} was recorded in the local journal only, other consoles will not show it: {problem}"
+        subject = "end of the hold" if ready else "hold"
+        return f"; the {subject} was recorded in the local journal only, other consoles will not show it: {problem}"
     return "" if until is None else f"; hold until {format_time(until, 'minutes')}"
 
 
-async def _record_bars(run: Run, lock: ClusterLock, store: LeaseStore | None, rolled_back: bool) -> str:
+async def _record_election_blocks(run: Run, lock: ClusterLock, store: LeaseStore | None, rolled_back: bool) -> str:
     operations = (step.undo if rolled_back else step.op for step in run.plan.steps)
-    bars = [block for operation in operations if operation for block in operation.list_election_blocks()]
-    if store is None or not bars or run.plan.effect.stops_service:  # a restart ends a freeze
+    blocks = [block for operation in operations if operation for block in operation.list_election_blocks()]
+    if store is None or not blocks or run.plan.effect.stops_service:  # a restart ends a freeze
         return ""
     try:
-        await lock.check()
-        for address, seconds in bars:
+        await lock.check_held()
+        for address, seconds in blocks:
             until = datetime.now(UTC) + timedelta(seconds=seconds) if seconds else None
             await store.bar(address, until)
     except (Refused, Unclear, LockLost) as problem:
@@ -75,9 +75,9 @@ async def _record_bars(run: Run, lock: ClusterLock, store: LeaseStore | None, ro
     return ""
 
 
-async def _existing_hold(store: LeaseStore, target: str, holding: Holding) -> Hold | None:
+async def _find_existing_hold(store: LeaseStore, target: str, holding: PlannedHold) -> Hold | None:
     """The hold of a server that is already in the requested state: another operator's hold is kept."""
-    if holding.admin is Admin.READY or holding.for_s is not None:
+    if holding.admin is Admin.READY or holding.duration_s is not None:
         return None
-    kept = (await store.look()).holds
-    return next((hold for hold in kept if (hold.target, hold.admin) == (target, holding.admin)), None)
+    holds = (await store.look()).holds
+    return next((hold for hold in holds if (hold.target, hold.admin) == (target, holding.admin)), None)

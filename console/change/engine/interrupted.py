@@ -4,127 +4,142 @@ import asyncio
 import time
 from collections.abc import Sequence
 
-from console.change.engine.cluster_lock import ClusterLock, owner
-from console.change.engine.lease import settle
+from console.change.engine.cluster_lock import ClusterLock, format_owner
+from console.change.engine.lease import release_stale_lease
 from console.change.engine.live_cluster import LiveCluster
-from console.change.engine.preflight import NEXT_COMMANDS, check_confirmation, check_typed_cluster
-from console.change.engine.reconcile import StepObservation, StepState, cannot_be_undone, look_again, next_step, settled
+from console.change.engine.preflight import RECOVERY_HINT, check_confirmation, check_typed_cluster_name
+from console.change.engine.reconcile import (
+    StepObservation,
+    StepState,
+    find_resume_step,
+    find_rollback_blocker,
+    is_settled,
+    observe_steps,
+)
 from console.change.engine.run import Run, RunRefused
-from console.change.journal import Journal, Unfinished, confirmed_plan, run_named
+from console.change.journal import Journal, RecordedRun, find_confirmed_plan, find_run
 from console.change.model.events import EventKind
-from console.change.model.plan import Check, Plan, PlanError, refusals
-from console.change.planning.plan_storage import NotStored, decoded
+from console.change.model.plan import Check, Plan, PlanError, describe_refusals
+from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.planner import make_plan
-from console.change.planning.prediction import outage
-from console.change.planning.registry import action_named
+from console.change.planning.prediction import predict_rollback_outage
+from console.change.planning.registry import find_action
 from console.change.pools.down_balancers import adapt_stored_plan, drop_skipped_pools
 
-SETTLES_WITHIN_S = 2.0
+SETTLE_TIMEOUT_S = 2.0
 """Time in which the last operation takes effect; a step-down takes about one second."""
-LOOK_EVERY_S = 0.1
+POLL_INTERVAL_S = 0.1
 
 
-def find(journal: Journal, run: str) -> Unfinished:
+def find_interrupted_run(journal: Journal, run: str) -> RecordedRun:
     """A run that can be resumed, rolled back or closed. Raises PlanError or JournalError."""
-    found, cluster = run_named(journal.read_run(run), run), journal.cluster
-    if found is None or found.cluster != cluster:
-        there = [one.run for one in journal.unfinished() if one.cluster == cluster]
-        raise PlanError(f"no run '{run}' on {cluster} in this journal; interrupted runs: {', '.join(there) or 'none'}")
-    if found.running or found.ended in ("done", "failed", "abandoned"):
-        raise PlanError(f"{found.says}. It cannot be resumed, rolled back or closed")
-    return found
+    state, cluster = find_run(journal.read_run(run), run), journal.cluster
+    if state is None or state.cluster != cluster:
+        run_ids = [other.run for other in journal.list_unfinished() if other.cluster == cluster]
+        raise PlanError(
+            f"no run '{run}' on {cluster} in this journal; interrupted runs: {', '.join(run_ids) or 'none'}"
+        )
+    if state.running or state.outcome in ("done", "failed", "abandoned"):
+        raise PlanError(f"{state.summary}. It cannot be resumed, rolled back or closed")
+    return state
 
 
-def stored_plan(journal: Journal, found: Unfinished) -> Plan:
+def load_stored_plan(journal: Journal, state: RecordedRun) -> Plan:
     """The plan as it was confirmed. Raises PlanError if the journal does not have all of it."""
     try:
-        return decoded(confirmed_plan(journal.read_run(found.run), found.run))
-    except NotStored as problem:
-        raise PlanError(f"{problem}. Check {found.target}, then run `watchkeeper journal close {found.run}`") from None
+        return decode_plan(find_confirmed_plan(journal.read_run(state.run), state.run))
+    except PlanDecodeError as problem:
+        raise PlanError(f"{problem}. Check {state.target}, then run `watchkeeper journal close {state.run}`") from None
 
 
-async def reconcile(cluster: LiveCluster, run: str) -> tuple[StepObservation, ...]:
+async def reconcile_run(cluster: LiveCluster, run: str) -> tuple[StepObservation, ...]:
     """Check on fresh data which started steps of a run are in effect. Raises PlanError or JournalError."""
-    found = find(cluster.journal, run)
-    plan = stored_plan(cluster.journal, found)
+    state = find_interrupted_run(cluster.journal, run)
+    plan = load_stored_plan(cluster.journal, state)
     began_s = time.monotonic()
-    snapshot = await cluster.watch.look(background=False, nodes=(plan.target,))
-    plan = adapt_stored_plan(plan, snapshot, cluster.reach)
-    observations = look_again(plan, found.begun, snapshot, time.monotonic() - began_s)
-    while not settled(plan, observations) and time.monotonic() - began_s < SETTLES_WITHIN_S:
-        await asyncio.sleep(LOOK_EVERY_S)
-        observations = look_again(plan, found.begun, cluster.watch.snapshot(), time.monotonic() - began_s)
-    for one in observations:
-        detail = {"does": one.does, "found": one.found, "seen": one.seen}
-        await cluster.journal.append("step.reconciled", run=run, step=one.step, detail=detail)
+    snapshot = await cluster.watch.refresh(background=False, nodes=(plan.target,))
+    plan = adapt_stored_plan(plan, snapshot, cluster.plugins)
+    observations = observe_steps(plan, state.started_steps, snapshot, time.monotonic() - began_s)
+    while not is_settled(plan, observations) and time.monotonic() - began_s < SETTLE_TIMEOUT_S:
+        await asyncio.sleep(POLL_INTERVAL_S)
+        observations = observe_steps(plan, state.started_steps, cluster.watch.snapshot(), time.monotonic() - began_s)
+    for step in observations:
+        detail = {"does": step.description, "found": step.state, "seen": step.evidence}
+        await cluster.journal.append("step.reconciled", run=run, step=step.step, detail=detail)
     return observations
 
 
-async def close(cluster: LiveCluster, run: str, reason: str) -> None:
+async def close_run(cluster: LiveCluster, run: str, reason: str) -> None:
     """Mark a run as closed, and release its lease. Raises PlanError or JournalError."""
-    found = find(cluster.journal, run)
+    state = find_interrupted_run(cluster.journal, run)
     await cluster.journal.append(
         "plan.abandoned",
         run=run,
-        action=found.action,
-        target=found.target,
-        plan_hash=found.plan_hash,
+        action=state.action,
+        target=state.target,
+        plan_hash=state.plan_hash,
         reason=reason,
         detail={"says": "closed; the cluster was not changed"},
     )
     if cluster.lease_store:
-        await settle(cluster.lease_store, run, owner())
+        await release_stale_lease(cluster.lease_store, run, format_owner())
 
 
 async def check_resumed_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> int:
     """Check a run that is resumed; return the first step to run. Raises RunRefused, PlanError or JournalError."""
     check_confirmation(run, lock)
-    observations = await reconcile(cluster, run.id)  # raises PlanError if another console has closed the run
+    observations = await reconcile_run(cluster, run.id)  # raises PlanError if another console has closed the run
     _check_skipped(run, cluster, lock)
-    first = next_step(run.plan, observations)
-    await _report(run, observations, first)
-    if first <= len(run.plan.steps) and (failed := _failed_checks(run.plan, cluster)):
-        raise RunRefused(refusals(failed))
+    first = find_resume_step(run.plan, observations)
+    await _report_steps(run, observations, first)
+    if first <= len(run.plan.steps) and (failed := _list_failed_checks(run.plan, cluster)):
+        raise RunRefused(describe_refusals(failed))
     return first
 
 
 async def check_rollback(run: Run, cluster: LiveCluster, lock: ClusterLock) -> int:
     """Check a run that is rolled back; return the last step that had started. Raises like `check_resumed_run`."""
-    check_typed_cluster(run, lock)
-    observations = await reconcile(cluster, run.id)
+    check_typed_cluster_name(run, lock)
+    observations = await reconcile_run(cluster, run.id)
     _check_skipped(run, cluster, lock)
-    await _report(run, observations)
-    if reason := cannot_be_undone(run.plan, observations):
-        raise RunRefused(f"{reason}; {NEXT_COMMANDS.format(run.id)}")
+    await _report_steps(run, observations)
+    if reason := find_rollback_blocker(run.plan, observations):
+        raise RunRefused(f"{reason}; {RECOVERY_HINT.format(run.id)}")
     started = run.plan.steps[: len(observations)]
-    if reason := outage(cluster.watch.snapshot(), reversed(started)):
+    if reason := predict_rollback_outage(cluster.watch.snapshot(), reversed(started)):
         raise RunRefused(f"{reason}. `watchkeeper journal resume {run.id}` completes the change instead")
     return len(observations)
 
 
 def _check_skipped(run: Run, cluster: LiveCluster, lock: ClusterLock) -> None:
     """Raises RunRefused unless the run skips exactly the load balancers that are down now, and that was confirmed."""
-    stored = stored_plan(cluster.journal, find(cluster.journal, run.id))
-    current = adapt_stored_plan(stored, cluster.watch.snapshot(), cluster.reach)
+    stored = load_stored_plan(cluster.journal, find_interrupted_run(cluster.journal, run.id))
+    current = adapt_stored_plan(stored, cluster.watch.snapshot(), cluster.plugins)
     if current.hash != run.plan.hash:
-        raise RunRefused(f"the cluster has changed since this plan was shown: {run.plan.difference(current)}")
+        raise RunRefused(f"the cluster has changed since this plan was shown: {run.plan.describe_difference(current)}")
     if current is not stored:
         check_confirmation(run, lock)
 
 
-async def _report(run: Run, observations: Sequence[StepObservation], first: int = 1) -> None:
-    """Tell what was found of each step; those before `first` are completed."""
-    for one in observations:
-        if one.step >= first:
-            await run.tell(EventKind.DOING, one.step, one.says)
+async def _report_steps(run: Run, observations: Sequence[StepObservation], first: int = 1) -> None:
+    """Report the observed state of each step; those before `first` are completed."""
+    for step in observations:
+        if step.step >= first:
+            await run.emit(EventKind.DOING, step.step, step.summary)
         else:  # a later step may have changed its state since then
-            says = one.says if one.found is StepState.APPLIED else f"{one.does}: completed before the interruption"
-            await run.tell(EventKind.PROVED, one.step, says)
+            message = (
+                step.summary
+                if step.state is StepState.APPLIED
+                else f"{step.description}: completed before the interruption"
+            )
+            await run.emit(EventKind.PROVED, step.step, message)
 
 
-def _failed_checks(plan: Plan, cluster: LiveCluster) -> Sequence[Check]:
+def _list_failed_checks(plan: Plan, cluster: LiveCluster) -> Sequence[Check]:
     """The checks that fail for resuming a plan, on the latest snapshot."""
-    snapshot, resume_checks = cluster.watch.snapshot(), action_named(plan.action).resume_checks
-    if resume_checks is None:
-        return make_plan(cluster.reach, snapshot, plan.action, plan.target, plan.parameters).refusals
-    return [check for check in resume_checks(drop_skipped_pools(snapshot), plan) if not check.ok and not check.warns]
+    snapshot, check_resume = cluster.watch.snapshot(), find_action(plan.action).check_resume
+    if check_resume is None:
+        return make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters).refusals
+    return [
+        check for check in check_resume(drop_skipped_pools(snapshot), plan) if not check.ok and not check.only_warns
+    ]

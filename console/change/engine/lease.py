@@ -13,66 +13,65 @@ from console.cluster.base.times import format_clock
 from console.cluster.snapshot.activity import Activity
 from console.ports.protocols import Claim, Holder, LeaseState, LeaseStore, Refused, Unclear
 
-MARGIN = 0.1
+TTL_SAFETY_MARGIN = 0.1
 """Part of the lease time that the holder does not use, as a reserve."""
-RENEWALS = 4
-"""Renewals within one lease time."""
-NEWS_EVERY_S = 0.5
+RENEWALS_PER_TTL = 4
+STATUS_INTERVAL_S = 0.5
 """Shortest interval between two updates of the text that other consoles show."""
-SETTLE_TTL_S = 10.0
-END_WITHIN_S = 3.0
+CLEANUP_TTL_S = 10.0
+RELEASE_TIMEOUT_S = 3.0
 """Limit for the release, so that a process without a terminal ends soon even if the set does not answer."""
 
-Words = Callable[[], str]
+StatusReader = Callable[[], str]
 """Returns what the run does now."""
 
 
-class NotGranted(Exception):
+class LeaseTaken(Exception):
     """Another run holds the lease; the message names holder, time, action, reason and run."""
 
 
 class HeldLease:
     """The lease while one run holds it."""
 
-    def __init__(self, store: LeaseStore, state: LeaseState, asked_s: float, ttl_s: float, words: Words) -> None:
+    def __init__(self, store: LeaseStore, state: LeaseState, sent_s: float, ttl_s: float, status: StatusReader) -> None:
         self.state = state
         """As it was granted."""
         self._store = store
-        self._rid = state.rid
+        self._claim_id = state.rid
         self._ttl_s = ttl_s
-        self._until_s = self._end_s(asked_s, state)
-        self._asked_s = asked_s
-        self._words = words
-        self._gone = ""
-        self._ending = asyncio.Event()
+        self._expires_s = self._compute_expiry_s(sent_s, state)
+        self._sent_s = sent_s
+        self._status = status
+        self._loss_reason = ""
+        self._releasing = asyncio.Event()
         self._release_task: asyncio.Task[None] | None = None
-        self._task = asyncio.get_running_loop().create_task(self._keep())
+        self._task = asyncio.get_running_loop().create_task(self._keep_renewing())
 
     @classmethod
-    async def begin(
+    async def acquire(
         cls,
         store: LeaseStore,
         *,
         owner: str,
         run: str,
         reason: str,
-        words: Words,
+        status: StatusReader,
         ttl_s: float,
         takes_over: Sequence[str] = (),
         activity: Activity | None = None,
     ) -> "HeldLease":
-        """Acquire the lease. Raises NotGranted, Refused or Unclear."""
+        """Acquire the lease. Raises LeaseTaken, Refused or Unclear."""
         claim = Claim(
             owner=owner,
             run=run,
             rid=secrets.token_hex(8),
-            says=words(),
+            says=status(),
             activity=activity,
             reason=reason,
             ttl_s=ttl_s,
             takes_over=takes_over,
         )
-        asked_s = time.monotonic()
+        sent_s = time.monotonic()
         try:
             state = await store.acquire(claim)
         except Unclear:
@@ -80,69 +79,69 @@ class HeldLease:
                 await store.release(claim.rid)
             raise
         if state.rid != claim.rid:
-            raise NotGranted(f"{_holder(state)}; it expires in {state.left_s:.0f} s unless it is renewed")
-        return cls(store, state, asked_s, ttl_s, words)
+            raise LeaseTaken(f"{_describe_state(state)}; it expires in {state.left_s:.0f} s unless it is renewed")
+        return cls(store, state, sent_s, ttl_s, status)
 
-    async def lost(self, changes_set: str = "") -> str:
+    async def detect_loss(self, changes_set: str = "") -> str:
         """Why the lease is lost, as the set reports it; empty while this run holds it.
 
         While the set does not answer, the lease is valid until it expires: no other run can acquire it before.
         """
-        if self._gone:
-            return self._gone
+        if self._loss_reason:
+            return self._loss_reason
         problem = "not acknowledged by the replica set"
         try:
             renewed = await self._renew(changes_set)
-        except (Refused, Unclear) as why:
-            renewed, problem = False, str(why)
-        if not self._gone and (time.monotonic() > self._until_s or (changes_set and not renewed)):
+        except (Refused, Unclear) as error:
+            renewed, problem = False, str(error)
+        if not self._loss_reason and (time.monotonic() > self._expires_s or (changes_set and not renewed)):
             return f"the loss of the lease: it could not be renewed: {problem}"
-        return self._gone
+        return self._loss_reason
 
-    async def end(self) -> None:
-        """Release it; if that fails within END_WITHIN_S, it expires."""
-        self._ending.set()
+    async def release(self) -> None:
+        """Release it; if that fails within RELEASE_TIMEOUT_S, it expires."""
+        self._releasing.set()
         self._release_task = asyncio.get_running_loop().create_task(self._release())
-        await asyncio.wait([self._release_task], timeout=END_WITHIN_S)
+        await asyncio.wait([self._release_task], timeout=RELEASE_TIMEOUT_S)
 
     async def _release(self) -> None:
         await asyncio.gather(self._task, return_exceptions=True)  # it may have failed, or been cancelled
         with suppress(Exception):  # a plugin may raise anything, and must not hide how the run itself ended
-            await self._store.release(self._rid)
+            await self._store.release(self._claim_id)
 
-    async def _keep(self) -> None:
+    async def _keep_renewing(self) -> None:
         """Renew it regularly and whenever its text changes; retry if the set does not answer."""
-        published, renewed_s = self._words(), time.monotonic()
-        while not self._ending.is_set() and not self._gone:
+        published, renewed_s = self._status(), time.monotonic()
+        while not self._releasing.is_set() and not self._loss_reason:
             with suppress(TimeoutError):
-                async with asyncio.timeout(min(NEWS_EVERY_S, self._ttl_s / RENEWALS)):
-                    await self._ending.wait()
+                async with asyncio.timeout(min(STATUS_INTERVAL_S, self._ttl_s / RENEWALS_PER_TTL)):
+                    await self._releasing.wait()
                     return
-            if self._words() != published or time.monotonic() - renewed_s >= self._ttl_s / RENEWALS:
-                published = self._words()
+            if self._status() != published or time.monotonic() - renewed_s >= self._ttl_s / RENEWALS_PER_TTL:
+                published = self._status()
                 with suppress(Refused, Unclear):
                     await self._renew()
                     renewed_s = time.monotonic()
 
     async def _renew(self, changes_set: str = "") -> bool:
         """Renew it; return whether everything was written, which a lost answer leaves open."""
-        asked_s = time.monotonic()
-        if asked_s - self._asked_s > self._ttl_s:  # even if no other run took it, the checks of the plan are outdated
-            self._gone = "the loss of the lease: it expired while this console was suspended or blocked"
-        self._asked_s = asked_s
-        state = await self._store.renew(self._rid, ttl_s=self._ttl_s, says=self._words(), changes_set=changes_set)
-        if state.rid != self._rid:
-            self._gone = f"the loss of the lease: {_holder(state)}"
+        sent_s = time.monotonic()
+        if sent_s - self._sent_s > self._ttl_s:  # even if no other run took it, the checks of the plan are outdated
+            self._loss_reason = "the loss of the lease: it expired while this console was suspended or blocked"
+        self._sent_s = sent_s
+        state = await self._store.renew(self._claim_id, ttl_s=self._ttl_s, says=self._status(), changes_set=changes_set)
+        if state.rid != self._claim_id:
+            self._loss_reason = f"the loss of the lease: {_describe_state(state)}"
             return False
-        self._until_s = max(self._until_s, self._end_s(asked_s, state))
+        self._expires_s = max(self._expires_s, self._compute_expiry_s(sent_s, state))
         return not changes_set or (state.set_change is not None and state.set_change.what == changes_set)
 
-    def _end_s(self, asked_s: float, state: LeaseState) -> float:
+    def _compute_expiry_s(self, sent_s: float, state: LeaseState) -> float:
         """Expiry by the monotonic clock, counted from before the request: never later than the set's own."""
-        return asked_s + state.left_s - self._ttl_s * MARGIN
+        return sent_s + state.left_s - self._ttl_s * TTL_SAFETY_MARGIN
 
 
-async def settle(store: LeaseStore, run: str, owner: str) -> None:
+async def release_stale_lease(store: LeaseStore, run: str, owner: str) -> None:
     """Release the lease of a dead run, if that is possible."""
     claim = Claim(
         owner=owner,
@@ -150,7 +149,7 @@ async def settle(store: LeaseStore, run: str, owner: str) -> None:
         rid=secrets.token_hex(8),
         says="mark the run as done",
         reason="",
-        ttl_s=SETTLE_TTL_S,
+        ttl_s=CLEANUP_TTL_S,
         takes_over=(run,),
     )
     with suppress(Refused, Unclear):
@@ -158,12 +157,10 @@ async def settle(store: LeaseStore, run: str, owner: str) -> None:
             await store.release(claim.rid)
 
 
-def _holder(state: LeaseState) -> str:
-    """The present holder, as text."""
-    return holder_says(state.holder) if state.holder else "another run held it in the meantime; it is free now"
+def _describe_state(state: LeaseState) -> str:
+    return describe_holder(state.holder) if state.holder else "another run held it in the meantime; it is free now"
 
 
-def holder_says(holder: Holder) -> str:
-    """Holder, time, action, reason and run, as text."""
+def describe_holder(holder: Holder) -> str:
     since = format_clock(holder.since)
     return f"lease held by {holder.owner} since {since}: {holder.says} (reason: {holder.reason}, run {holder.run})"

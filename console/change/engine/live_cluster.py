@@ -8,14 +8,14 @@ from console.cluster.base.immutable import Immutable
 from console.ports.config.clusterfile import SafetyTable
 from console.ports.instances import PluginInstances
 from console.ports.protocols import LeaseStore
-from console.ports.watch.polling import Watch
+from console.ports.watch.polling import Poller
 
 
 class LiveCluster(Immutable, kw_only=True):
     """One connected cluster that can be changed."""
 
-    reach: PluginInstances
-    watch: Watch
+    plugins: PluginInstances
+    watch: Poller
     journal: Journal
     lease_store: LeaseStore | None
     """None: there is no lease, and only the lock of this machine applies."""

@@ -4,22 +4,22 @@ import asyncio
 import time
 
 from console.change.model.plan import Step
-from console.cluster.base.freshness import FRESH_S
-from console.ports.watch.polling import Watch
+from console.cluster.base.freshness import MAX_AGE_S
+from console.ports.watch.polling import Poller
 
-PATIENCE_S = 15.0
-"""Time to wait for it: after a step-down the members need some seconds to settle."""
-LOOK_EVERY_S = 0.1
+PRECONDITION_TIMEOUT_S = 15.0
+"""After a step-down the members need some seconds to settle."""
+POLL_INTERVAL_S = 0.1
 
 
-async def unexpected(step: Step, watch: Watch) -> str:
-    """What differs from the expected state, on fresh data; empty if nothing does."""
-    ends_s = time.monotonic() + PATIENCE_S
-    while step.expects:
-        result = step.expects.look(watch.snapshot(), FRESH_S)
+async def wait_for_precondition(step: Step, watch: Poller) -> str:
+    """Return what still differs from the expected state at the timeout; empty if the precondition holds."""
+    deadline_s = time.monotonic() + PRECONDITION_TIMEOUT_S
+    while step.precondition:
+        result = step.precondition.evaluate(watch.snapshot(), MAX_AGE_S)
         if result.holds:
             break
-        if time.monotonic() >= ends_s:
-            return result.says
-        await asyncio.sleep(LOOK_EVERY_S)
+        if time.monotonic() >= deadline_s:
+            return result.message
+        await asyncio.sleep(POLL_INTERVAL_S)
     return ""

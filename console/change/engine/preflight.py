@@ -3,32 +3,32 @@
 import shlex
 
 from console.change.engine.cluster_lock import ClusterLock
-from console.change.engine.lease import holder_says
+from console.change.engine.lease import describe_holder
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
-from console.change.model.plan import refusals
+from console.change.model.plan import describe_refusals
 from console.change.planning.planner import make_plan
 
-NEXT_COMMANDS = "`watchkeeper journal resume {0}` resumes it, `undo {0}` rolls it back, `close {0}` marks it as done"
+RECOVERY_HINT = "`watchkeeper journal resume {0}` resumes it, `undo {0}` rolls it back, `close {0}` marks it as done"
 
 
 async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> None:
     """Plan again on fresh data, and compare. Raises RunRefused, PlanError or JournalError."""
     plan = run.plan
-    for left in cluster.journal.unfinished():
-        if left.blocks and (left.cluster, left.target) == (plan.cluster, plan.target) and not left.running:
-            raise RunRefused(f"{left.says}; {NEXT_COMMANDS.format(left.run)}")
-    snapshot = await cluster.watch.look(background=False, nodes=(plan.target,))
-    fresh = make_plan(cluster.reach, snapshot, plan.action, plan.target, plan.parameters)
+    for other in cluster.journal.list_unfinished():
+        if other.blocks_target and (other.cluster, other.target) == (plan.cluster, plan.target) and not other.running:
+            raise RunRefused(f"{other.summary}; {RECOVERY_HINT.format(other.run)}")
+    snapshot = await cluster.watch.refresh(background=False, nodes=(plan.target,))
+    fresh = make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters)
     if fresh.refusals:
-        raise RunRefused(refusals(fresh.refusals))
+        raise RunRefused(describe_refusals(fresh.refusals))
     check_confirmation(run, lock)
     if run.confirmation.plan_hash is None and fresh.fingerprint_hash == plan.fingerprint_hash:
         # The state is the same and no certain plan was confirmed: details such as the likely successor may differ.
         run.plan = plan = fresh
     if fresh.hash != plan.hash:
-        last = f"; last changed: {holder_says(lock.last_holder)}" if lock.last_holder else ""
-        raise RunRefused(f"the cluster has changed since this plan was made: {plan.difference(fresh)}{last}")
+        last = f"; last changed: {describe_holder(lock.last_holder)}" if lock.last_holder else ""
+        raise RunRefused(f"the cluster has changed since this plan was made: {plan.describe_difference(fresh)}{last}")
 
 
 def check_confirmation(run: Run, lock: ClusterLock) -> None:
@@ -36,15 +36,15 @@ def check_confirmation(run: Run, lock: ClusterLock) -> None:
     plan, given = run.plan, run.confirmation
     if given.plan_hash is not None and not plan.has_hash(given.plan_hash):
         raise RunRefused(f"the confirmed plan {given.plan_hash} is out of date: the current plan is {plan.hash}")
-    check_typed_cluster(run, lock)
-    if plan.confirm_words not in (None, given.words) and not lock.degraded:
-        how = f"Type {plan.confirm_words} to confirm (`{plan.confirm_option}`)"
-        raise RunRefused(f"this plan is {plan.impact.grade}: {plan.impact.says}. {how}")
+    check_typed_cluster_name(run, lock)
+    if plan.confirm_text not in (None, given.typed_name) and not lock.without_lease:
+        hint = f"Type {plan.confirm_text} to confirm (`{plan.confirm_option}`)"
+        raise RunRefused(f"this plan is {plan.impact.grade}: {plan.impact.summary}. {hint}")
 
 
-def check_typed_cluster(run: Run, lock: ClusterLock) -> None:
+def check_typed_cluster_name(run: Run, lock: ClusterLock) -> None:
     """Raises RunRefused if a run without the lease was not confirmed with the name of the cluster."""
     name = run.plan.cluster
-    if lock.degraded and run.confirmation.words != name:
-        how = f"Type {name} to confirm (`--confirm {shlex.quote(name)}`)"
-        raise RunRefused(f"without the lease, other consoles can make changes at the same time. {how}")
+    if lock.without_lease and run.confirmation.typed_name != name:
+        hint = f"Type {name} to confirm (`--confirm {shlex.quote(name)}`)"
+        raise RunRefused(f"without the lease, other consoles can make changes at the same time. {hint}")

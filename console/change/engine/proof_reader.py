@@ -8,24 +8,24 @@ from console.change.nodes.failed_start import ExitDetector
 from console.change.pools.proofs import NoSessions
 from console.change.pools.session_wait import SessionWait
 from console.cluster.snapshot import Snapshot
-from console.ports.inspection.raw import without
+from console.ports.inspection.raw import redact
 
 
 class ProofReader:
     """The repeated evaluation of one proof, on data read after `began_s` only."""
 
     snapshot: Snapshot
-    """That of the last evaluation."""
+    """The snapshot of the last evaluation."""
 
     def __init__(
-        self, proof: Proof, cluster: LiveCluster, began_s: float, deadline_s: float, start: ExitDetector | None = None
+        self, proof: Proof, cluster: LiveCluster, began_s: float, deadline_s: float, exits: ExitDetector | None = None
     ) -> None:
         self.service_exited = False
         self._proof = proof
         self._cluster = cluster
         self._began_s = began_s
-        self._start = start
-        self._sessions = SessionWait(proof, cluster.reach, deadline_s) if isinstance(proof, NoSessions) else None
+        self._exits = exits
+        self._sessions = SessionWait(proof, cluster.plugins, deadline_s) if isinstance(proof, NoSessions) else None
 
     async def evaluate(self, *, sessions_ended: bool = False) -> ProofResult:
         """The present result; with `sessions_ended`, the operator has accepted that requests fail."""
@@ -33,8 +33,8 @@ class ProofReader:
         self.snapshot = snapshot
         if self._sessions:
             return await self._sessions.evaluate(snapshot, since_s, sessions_ended=sessions_ended)
-        result = self._proof.look(snapshot, since_s)
-        if self._start and (failure := self._start.describe_exit(snapshot)) and not result.holds:
+        result = self._proof.evaluate(snapshot, since_s)
+        if self._exits and (failure := self._exits.describe_exit(snapshot)) and not result.holds:
             self.service_exited = True
-            return ProofResult(False, without(self._cluster.secrets, failure), final=True)
+            return ProofResult(False, redact(self._cluster.secrets, failure), final=True)
         return result

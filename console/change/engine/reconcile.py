@@ -22,56 +22,59 @@ class StepObservation(Immutable, kw_only=True):
     """Current state of one step that had started."""
 
     step: int
-    does: str
-    found: StepState
-    seen: str
+    description: str
+    state: StepState
+    evidence: str
     unchanged: bool
     """The state is still that from before the step."""
 
     @property
-    def says(self) -> str:
-        """One line for the operator."""
-        return f"{self.does}: {self.found}: {self.seen}"
+    def summary(self) -> str:
+        return f"{self.description}: {self.state}: {self.evidence}"
 
 
-def look_again(plan: Plan, started: int, snapshot: Snapshot, since_s: float) -> tuple[StepObservation, ...]:
+def observe_steps(plan: Plan, started: int, snapshot: Snapshot, since_s: float) -> tuple[StepObservation, ...]:
     """Evaluate the proof of every step that had started, on data read within `since_s`."""
     observations = []
     for number, step in enumerate(plan.steps[:started], 1):
-        result = step.proof.look(snapshot, since_s)
+        result = step.proof.evaluate(snapshot, since_s)
         observations.append(
             StepObservation(
-                step=number, does=step.does, found=_found(result), seen=result.says, unchanged=result.unchanged
+                step=number,
+                description=step.description,
+                state=_to_step_state(result),
+                evidence=result.message,
+                unchanged=result.unchanged,
             )
         )
     return tuple(observations)
 
 
-def next_step(plan: Plan, observations: Sequence[StepObservation]) -> int:
+def find_resume_step(plan: Plan, observations: Sequence[StepObservation]) -> int:
     """The step to resume with: the one after the last change that is in effect.
 
     The proof of an earlier change may have been invalidated by a later one. A wait changes nothing and is repeated.
     """
     applied = [
-        one.step for one in observations if one.found is StepState.APPLIED and not is_wait(plan.steps[one.step - 1])
+        seen.step for seen in observations if seen.state is StepState.APPLIED and not is_wait(plan.steps[seen.step - 1])
     ]
     return max(applied, default=0) + 1
 
 
-def cannot_be_undone(plan: Plan, observations: Sequence[StepObservation]) -> str:
+def find_rollback_blocker(plan: Plan, observations: Sequence[StepObservation]) -> str:
     """Why the run cannot be rolled back; empty when it can."""
-    for one in observations:
-        step = plan.steps[one.step - 1]
-        if step.undo is None and not is_wait(step) and one.found is not StepState.NOT_APPLIED:
-            return f"step {one.step} is {one.found} and cannot be rolled back: {step.undo_says}"
+    for seen in observations:
+        step = plan.steps[seen.step - 1]
+        if step.undo is None and not is_wait(step) and seen.state is not StepState.NOT_APPLIED:
+            return f"step {seen.step} is {seen.state} and cannot be rolled back: {step.undo_note}"
     return ""
 
 
-def settled(plan: Plan, observations: Sequence[StepObservation]) -> bool:
+def is_settled(plan: Plan, observations: Sequence[StepObservation]) -> bool:
     """Whether the last operation has taken effect or has none, so that checking again shows nothing new."""
     if not observations or is_wait(plan.steps[observations[-1].step - 1]):
         return True
-    return observations[-1].found is StepState.APPLIED or observations[-1].unchanged
+    return observations[-1].state is StepState.APPLIED or observations[-1].unchanged
 
 
 def is_wait(step: Step) -> bool:
@@ -79,7 +82,7 @@ def is_wait(step: Step) -> bool:
     return isinstance(step.op, Wait)
 
 
-def _found(result: ProofResult) -> StepState:
+def _to_step_state(result: ProofResult) -> StepState:
     if result.holds:
         return StepState.APPLIED
-    return StepState.INDETERMINATE if result.blind else StepState.NOT_APPLIED
+    return StepState.INDETERMINATE if result.no_data else StepState.NOT_APPLIED

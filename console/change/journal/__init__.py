@@ -4,32 +4,32 @@ The hash of a record is `SHA256(0x00 || prev || body)`; its body is RFC 8785 JSO
 is also in an anchor file and in syslog, if there is one, so that deleted newest records are found as well.
 """
 
-from console.change.journal.copies import Copier, CopyState
-from console.change.journal.recent import PastChange, newest, past_changes, recent
-from console.change.journal.record import JournalError, Record, operator
-from console.change.journal.store import FILE, Journal, export
-from console.change.journal.unfinished import Unfinished, completed_runs, confirmed_plan, run_named
-from console.change.journal.verification import Problem, VerificationResult, verify, verify_copies
+from console.change.journal.copies import CopyState, JournalCopier
+from console.change.journal.past_changes import PastChange, list_past_changes, read_newest_records, read_recent_changes
+from console.change.journal.record import JournalError, Record, identify_operator
+from console.change.journal.store import JOURNAL_FILE, Journal, export_records
+from console.change.journal.unfinished import RecordedRun, find_confirmed_plan, find_run, list_completed_runs
+from console.change.journal.verification import Problem, VerificationResult, verify_chain, verify_copies
 
 __all__ = [
-    "FILE",
-    "Copier",
+    "JOURNAL_FILE",
     "CopyState",
     "Journal",
+    "JournalCopier",
     "JournalError",
     "PastChange",
     "Problem",
     "Record",
-    "Unfinished",
+    "RecordedRun",
     "VerificationResult",
-    "completed_runs",
-    "confirmed_plan",
-    "export",
-    "newest",
-    "operator",
-    "past_changes",
-    "recent",
-    "run_named",
-    "verify",
+    "export_records",
+    "find_confirmed_plan",
+    "find_run",
+    "identify_operator",
+    "list_completed_runs",
+    "list_past_changes",
+    "read_newest_records",
+    "read_recent_changes",
+    "verify_chain",
     "verify_copies",
 ]

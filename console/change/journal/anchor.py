@@ -3,14 +3,14 @@
 from collections.abc import Callable
 from pathlib import Path
 
-from console.change.journal.files import locked, replace_text
+from console.change.journal.files import lock_folder, write_atomically
 from console.cluster.base.immutable import Immutable
 from console.ports.system.files import read_limited
 
-FILE = "journal.anchor"
-LIMIT_BYTES = 4096
-SYSLOG = Path("/dev/log")
-SYSLOG_DEADLINE_S = 0.5
+ANCHOR_FILE = "journal.anchor"
+MAX_FILE_BYTES = 4096
+SYSLOG_SOCKET = Path("/dev/log")
+SYSLOG_TIMEOUT_S = 0.5
 
 
 class Anchor(Immutable):
@@ -24,7 +24,7 @@ class Anchor(Immutable):
     def read(cls, folder: Path) -> "Anchor | None":
         """The anchor in a state directory; None if there is none or it cannot be read."""
         try:
-            journal_id, seq, digest = read_limited(folder / FILE, LIMIT_BYTES).decode("ascii").split()
+            journal_id, seq, digest = read_limited(folder / ANCHOR_FILE, MAX_FILE_BYTES).decode("ascii").split()
             return cls(journal_id, int(seq), digest)
         except (OSError, ValueError):
             return None
@@ -34,29 +34,29 @@ class Anchor(Immutable):
 
         An anchor that does not match the chain (`hash_at` its seq differs) is kept as evidence.
         """
-        with locked(folder):
-            known = self.read(folder)
-            if known is None or (known.seq < self.seq and hash_at(known.seq) == known.hash):
-                replace_text(folder / FILE, f"{self.journal_id} {self.seq} {self.hash}\n")
+        with lock_folder(folder):
+            existing = self.read(folder)
+            if existing is None or (existing.seq < self.seq and hash_at(existing.seq) == existing.hash):
+                write_atomically(folder / ANCHOR_FILE, f"{self.journal_id} {self.seq} {self.hash}\n")
 
-    def to_syslog(self) -> None:
+    def send_to_syslog(self) -> None:
         """Write it to syslog, which the owner of the journal cannot edit."""
         write_syslog(f"journal {self.journal_id} seq {self.seq} hash {self.hash}")
 
 
-def write_syslog(words: str) -> None:
+def write_syslog(message: str) -> None:
     """Write one line to syslog, if possible; never raises."""
-    if not SYSLOG.exists():
+    if not SYSLOG_SOCKET.exists():
         return
     import logging
     from logging.handlers import SysLogHandler
 
     try:
-        handler = SysLogHandler(str(SYSLOG), SysLogHandler.LOG_AUTH)
+        handler = SysLogHandler(str(SYSLOG_SOCKET), SysLogHandler.LOG_AUTH)
     except OSError:
         return
     handler.ident = "watchkeeper: "
     handler.handleError = lambda record: None  # type: ignore[method-assign]  # logging errors must not stop a change
-    handler.socket.settimeout(SYSLOG_DEADLINE_S)  # type: ignore[attr-defined]  # missing in typeshed
-    handler.emit(logging.LogRecord("watchkeeper", logging.INFO, "", 0, words, None, None))
+    handler.socket.settimeout(SYSLOG_TIMEOUT_S)  # type: ignore[attr-defined]  # missing in typeshed
+    handler.emit(logging.LogRecord("watchkeeper", logging.INFO, "", 0, message, None, None))
     handler.close()

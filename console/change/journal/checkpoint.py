@@ -12,20 +12,19 @@ from pathlib import Path
 
 import msgspec
 
-from console.change.journal.database import last, read_rows, rows
-from console.change.journal.files import locked, replace_text
+from console.change.journal.database import iter_rows, read_last_seq, read_rows
+from console.change.journal.files import lock_folder, write_atomically
 from console.change.journal.open_runs import OpenRuns
-from console.change.journal.record import Record, decode
+from console.change.journal.record import Record, decode_record
 from console.cluster.base.immutable import Immutable
 from console.ports.system.files import read_limited
 
-FILE = "journal.checkpoint"
-VERSION = 1
+CHECKPOINT_FILE = "journal.checkpoint"
+FORMAT_VERSION = 1
 """Increase it when OpenRuns selects other records."""
-LIMIT_BYTES = 4 * 2**20
-INTERVAL_RECORDS = 100
-"""The file is written again after this number of new records."""
-NOTICE_RECORDS = 20_000
+MAX_FILE_BYTES = 4 * 2**20
+RECORDS_PER_CHECKPOINT = 100
+WARN_AFTER_RECORDS = 20_000
 """Reading so many records takes about a second."""
 
 
@@ -37,41 +36,41 @@ class Checkpoint(Immutable):
     """The newest record that it covers."""
     open_seqs: tuple[int, ...]
     digest: str
-    """Of the hashes of all these records."""
+    """SHA-256 of the hashes of all these records."""
 
 
 def read_open_records(path: Path, *, save: bool) -> list[Record]:
     """The records of all unfinished runs and runbooks; `save` updates the checkpoint. Raises sqlite3.Error."""
     start, records = read_checkpoint(path)
     runs, newest, intact = OpenRuns(path, records), None, True
-    for expected_seq, row in enumerate(rows(path, start), start + 1):
-        if expected_seq - start == NOTICE_RECORDS:  # without a handler, Python prints warnings to stderr
+    for expected_seq, row in enumerate(iter_rows(path, start), start + 1):
+        if expected_seq - start == WARN_AFTER_RECORDS:  # without a handler, Python prints warnings to stderr
             logging.getLogger(__name__).warning(
-                "Reading %d journal records to find unfinished runs", last(path) - start
+                "Reading %d journal records to find unfinished runs", read_last_seq(path) - start
             )
-        newest = decode(*row)
+        newest = decode_record(*row)
         # A damaged or missing record may begin a run, and may be restored from a backup.
-        intact = intact and newest.seq == expected_seq and not newest.corrupt
+        intact = intact and newest.seq == expected_seq and not newest.corruption
         runs.add(newest)
     records = runs.records
-    if save and intact and newest and newest.seq - start >= INTERVAL_RECORDS:
+    if save and intact and newest and newest.seq - start >= RECORDS_PER_CHECKPOINT:
         seqs = tuple(record.seq for record in records)
-        checkpoint = Checkpoint(VERSION, newest.seq, seqs, _hash_records([*records, newest]))
-        with suppress(OSError), locked(path.parent):  # an older checkpoint stays valid
-            replace_text(path.with_name(FILE), msgspec.json.encode(checkpoint).decode())
+        checkpoint = Checkpoint(FORMAT_VERSION, newest.seq, seqs, _hash_records([*records, newest]))
+        with suppress(OSError), lock_folder(path.parent):  # an older checkpoint stays valid
+            write_atomically(path.with_name(CHECKPOINT_FILE), msgspec.json.encode(checkpoint).decode())
     return records
 
 
 def read_checkpoint(path: Path) -> tuple[int, list[Record]]:
     """The position and the records of a journal's checkpoint; 0 and none if it is unusable. Raises sqlite3.Error."""
     try:
-        checkpoint = msgspec.json.decode(read_limited(path.with_name(FILE), LIMIT_BYTES), type=Checkpoint)
+        checkpoint = msgspec.json.decode(read_limited(path.with_name(CHECKPOINT_FILE), MAX_FILE_BYTES), type=Checkpoint)
         seqs = [*checkpoint.open_seqs, checkpoint.seq]
-        records = [decode(*row) for row in read_rows(path, seqs)]
+        records = [decode_record(*row) for row in read_rows(path, seqs)]
     except (OSError, ValueError, OverflowError, RecursionError, msgspec.DecodeError):
         return 0, []
-    complete = [record.seq for record in records if not record.corrupt] == seqs
-    if checkpoint.version == VERSION and complete and checkpoint.digest == _hash_records(records):
+    complete = [record.seq for record in records if not record.corruption] == seqs
+    if checkpoint.version == FORMAT_VERSION and complete and checkpoint.digest == _hash_records(records):
         return checkpoint.seq, records[:-1]
     return 0, []
 

@@ -15,25 +15,24 @@ from itertools import islice
 from pathlib import Path
 
 import msgspec
+from msgspec import field
 from msgspec.structs import replace
 
-from console.change.journal.database import count, rows
-from console.change.journal.files import make_file
-from console.change.journal.record import JournalError, decode
+from console.change.journal.database import count_rows, iter_rows
+from console.change.journal.files import ensure_private_file
+from console.change.journal.record import JournalError, decode_record
 from console.change.journal.store import Journal
 from console.cluster.base.immutable import Immutable
-from console.cluster.diagnoses.own_state import journal_copy_behind, journal_forked
+from console.cluster.diagnoses.console_state import report_journal_copy_behind, report_journal_forked
 from console.cluster.snapshot import Finding
 from console.cluster.text import parse_digits
 from console.ports.protocols import CopiedRecord, Forked, JournalCopy, NotKept
 from console.ports.secrets import describe_error
 
-DEADLINE_S = 5.0
-"""Timeout for one batch."""
-BATCH = 50
-LOOK_EVERY_S = 0.5
-AGAIN_S = 5.0
-"""Delay before a retry after an error."""
+BATCH_TIMEOUT_S = 5.0
+BATCH_SIZE = 50
+POLL_INTERVAL_S = 0.5
+RETRY_DELAY_S = 5.0
 
 
 class CopyState(Immutable, kw_only=True):
@@ -42,116 +41,115 @@ class CopyState(Immutable, kw_only=True):
     name: str
     seq: int = 0
     """Its newest record."""
-    behind: int = 0
-    """Number of missing records."""
+    missing_count: int = field(name="behind", default=0)
     problem: str = ""
-    forked: bool = False
+    diverged: bool = field(name="forked", default=False)
     """It has a different record with the same number: nothing more is sent."""
 
     @property
     def findings(self) -> tuple[Finding, ...]:
-        """Its problems, as findings."""
-        if self.forked:
-            return tuple(journal_forked(self.name, self.says))
-        return tuple(journal_copy_behind(self.name, self.says)) if self.problem else ()
+        if self.diverged:
+            return tuple(report_journal_forked(self.name, self.summary))
+        return tuple(report_journal_copy_behind(self.name, self.summary)) if self.problem else ()
 
     @property
-    def says(self) -> str:
-        """One line for the operator."""
-        if self.forked:
+    def summary(self) -> str:
+        if self.diverged:
             return f"journal copy {self.name} contains a DIFFERENT journal: {self.problem}"
-        if self.behind:
-            because = f": {self.problem}" if self.problem else ""
-            return f"journal copy {self.name} lacks {self.behind} record{'s' * (self.behind != 1)}{because}"
+        if self.missing_count:
+            reason = f": {self.problem}" if self.problem else ""
+            return (
+                f"journal copy {self.name} lacks {self.missing_count} record{'s' * (self.missing_count != 1)}{reason}"
+            )
         return f"journal copy {self.name} has all {self.seq} records"
 
 
-class Copier(msgspec.Struct):
+class JournalCopier(msgspec.Struct):
     """Sends new records to every copy independently."""
 
     journal: Journal
     copies: Mapping[str, JournalCopy]
     states: dict[str, CopyState] = msgspec.field(default_factory=dict)
     _tasks: list[asyncio.Task[None]] = msgspec.field(default_factory=list)
-    _turns: dict[str, asyncio.Lock] = msgspec.field(default_factory=dict)
+    _locks: dict[str, asyncio.Lock] = msgspec.field(default_factory=dict)
 
     def start(self) -> None:
         """Start one task per copy."""
-        self._tasks = [asyncio.create_task(self._follow(name)) for name in self.copies]
+        self._tasks = [asyncio.create_task(self._keep_syncing(name)) for name in self.copies]
 
     async def close(self) -> None:
         """Send once more to each copy, then stop."""
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
-        await self.turn_all()
+        await self.sync_all()
 
-    async def turn_all(self) -> tuple[CopyState, ...]:
+    async def sync_all(self) -> tuple[CopyState, ...]:
         """Send every copy its missing records."""
-        return tuple(await asyncio.gather(*(self.turn(name) for name in self.copies)))
+        return tuple(await asyncio.gather(*(self.sync(name) for name in self.copies)))
 
-    async def _follow(self, name: str) -> None:
+    async def _keep_syncing(self, name: str) -> None:
         while True:
-            state = await self.turn(name)
-            await asyncio.sleep(AGAIN_S if state.problem else LOOK_EVERY_S)
+            state = await self.sync(name)
+            await asyncio.sleep(RETRY_DELAY_S if state.problem else POLL_INTERVAL_S)
 
-    async def turn(self, name: str) -> CopyState:
+    async def sync(self, name: str) -> CopyState:
         """Send a copy its missing records in batches; never raises."""
-        path = self._position_file(name)
-        async with self._turns.setdefault(name, asyncio.Lock()):
-            with _pointer(path) as (pointer, alone):
-                if pointer is None:
+        path = self._locate_position_file(name)
+        async with self._locks.setdefault(name, asyncio.Lock()):
+            with _open_position_file(path) as (handle, has_lock):
+                if handle is None:
                     state = CopyState(name=name, problem=f"cannot read or write {path}")
-                elif alone:
-                    state = await self._sent(name, pointer)
+                elif has_lock:
+                    state = await self._send_missing(name, handle)
                 else:  # another console is sending
-                    state = await asyncio.to_thread(self._read, name, pointer)
+                    state = await asyncio.to_thread(self._read_state, name, handle)
             self.states[name] = state
             return state
 
-    def _position_file(self, name: str) -> Path:
+    def _locate_position_file(self, name: str) -> Path:
         """Names that differ only in special characters, such as `a.b` and `a_b`, get different files."""
-        file_name = _file_name(name)
-        if sum(_file_name(other) == file_name for other in self.copies) > 1:
+        file_name = _to_file_name(name)
+        if sum(_to_file_name(other) == file_name for other in self.copies) > 1:
             file_name += f"-{sha256(name.encode()).hexdigest()[:8]}"
         return self.journal.path.parent / f"journal.copy.{file_name}"
 
-    async def _sent(self, name: str, pointer: int) -> CopyState:
-        state = await asyncio.to_thread(self._read, name, pointer)
-        while state.behind and not state.problem:
+    async def _send_missing(self, name: str, handle: int) -> CopyState:
+        state = await asyncio.to_thread(self._read_state, name, handle)
+        while state.missing_count and not state.problem:
             try:
-                batch = await asyncio.to_thread(self._batch, state.seq)
+                batch = await asyncio.to_thread(self._read_batch, state.seq)
                 if not batch:
                     break
-                async with asyncio.timeout(DEADLINE_S):
+                async with asyncio.timeout(BATCH_TIMEOUT_S):
                     await self.copies[name].keep(batch)
                 last = batch[-1]
-                _write(pointer, f"{last.journal_id} {last.seq} {last.hash}\n")
+                _write_position(handle, f"{last.journal_id} {last.seq} {last.hash}\n")
             except TimeoutError:
-                return replace(state, problem=f"no answer within {DEADLINE_S:g} s")
+                return replace(state, problem=f"no answer within {BATCH_TIMEOUT_S:g} s")
             except (NotKept, sqlite3.Error, OSError) as problem:
                 return replace(state, problem=str(problem) or type(problem).__name__)
             except Forked as fork:
-                return replace(state, problem=str(fork), forked=True)
-            except Exception as broken:  # noqa: BLE001 - a plugin may raise anything
-                return replace(state, problem=f"plugin error: {describe_error(broken)}")
-            state = CopyState(name=name, seq=last.seq, behind=max(0, state.behind - len(batch)))
+                return replace(state, problem=str(fork), diverged=True)
+            except Exception as error:  # noqa: BLE001 - a plugin may raise anything
+                return replace(state, problem=f"plugin error: {describe_error(error)}")
+            state = CopyState(name=name, seq=last.seq, missing_count=max(0, state.missing_count - len(batch)))
         return state
 
-    def _read(self, name: str, pointer: int) -> CopyState:
+    def _read_state(self, name: str, handle: int) -> CopyState:
         """Read its position and count the newer records; a new journal starts at 0."""
-        words = os.pread(pointer, 4096, 0).decode("ascii", "replace").split()
-        seq = (parse_digits(words[1]) or 0) if len(words) == 3 and words[0] == self.journal.journal_id else 0
+        fields = os.pread(handle, 4096, 0).decode("ascii", "replace").split()
+        seq = (parse_digits(fields[1]) or 0) if len(fields) == 3 and fields[0] == self.journal.journal_id else 0
         try:
-            return CopyState(name=name, seq=seq, behind=count(self.journal.path, seq))
+            return CopyState(name=name, seq=seq, missing_count=count_rows(self.journal.path, seq))
         except (sqlite3.Error, OSError) as error:
             return CopyState(name=name, seq=seq, problem=f"cannot read the journal: {error}")
 
-    def _batch(self, after: int) -> list[CopiedRecord]:
-        found = []
-        for seq, prev, body, digest in islice(rows(self.journal.path, after), BATCH):
-            record = decode(seq, prev, body, digest)
-            found.append(
+    def _read_batch(self, after: int) -> list[CopiedRecord]:
+        batch = []
+        for seq, prev, body, digest in islice(iter_rows(self.journal.path, after), BATCH_SIZE):
+            record = decode_record(seq, prev, body, digest)
+            batch.append(
                 CopiedRecord(
                     journal_id=self.journal.journal_id,
                     seq=seq,
@@ -164,31 +162,31 @@ class Copier(msgspec.Struct):
                     body=body.decode("utf-8", "replace"),
                 )
             )
-        return found
+        return batch
 
 
 @contextmanager
-def _pointer(path: Path) -> Iterator[tuple[int | None, bool]]:
+def _open_position_file(path: Path) -> Iterator[tuple[int | None, bool]]:
     """Open a position file; yield its descriptor, or None, and whether this console has locked it."""
     try:
-        make_file(path)
+        ensure_private_file(path)
         descriptor = os.open(path, os.O_RDWR | os.O_CLOEXEC)
     except (OSError, JournalError):
         yield None, False
         return
     try:
-        alone = False
+        has_lock = False
         with suppress(OSError):
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            alone = True
-        yield descriptor, alone
+            has_lock = True
+        yield descriptor, has_lock
     finally:
         os.close(descriptor)
 
 
-def _write(descriptor: int, text: str) -> None:
+def _write_position(descriptor: int, text: str) -> None:
     os.pwrite(descriptor, text.encode("ascii").ljust(160), 0)
 
 
-def _file_name(name: str) -> str:
+def _to_file_name(name: str) -> str:
     return "".join(character if character.isalnum() or character in "-_" else "_" for character in name)

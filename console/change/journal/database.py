@@ -8,44 +8,48 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from console.change.journal.record import SCHEMA, JournalError
+from console.change.journal.record import SCHEMA_VERSION, JournalError
 
 Row = tuple[int, bytes, bytes, bytes]
 """seq, prev, body, hash"""
 
-RECORD_LIMIT_BYTES = 2**20
+MAX_RECORD_BYTES = 2**20
 """The largest record that is read; those that are written have at most 64 KiB."""
-BUSY_S = 5.0
+BUSY_TIMEOUT_S = 5.0
 """Time to wait for a write by another console."""
-PAGE_ROWS = 500
+ROWS_PER_PAGE = 500
 """Rows per query: the lock is released in between, so that a slow reader does not block writers."""
 
-TABLE = (
+CREATE_TABLE_SQL = (
     "CREATE TABLE IF NOT EXISTS record"
     " (seq INTEGER PRIMARY KEY, body BLOB NOT NULL, prev BLOB NOT NULL, hash BLOB NOT NULL)"
 )
-STRICT_SINCE = (3, 37)
+STRICT_TABLES_VERSION = (3, 37)
 """The first SQLite with STRICT tables, which existing journals may have. All statements here work with 3.26."""
 
 
-def _column(name: str) -> str:
+def _select_column(name: str) -> str:
     """A column as bytes, because a manipulated file may contain other types; empty if it is too large."""
-    return f"CASE WHEN length({name}) > {RECORD_LIMIT_BYTES} THEN x'' ELSE ifnull(CAST({name} AS BLOB), x'') END"
+    return f"CASE WHEN length({name}) > {MAX_RECORD_BYTES} THEN x'' ELSE ifnull(CAST({name} AS BLOB), x'') END"
 
 
-COLUMNS = ", ".join(map(_column, ("prev", "body", "hash")))
-ROWS = f"SELECT seq, {COLUMNS} FROM record WHERE seq > ? ORDER BY seq LIMIT ?"
-HEAD = f"SELECT seq, {_column('hash')} FROM record ORDER BY seq DESC LIMIT 1"
-BEFORE_ALL = -(2**63)
+COLUMNS_SQL = ", ".join(map(_select_column, ("prev", "body", "hash")))
+SELECT_PAGE_SQL = f"SELECT seq, {COLUMNS_SQL} FROM record WHERE seq > ? ORDER BY seq LIMIT ?"
+SELECT_NEWEST_SQL = f"SELECT seq, {_select_column('hash')} FROM record ORDER BY seq DESC LIMIT 1"
+MIN_SEQ = -(2**63)
 
 
 def connect(path: Path, read_only: bool) -> sqlite3.Connection:
     """Open the file; readers open it writable too, which SQLite needs to roll back an interrupted write."""
     connection = sqlite3.connect(
-        f"{path.absolute().as_uri()}?mode=rw", uri=True, timeout=BUSY_S, isolation_level=None, check_same_thread=False
+        f"{path.absolute().as_uri()}?mode=rw",
+        uri=True,
+        timeout=BUSY_TIMEOUT_S,
+        isolation_level=None,
+        check_same_thread=False,
     )
     try:
-        if sqlite3.sqlite_version_info < STRICT_SINCE:
+        if sqlite3.sqlite_version_info < STRICT_TABLES_VERSION:
             connection.execute("PRAGMA writable_schema=ON")  # makes it ignore the keyword that it does not know
         connection.execute(f"PRAGMA query_only={int(read_only)}")
         connection.execute("PRAGMA synchronous=EXTRA")
@@ -58,24 +62,24 @@ def connect(path: Path, read_only: bool) -> sqlite3.Connection:
     return connection
 
 
-def prepare(connection: sqlite3.Connection) -> None:
+def prepare_schema(connection: sqlite3.Connection) -> None:
     """Create the table and check the modes. Raises JournalError if a power failure could lose records."""
     modes = [connection.execute(f"PRAGMA {pragma}").fetchone()[0] for pragma in ("journal_mode=DELETE", "synchronous")]
     if modes != ["delete", 3]:
         raise JournalError(f"SQLite uses journal_mode {modes[0]}, synchronous {modes[1]}; expected delete and 3")
-    connection.execute(TABLE)
-    newest = body_of(connection, "DESC")
+    connection.execute(CREATE_TABLE_SQL)
+    newest = read_body(connection, "DESC")
     schema, version = newest.get("schema"), newest.get("software.version", "of another version")
-    if isinstance(schema, int) and schema > SCHEMA:
+    if isinstance(schema, int) and schema > SCHEMA_VERSION:
         raise JournalError(
             f"Cannot write to the journal: Watchkeeper {version} has written to it with schema {schema}, newer than "
-            f"{SCHEMA}. Update Watchkeeper, or use --read-only"
+            f"{SCHEMA_VERSION}. Update Watchkeeper, or use --read-only"
         )
 
 
-def body_of(connection: sqlite3.Connection, order: str) -> dict[str, Any]:
+def read_body(connection: sqlite3.Connection, order: str) -> dict[str, Any]:
     """Body of the first (ASC) or newest (DESC) record; empty if there is none or it cannot be read."""
-    row = connection.execute(f"SELECT {_column('body')} FROM record ORDER BY seq {order} LIMIT 1").fetchone()
+    row = connection.execute(f"SELECT {_select_column('body')} FROM record ORDER BY seq {order} LIMIT 1").fetchone()
     try:
         body = json.loads(row[0]) if row else {}
     except (ValueError, TypeError, RecursionError):
@@ -83,21 +87,21 @@ def body_of(connection: sqlite3.Connection, order: str) -> dict[str, Any]:
     return body if isinstance(body, dict) else {}
 
 
-def count(path: Path, after: int) -> int:
+def count_rows(path: Path, after: int) -> int:
     """Number of rows after a seq. Raises sqlite3.Error."""
     with closing(connect(path, read_only=True)) as connection:
-        found: int = connection.execute("SELECT count(*) FROM record WHERE seq > ?", (after,)).fetchone()[0]
-        return found
+        count: int = connection.execute("SELECT count(*) FROM record WHERE seq > ?", (after,)).fetchone()[0]
+        return count
 
 
-def last(path: Path) -> int:
+def read_last_seq(path: Path) -> int:
     """Seq of the newest row; 0 if there is none. Raises sqlite3.Error."""
     with closing(connect(path, read_only=True)) as connection:
-        row = connection.execute(HEAD).fetchone()
+        row = connection.execute(SELECT_NEWEST_SQL).fetchone()
         return int(row[0]) if row else 0
 
 
-def find_start(path: Path, row_count: int) -> int:
+def find_tail_start(path: Path, row_count: int) -> int:
     """The seq after which the newest `row_count` rows follow. Raises sqlite3.Error."""
     with closing(connect(path, read_only=True)) as connection:
         query = "SELECT seq FROM record ORDER BY seq DESC LIMIT 1 OFFSET ?"
@@ -109,19 +113,19 @@ def read_rows(path: Path, seqs: Iterable[int]) -> Iterator[Row]:
     """The rows with these numbers, without missing ones. Raises sqlite3.Error."""
     with closing(connect(path, read_only=True)) as connection:
         for seq in seqs:
-            yield from connection.execute(f"SELECT seq, {COLUMNS} FROM record WHERE seq = ?", (seq,)).fetchall()
+            yield from connection.execute(f"SELECT seq, {COLUMNS_SQL} FROM record WHERE seq = ?", (seq,)).fetchall()
 
 
 def find_rows(path: Path, text: str) -> Iterator[Row]:
     """The rows whose body contains this JSON string. Raises sqlite3.Error."""
     encoded = json.dumps(text, ensure_ascii=False).encode("utf-8", "replace")
-    return (row for row in rows(path, 0) if encoded in row[2])
+    return (row for row in iter_rows(path, 0) if encoded in row[2])
 
 
-def rows(path: Path, after: int = BEFORE_ALL) -> Iterator[Row]:
+def iter_rows(path: Path, after: int = MIN_SEQ) -> Iterator[Row]:
     """Every row after a seq, in the order of seq. Raises sqlite3.Error."""
     with closing(connect(path, read_only=True)) as connection:
-        while page := connection.execute(ROWS, (after, PAGE_ROWS)).fetchall():
+        while page := connection.execute(SELECT_PAGE_SQL, (after, ROWS_PER_PAGE)).fetchall():
             for row in page:
                 if row[0] <= after:  # a damaged index, which could cause an endless loop
                     raise sqlite3.DatabaseError(f"record {row[0]} follows record {after}: the file is damaged")

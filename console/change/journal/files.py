@@ -10,40 +10,40 @@ from pathlib import Path
 
 from console.change.journal.record import JournalError
 
-NETWORK = ("nfs", "nfs4", "cifs", "smb3", "smbfs", "9p", "fuse.sshfs", "ceph", "glusterfs", "afs", "lustre")
-MOUNTS = Path("/proc/self/mountinfo")
+NETWORK_FILESYSTEMS = ("nfs", "nfs4", "cifs", "smb3", "smbfs", "9p", "fuse.sshfs", "ceph", "glusterfs", "afs", "lustre")
+MOUNTINFO_PATH = Path("/proc/self/mountinfo")
 """One line each: `ID PARENT MAJOR:MINOR … - TYPE SOURCE OPTIONS`."""
-RESERVE = "journal.reserve"
+RESERVE_FILE = "journal.reserve"
 RESERVE_BYTES = 64 * 1024
 """Freed if the disk is full when the result of an operation must be written."""
-LOCK_DEADLINE_S = 1.0
+LOCK_TIMEOUT_S = 1.0
 
 
-def make_folder(folder: Path) -> None:
+def ensure_private_folder(folder: Path) -> None:
     """Create the state directory with mode 0700, or check an existing one. Raises JournalError."""
     try:
         if not folder.exists():
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
             folder.chmod(0o700)
-        found = folder.stat()
+        info = folder.stat()
     except OSError as error:
         raise JournalError(
             f"Cannot create state directory {folder}: {error.strerror}. Choose another with --state-dir"
         ) from None
-    if not stat.S_ISDIR(found.st_mode):
+    if not stat.S_ISDIR(info.st_mode):
         raise JournalError(f"State directory {folder} is not a directory. Choose another with --state-dir")
-    if found.st_uid != os.getuid():
+    if info.st_uid != os.getuid():
         raise JournalError(
-            f"State directory {folder} is owned by user id {found.st_uid}. Choose one of your own with --state-dir"
+            f"State directory {folder} is owned by user id {info.st_uid}. Choose one of your own with --state-dir"
         )
-    if found.st_mode & 0o022:
-        mode = stat.S_IMODE(found.st_mode)
+    if info.st_mode & 0o022:
+        mode = stat.S_IMODE(info.st_mode)
         raise JournalError(
             f"Other users can write to state directory {folder} (mode {mode:04o}). Run `chmod 700 {folder}`"
         )
 
 
-def make_file(path: Path) -> None:
+def ensure_private_file(path: Path) -> None:
     """Create an empty file with mode 0600, or check an existing one. Raises JournalError."""
     flags = os.O_RDWR | os.O_NOFOLLOW | os.O_CLOEXEC
     try:
@@ -53,40 +53,40 @@ def make_file(path: Path) -> None:
         except FileExistsError:
             handle = os.open(path, flags)
     except OSError as error:
-        raise JournalError(_why(path, error)) from None
+        raise JournalError(_explain_open_error(path, error)) from None
     try:
-        check(path, os.fstat(handle))
+        check_private_file(path, os.fstat(handle))
     finally:
         os.close(handle)
 
 
-def check(path: Path, found: os.stat_result) -> None:
+def check_private_file(path: Path, info: os.stat_result) -> None:
     """Raises JournalError, with the fix, for a file that other users can access."""
-    if not stat.S_ISREG(found.st_mode):
+    if not stat.S_ISREG(info.st_mode):
         raise JournalError(f"Journal {path} is not a file. Choose another directory with --state-dir")
-    if found.st_uid != os.getuid():
-        raise JournalError(f"Journal {path} is owned by user id {found.st_uid}. Run `chown {os.getuid()} {path}`")
-    if found.st_mode & 0o077 or found.st_mode & 0o600 != 0o600:
-        raise JournalError(f"Journal {path} has mode {found.st_mode & 0o777:04o}. Run `chmod 600 {path}`")
-    if found.st_nlink != 1:
-        raise JournalError(f"Journal {path} has {found.st_nlink} hard links (expected: 1). Delete the others")
+    if info.st_uid != os.getuid():
+        raise JournalError(f"Journal {path} is owned by user id {info.st_uid}. Run `chown {os.getuid()} {path}`")
+    if info.st_mode & 0o077 or info.st_mode & 0o600 != 0o600:
+        raise JournalError(f"Journal {path} has mode {info.st_mode & 0o777:04o}. Run `chmod 600 {path}`")
+    if info.st_nlink != 1:
+        raise JournalError(f"Journal {path} has {info.st_nlink} hard links (expected: 1). Delete the others")
 
 
-def network_filesystem(folder: Path) -> str:
+def detect_network_filesystem(folder: Path) -> str:
     """Type of its network filesystem, where locks and syncs are unreliable; empty for a local disk."""
     number = folder.stat().st_dev
     device = f"{os.major(number)}:{os.minor(number)}"
     with suppress(OSError):  # no /proc
-        for mount in MOUNTS.read_text("utf-8", "replace").splitlines():
-            about, _, filesystem = mount.partition(" - ")
-            if about.split()[2] == device and filesystem.split()[0] in NETWORK:
+        for mount in MOUNTINFO_PATH.read_text("utf-8", "replace").splitlines():
+            fields, _, filesystem = mount.partition(" - ")
+            if fields.split()[2] == device and filesystem.split()[0] in NETWORK_FILESYSTEMS:
                 return filesystem.split()[0]
     return ""
 
 
-def keep_reserve(folder: Path) -> None:
+def reserve_space(folder: Path) -> None:
     """Reserve space for the result of an operation in case the disk fills up. Raises JournalError."""
-    path = folder / RESERVE
+    path = folder / RESERVE_FILE
     try:
         if path.is_file() and path.stat().st_size >= RESERVE_BYTES:
             return
@@ -100,24 +100,23 @@ def keep_reserve(folder: Path) -> None:
         ) from None
 
 
-def free_bytes(folder: Path) -> int:
-    """Free space, in bytes."""
-    found = os.statvfs(folder)
-    return found.f_bavail * found.f_frsize
+def read_free_bytes(folder: Path) -> int:
+    info = os.statvfs(folder)
+    return info.f_bavail * info.f_frsize
 
 
 @contextmanager
-def locked(folder: Path) -> Iterator[None]:
-    """Lock the state directory against other consoles. Raises OSError after LOCK_DEADLINE_S."""
+def lock_folder(folder: Path) -> Iterator[None]:
+    """Lock the state directory against other consoles. Raises OSError after LOCK_TIMEOUT_S."""
     handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-    ends_s = time.monotonic() + LOCK_DEADLINE_S
+    deadline_s = time.monotonic() + LOCK_TIMEOUT_S
     try:
         while True:
             try:
                 fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 break
             except BlockingIOError:
-                if time.monotonic() > ends_s:
+                if time.monotonic() > deadline_s:
                     raise
                 time.sleep(0.002)
         yield
@@ -125,14 +124,14 @@ def locked(folder: Path) -> Iterator[None]:
         os.close(handle)
 
 
-def replace_text(path: Path, text: str) -> None:
+def write_atomically(path: Path, text: str) -> None:
     """Replace a file atomically, with mode 0600, synced."""
-    fresh = path.with_name(f"{path.name}.new")
+    temporary = path.with_name(f"{path.name}.new")
     try:
-        _write(fresh, text.encode())
-        fresh.replace(path)
+        _write(temporary, text.encode())
+        temporary.replace(path)
     except OSError:
-        fresh.unlink(missing_ok=True)
+        temporary.unlink(missing_ok=True)
         raise
 
 
@@ -145,7 +144,7 @@ def _write(path: Path, content: bytes) -> None:
         os.fsync(file.fileno())
 
 
-def _why(path: Path, error: OSError) -> str:
+def _explain_open_error(path: Path, error: OSError) -> str:
     if path.is_symlink():
         return f"Journal {path} is a symbolic link. Remove it or choose another directory with --state-dir"
     if path.exists():

@@ -3,12 +3,12 @@
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from console.change.journal import Journal, PastChange, Record, newest, past_changes
-from console.cluster.events.timeline import Entry
+from console.change.journal import Journal, PastChange, Record, list_past_changes, read_newest_records
+from console.cluster.events.timeline import TimelineEntry
 from console.cluster.snapshot.activity import Activity
 from console.cluster.text import clean
 
-STATES = {
+STATE_LABELS = {
     "plan.confirmed": "started",
     "plan.resumed": "resumed",
     "plan.undoing": "rolling back",
@@ -25,49 +25,50 @@ STATES = {
     "plugin.tried": "plugin tested",
 }
 """State of a run or step, by kind of record."""
-SKIPPED = ("step.result",)
+SKIPPED_KINDS = ("step.result",)
 """Answers to operations: the proof shows their effect."""
-DETAILS: tuple[str, ...] = ("title", "does", "seen", "says", "answer")
+DETAIL_KEYS: tuple[str, ...] = ("title", "does", "seen", "says", "answer")
 """Details that describe a record."""
 
 
-def done(journal: Journal | None, folder: Path, cluster: str) -> tuple[Entry, ...]:
+def read_timeline(journal: Journal | None, folder: Path, cluster: str) -> tuple[TimelineEntry, ...]:
     """Entries for the newest records of a cluster, oldest first. Raises JournalError."""
-    return tuple(entries(newest(journal, folder, cluster), cluster))
+    return tuple(to_timeline_entries(read_newest_records(journal, folder, cluster), cluster))
 
 
-def entries(records: Iterable[Record], cluster: str) -> Iterator[Entry]:
+def to_timeline_entries(records: Iterable[Record], cluster: str) -> Iterator[TimelineEntry]:
     """One entry for each record of a cluster; a corrupt record is marked."""
     own = [record for record in records if record.body.get("cluster", cluster) == cluster]
-    changes = {record.seq: change for change in past_changes(own) for record in change.records}
+    changes = {record.seq: change for change in list_past_changes(own) for record in change.records}
     for record in own:
-        if record.kind not in SKIPPED:
-            yield _entry(record, changes[record.seq])
+        if record.kind not in SKIPPED_KINDS:
+            yield _make_entry(record, changes[record.seq])
 
 
-def _entry(record: Record, change: PastChange) -> Entry:
-    title, texts = f"{record.action or ''} {record.target or ''}".strip() or record.kind, DETAILS
+def _make_entry(record: Record, change: PastChange) -> TimelineEntry:
+    title, keys = f"{record.action or ''} {record.target or ''}".strip() or record.kind, DETAIL_KEYS
     if stage := record.detail.get("stage"):
-        title, texts = f"runbook stage {stage}", ("outcome", *DETAILS)
+        title, keys = f"runbook stage {stage}", ("outcome", *DETAIL_KEYS)
     # In the records of a runbook, `seen` is the state of the whole cluster.
-    says = "; ".join(text for key in texts if isinstance(text := record.detail.get(key), str) and text)
+    summary = "; ".join(text for key in keys if isinstance(text := record.detail.get(key), str) and text)
     reason = f" ({record.reason})" if record.reason else ""
     step = f"step {record.step}: " if record.step else ""
-    state = STATES.get(record.kind, record.kind.rpartition(".")[2])
+    state = STATE_LABELS.get(record.kind, record.kind.rpartition(".")[2])
     kind = record.kind.partition(".")[0]
-    return Entry(
+    return TimelineEntry(
         at=record.at,
         kind={"plan": "action", "step": "step", "refused": "action", "runbook": "runbook"}.get(kind, "journal"),
         tier="action",
         subject=clean(record.target or ""),
-        says=clean(
-            f"{record.who}: {title}, {step}{says or state}{reason}" if not record.corrupt else record.corrupt, 400
+        message=clean(
+            f"{record.user}: {title}, {step}{summary or state}{reason}" if not record.corruption else record.corruption,
+            400,
         ),
-        after="CORRUPT" if record.corrupt else clean(record.outcome or state) if kind == "plan" else state,
-        who=clean(record.operator) or "?",
+        after="CORRUPT" if record.corruption else clean(record.outcome or state) if kind == "plan" else state,
+        operator=clean(record.operator) or "?",
         run=change.run,
         title=clean(change.what),
-        activity=Activity(clean(change.does), clean(change.target), change.effect),
-        why=clean(change.why),
+        activity=Activity(clean(change.action), clean(change.target), change.effect),
+        reason=clean(change.why),
         outcome=clean(change.outcome),
     )

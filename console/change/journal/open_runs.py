@@ -4,12 +4,12 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from console.change.journal.database import find_rows
-from console.change.journal.record import Record, decode
-from console.change.journal.unfinished import ENDS, OWNED, unfinished
+from console.change.journal.record import Record, decode_record
+from console.change.journal.unfinished import END_KINDS, RUNNER_RECORD_KINDS, list_unfinished_runs
 
 FINAL_RUNBOOK_OUTCOMES = ("done", "unwound")
 """A runbook with such an outcome cannot be resumed."""
-FIRST_KINDS = ("plan.confirmed", "runbook.began")
+OPENING_KINDS = ("plan.confirmed", "runbook.began")
 
 
 class OpenRuns:
@@ -31,9 +31,9 @@ class OpenRuns:
     def add(self, record: Record) -> None:
         """Apply the next record of the journal. Raises sqlite3.Error."""
         group, run = self._select_group(record), _read_id(record)
-        if record.corrupt or not run:
+        if record.corruption or not run:
             return
-        if run in group or record.kind in FIRST_KINDS:
+        if run in group or record.kind in OPENING_KINDS:
             group.setdefault(run, []).append(record)
         elif _reopens(record):
             history = (earlier for earlier in find_run_records(self._path, run) if earlier.seq < record.seq)
@@ -42,7 +42,7 @@ class OpenRuns:
             return
         if _ends_runbook(record):
             del group[run]
-        elif record.kind in ENDS:
+        elif record.kind in END_KINDS:
             self._drop_finished(group[run][0].target)
 
     def _select_group(self, record: Record) -> dict[str, list[Record]]:
@@ -52,14 +52,14 @@ class OpenRuns:
         """The end of a run can also complete earlier runs with its target."""
         runs = [run for run, records in self._runs.items() if records[0].target == target]
         records = sorted((record for run in runs for record in self._runs[run]), key=lambda record: record.seq)
-        for run in set(runs) - {remaining.run for remaining in unfinished(records)}:
+        for run in set(runs) - {remaining.run for remaining in list_unfinished_runs(records)}:
             del self._runs[run]
 
 
 def find_run_records(path: Path, run: str) -> list[Record]:
     """Search the whole journal for the intact records of a run or runbook. Raises sqlite3.Error."""
-    records = (decode(*row) for row in find_rows(path, run))
-    return [record for record in records if _read_id(record) == run and not record.corrupt]
+    records = (decode_record(*row) for row in find_rows(path, run))
+    return [record for record in records if _read_id(record) == run and not record.corruption]
 
 
 def _read_id(record: Record) -> str:
@@ -74,4 +74,4 @@ def _reopens(record: Record) -> bool:
     """Whether a run that counted as finished may be unfinished after this record."""
     if record.kind == "plan.finished":
         return record.outcome in ("partial", "unknown")
-    return record.kind in (*OWNED, "runbook.resumed", "runbook.finished") and not _ends_runbook(record)
+    return record.kind in (*RUNNER_RECORD_KINDS, "runbook.resumed", "runbook.finished") and not _ends_runbook(record)

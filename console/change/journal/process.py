@@ -13,36 +13,36 @@ START_TOLERANCE_S = 1.5
 
 
 @cache
-def identity() -> Mapping[str, Any]:
+def identify_process() -> Mapping[str, Any]:
     """Identity of this process, unique even if its process id is reused."""
     return {
         "host.name": platform.node(),
         "process.pid": os.getpid(),
-        "process.start": _start_s(os.getpid()),
-        "boot_id": boot_id(),
+        "process.start": _read_start_s(os.getpid()),
+        "boot_id": read_boot_id(),
     }
 
 
-def alive(body: Mapping[str, Any]) -> bool:
+def is_alive(body: Mapping[str, Any]) -> bool:
     """Whether the process that wrote this record still runs."""
     import psutil
 
-    if body.get("host.name") != platform.node() or body.get("boot_id") != boot_id():
+    if body.get("host.name") != platform.node() or body.get("boot_id") != read_boot_id():
         return False
     try:
         pid = int(body["process.pid"])
-        same = abs(_start_s(pid) - float(body["process.start"])) < START_TOLERANCE_S
+        same = abs(_read_start_s(pid) - float(body["process.start"])) < START_TOLERANCE_S
         return same and psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
     except (psutil.Error, KeyError, TypeError, ValueError):
         return False
 
 
-def died(body: Mapping[str, Any]) -> bool:
+def has_exited(body: Mapping[str, Any]) -> bool:
     """Whether this process ran on this machine and has ended."""
-    return body.get("host.name") == platform.node() and not alive(body)
+    return body.get("host.name") == platform.node() and not is_alive(body)
 
 
-def boot_id() -> str:
+def read_boot_id() -> str:
     """Identity of this boot: process ids from before it are meaningless."""
     with suppress(OSError):
         return Path("/proc/sys/kernel/random/boot_id").read_text("ascii").strip()
@@ -51,7 +51,7 @@ def boot_id() -> str:
     return str(psutil.boot_time())
 
 
-def _start_s(pid: int) -> float:
+def _read_start_s(pid: int) -> float:
     """Start of a process in seconds since boot, independent of changes to the wall clock."""
     import psutil
 

@@ -14,14 +14,14 @@ from typing import Any
 from msgspec import field
 
 import console
-from console.change.journal.body import plain
-from console.change.journal.process import identity
+from console.change.journal.body import to_json_value
+from console.change.journal.process import identify_process
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect, read_effect
 from console.ports.system.error import OperatorError
 
-SCHEMA = 1
-GENESIS = bytes(32)
+SCHEMA_VERSION = 1
+GENESIS_HASH = bytes(32)
 
 
 class JournalError(OperatorError):
@@ -41,17 +41,17 @@ class Record(Immutable, kw_only=True):
     outcome: str | None = None
     reason: str | None = None
     plan_hash: str | None = None
-    who: str = ""
+    user: str = field(name="who", default="")
     detail: Mapping[str, Any] = field(default_factory=dict)
     hash: str = ""
     body: Mapping[str, Any] = field(default_factory=dict)
-    corrupt: str = ""
+    corruption: str = field(name="corrupt", default="")
     """Why it is corrupt; empty if its content matches its hash."""
 
     @property
     def operator(self) -> str:
         """The user, with the login behind `sudo` or the web page: `root (ann)`."""
-        return _named(self.who, self.body)
+        return _format_operator(self.user, self.body)
 
     @property
     def effect(self) -> Effect:
@@ -59,64 +59,63 @@ class Record(Immutable, kw_only=True):
         return read_effect(self.body.get("event.effect"), self.action)
 
 
-def operator() -> str:
+def identify_operator() -> str:
     """The operator of this console, as in `Record.operator`."""
-    return _named(str(writer()["user.name"]), writer())
+    return _format_operator(str(identify_writer()["user.name"]), identify_writer())
 
 
-def _named(user: str, body: Mapping[str, Any]) -> str:
+def _format_operator(user: str, body: Mapping[str, Any]) -> str:
     login = body.get("web.login") or body.get("user.sudo")
     return f"{user} ({login})" if login and login != user else user
 
 
-def chain(prev: bytes, body: bytes) -> bytes:
-    """The hash of a record."""
+def hash_record(prev: bytes, body: bytes) -> bytes:
     return hashlib.sha256(b"\0" + prev + body).digest()
 
 
-def decode(seq: int, prev: bytes, body: bytes, digest: bytes) -> Record:
-    """Decode a row; problems are reported in `corrupt`."""
-    corrupt = "" if chain(prev, body) == digest else "its content does not match its hash"
+def decode_record(seq: int, prev: bytes, body: bytes, digest: bytes) -> Record:
+    """Decode a row; problems are reported in `corruption`."""
+    corruption = "" if hash_record(prev, body) == digest else "its content does not match its hash"
     try:
         fields: dict[str, Any] = json.loads(body)
         at = datetime.fromisoformat(fields["@timestamp"]).astimezone(UTC)
     except (ValueError, KeyError, TypeError, RecursionError, OverflowError):
-        return Record(seq=seq, at=datetime.fromtimestamp(0, UTC), kind="?", corrupt=corrupt or "not valid JSON")
+        return Record(seq=seq, at=datetime.fromtimestamp(0, UTC), kind="?", corruption=corruption or "not valid JSON")
     detail, step = fields.get("detail"), fields.get("step.no")
     return Record(
         seq=seq,
         at=at,
         kind=str(fields.get("event.kind", "?")),
-        run=_text(fields, "plan.id"),
-        action=_text(fields, "event.action"),
-        target=_text(fields, "target.name"),
+        run=_read_text(fields, "plan.id"),
+        action=_read_text(fields, "event.action"),
+        target=_read_text(fields, "target.name"),
         step=step if isinstance(step, int) else None,
-        outcome=_text(fields, "event.outcome"),
-        reason=_text(fields, "event.reason"),
-        plan_hash=_text(fields, "plan.hash"),
-        who=str(fields.get("user.name", "")),
+        outcome=_read_text(fields, "event.outcome"),
+        reason=_read_text(fields, "event.reason"),
+        plan_hash=_read_text(fields, "plan.hash"),
+        user=str(fields.get("user.name", "")),
         detail=detail if isinstance(detail, dict) else {},
         hash=digest.hex(),
         body=fields,
-        corrupt=corrupt,
+        corruption=corruption,
     )
 
 
-def _text(fields: Mapping[str, Any], name: str) -> str | None:
+def _read_text(fields: Mapping[str, Any], name: str) -> str | None:
     """A field as text, whatever its type."""
     value = fields.get(name)
     return None if value is None else str(value)
 
 
 @cache
-def writer() -> Mapping[str, Any]:
+def identify_writer() -> Mapping[str, Any]:
     """Identity of the writer: the real user, also behind sudo and SSH, and the process."""
     fields: dict[str, Any] = {
-        "user.name": _user_name(),
+        "user.name": _read_user_name(),
         "user.id": os.getuid(),
-        **identity(),
+        **identify_process(),
         "software.version": console.__version__,
-        "schema": SCHEMA,
+        "schema": SCHEMA_VERSION,
     }
     with suppress(OSError, ValueError):
         fields["user.loginuid"] = int(Path("/proc/self/loginuid").read_text("ascii"))
@@ -126,11 +125,11 @@ def writer() -> Mapping[str, Any]:
         fields["source.ip"] = connection[0]
     if login := os.environ.get("WATCHKEEPER_WEB_LOGIN"):
         fields["web.login"] = login
-    fields = plain(fields)
+    fields = to_json_value(fields)
     return fields
 
 
-def _user_name() -> str:
+def _read_user_name() -> str:
     """Name for the user id; LOGNAME could be set to anything."""
     try:
         return pwd.getpwuid(os.getuid()).pw_name

@@ -5,25 +5,25 @@ from contextlib import closing
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from console.change.journal.database import connect, prepare
-from console.change.journal.files import check, make_folder
+from console.change.journal.database import connect, prepare_schema
+from console.change.journal.files import check_private_file, ensure_private_folder
 from console.change.journal.record import JournalError
-from console.change.journal.store import FILE, Journal, read_error
+from console.change.journal.store import JOURNAL_FILE, Journal, make_read_error
 
 
 def check_journal(state_dir: Path) -> str:
     """Open the journal if it exists, and write a temporary one on the same disk. Raises JournalError with the fix."""
     folder = next(folder for folder in (state_dir, *state_dir.parents) if folder.exists())
     if folder == state_dir:
-        make_folder(state_dir)
-        _check_existing(state_dir / FILE)
+        ensure_private_folder(state_dir)
+        _check_existing(state_dir / JOURNAL_FILE)
     try:
         with (
             TemporaryDirectory(prefix="journal-test-", dir=folder) as temporary,
             closing(Journal.open(Path(temporary), "test")) as journal,
         ):
             journal.append_now("journal.tested")
-            list(journal.records())
+            list(journal.read_records())
     except OSError as error:
         raise JournalError(
             f"Cannot write to {folder}: {error.strerror}. Choose another directory with --state-dir"
@@ -35,9 +35,9 @@ def _check_existing(path: Path) -> None:
     # Not `Journal.open`: it closes a descriptor of the file, which releases the locks of a run in this process.
     if not (path.exists() or path.is_symlink()):
         return
-    check(path, path.lstat())
+    check_private_file(path, path.lstat())
     try:
         with closing(connect(path, read_only=False)) as connection:
-            prepare(connection)
+            prepare_schema(connection)
     except sqlite3.Error as error:
-        raise read_error(path, error) from None
+        raise make_read_error(path, error) from None

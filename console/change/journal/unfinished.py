@@ -6,20 +6,22 @@ A run that was stopped between two steps (`partial`) blocks no other change, bec
 from collections.abc import Iterable
 from datetime import UTC, datetime
 
-from console.change.journal.body import was_cut
-from console.change.journal.process import alive
+from msgspec import field
+
+from console.change.journal.body import is_truncated
+from console.change.journal.process import is_alive
 from console.change.journal.record import Record
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect
 
-ENDS = ("plan.finished", "plan.abandoned")
-BEGINS = ("plan.confirmed", "plan.resumed", "plan.undoing")
-INTENTS = ("step.intent", "step.undo")
-OWNED = (*BEGINS, *INTENTS)
+END_KINDS = ("plan.finished", "plan.abandoned")
+BEGIN_KINDS = ("plan.confirmed", "plan.resumed", "plan.undoing")
+INTENT_KINDS = ("step.intent", "step.undo")
+RUNNER_RECORD_KINDS = (*BEGIN_KINDS, *INTENT_KINDS)
 """Records that only the process of the run writes; after a resume this is another process."""
 
 
-class Unfinished(Immutable, kw_only=True):
+class RecordedRun(Immutable, kw_only=True):
     """One run, interrupted or not."""
 
     run: str
@@ -27,128 +29,135 @@ class Unfinished(Immutable, kw_only=True):
     action: str
     effect: Effect = Effect.OTHER
     target: str
-    who: str
+    user: str = field(name="who")
     reason: str
     plan_hash: str
-    began: datetime
-    steps: int
-    proved: int
-    """Number of verified steps."""
-    intent: str
+    started_at: datetime = field(name="began")
+    step_count: int = field(name="steps")
+    verified_steps: int = field(name="proved")
+    last_intent: str = field(name="intent")
     """Description of the last started step; empty if none started."""
     command: str
     step: int
     """Number of the last started step; 0 if none started."""
-    begun: int
+    started_steps: int = field(name="begun")
     """Highest number of a started step; 0 if none started."""
     intent_kind: str
     """Kind of the last intent: step.intent or step.undo; empty if there is none."""
-    answered: bool
+    was_answered: bool = field(name="answered")
     """The last operation was answered; its effect may still be unknown."""
     running: bool
     """Its process is alive, in this console or another."""
-    ended: str
+    outcome: str = field(name="ended")
     """done, failed, partial, unknown or abandoned; empty if it has not ended."""
-    ending: str
-    """Message of its end."""
-    changed: bool = False
+    end_message: str = field(name="ending")
+    sent_changes: bool = field(name="changed", default=False)
     """Some step has sent a change, not only waited."""
 
     @property
-    def blocks(self) -> bool:
+    def blocks_target(self) -> bool:
         """Whether its target must not be changed before the run is resumed, rolled back or closed."""
-        return self.ended != "partial"
+        return self.outcome != "partial"
 
     @property
-    def says(self) -> str:
-        """One line for the operator."""
-        ago_s = (datetime.now(UTC) - self.began).total_seconds()
+    def summary(self) -> str:
+        ago_s = (datetime.now(UTC) - self.started_at).total_seconds()
         ago = f"{ago_s / 60:.0f} min ago" if ago_s >= 90 else f"{ago_s:.0f} s ago"
-        at = f"after step {self.proved} of {self.steps}" if self.proved else "before its first step was completed"
-        what = f"run {self.run}: {self.action} {self.target} by {self.who}, started {ago}"
+        when = (
+            f"after step {self.verified_steps} of {self.step_count}"
+            if self.verified_steps
+            else "before its first step was completed"
+        )
+        prefix = f"run {self.run}: {self.action} {self.target} by {self.user}, started {ago}"
         if self.running:
-            return f"{what}, running in another console"
-        if self.ended == "partial":
-            return f"{what}, stopped {at}; last started: {self.intent or 'none'}"
-        if self.ended:
-            return f"{what}, outcome {self.ended}: {self.ending}"
-        doing = "" if not self.intent else f"; last started: {self.intent}"
-        known = "" if not self.intent else (" (answered)" if self.answered else " (no answer)")
+            return f"{prefix}, running in another console"
+        if self.outcome == "partial":
+            return f"{prefix}, stopped {when}; last started: {self.last_intent or 'none'}"
+        if self.outcome:
+            return f"{prefix}, outcome {self.outcome}: {self.end_message}"
+        last = "" if not self.last_intent else f"; last started: {self.last_intent}"
+        answer = "" if not self.last_intent else (" (answered)" if self.was_answered else " (no answer)")
         undoing = "during its rollback, " if self.intent_kind == "step.undo" else ""
-        return f"{what}, interrupted {undoing}{at}{doing}{known}"
+        return f"{prefix}, interrupted {undoing}{when}{last}{answer}"
 
 
-def unfinished(records: Iterable[Record]) -> list[Unfinished]:
+def list_unfinished_runs(records: Iterable[Record]) -> list[RecordedRun]:
     """Runs that have not ended, have an unknown result, or were stopped and left a change; oldest first."""
-    runs = _runs(records)
+    runs = _list_runs(records)
     return [
-        left
-        for number, left in enumerate(runs, 1)
-        if left.ended in ("", "unknown")
-        or (left.ended == "partial" and left.changed and not any(_replaces(later, left) for later in runs[number:]))
+        run
+        for number, run in enumerate(runs, 1)
+        if run.outcome in ("", "unknown")
+        or (
+            run.outcome == "partial"
+            and run.sent_changes
+            and not any(_supersedes(later, run) for later in runs[number:])
+        )
     ]
 
 
-def run_named(records: Iterable[Record], run: str) -> Unfinished | None:
+def find_run(records: Iterable[Record], run: str) -> RecordedRun | None:
     """The run with this id, whatever its outcome."""
-    return next((left for left in _runs(records) if left.run == run), None)
+    return next((state for state in _list_runs(records) if state.run == run), None)
 
 
-def completed_runs(records: Iterable[Record]) -> set[str]:
+def list_completed_runs(records: Iterable[Record]) -> set[str]:
     """The ids of all runs that have completed their plan."""
-    return {left.run for left in _runs(records) if left.ended == "done"}
+    return {run.run for run in _list_runs(records) if run.outcome == "done"}
 
 
-def confirmed_plan(records: Iterable[Record], run: str) -> object:
+def find_confirmed_plan(records: Iterable[Record], run: str) -> object:
     """The stored plan of a run; None if the journal does not have all of it."""
-    kept = (r.detail.get("plan") for r in records if r.run == run and r.kind == "plan.confirmed" and not r.corrupt)
-    plan = next(kept, None)
-    return None if was_cut(plan) else plan
+    plans = (r.detail.get("plan") for r in records if r.run == run and r.kind == "plan.confirmed" and not r.corruption)
+    plan = next(plans, None)
+    return None if is_truncated(plan) else plan
 
 
-def _replaces(later: Unfinished, left: Unfinished) -> bool:
+def _supersedes(later: RecordedRun, run: RecordedRun) -> bool:
     """Whether a later change has completed what a stopped run has left, so that it needs no attention."""
-    same = (later.cluster, later.target) == (left.cluster, left.target)
-    completed = later.ended == "done" and later.intent_kind != "step.undo"
+    same = (later.cluster, later.target) == (run.cluster, run.target)
+    completed = later.outcome == "done" and later.intent_kind != "step.undo"
     restores = later.effect.puts_back or later.effect is Effect.RESTART
-    return same and completed and (later.action == left.action or restores)
+    return same and completed and (later.action == run.action or restores)
 
 
-def _runs(records: Iterable[Record]) -> list[Unfinished]:
+def _list_runs(records: Iterable[Record]) -> list[RecordedRun]:
     runs: dict[str, list[Record]] = {}
     for record in records:
-        if record.run and not record.corrupt:
+        if record.run and not record.corruption:
             runs.setdefault(record.run, []).append(record)
-    return [_unfinished(own) for own in runs.values() if any(record.kind in OWNED for record in own)]
+    return [
+        _summarize_run(group) for group in runs.values() if any(record.kind in RUNNER_RECORD_KINDS for record in group)
+    ]
 
 
-def _unfinished(records: list[Record]) -> Unfinished:
-    owned = [record for record in records if record.kind in OWNED]
+def _summarize_run(records: list[Record]) -> RecordedRun:
+    owned = [record for record in records if record.kind in RUNNER_RECORD_KINDS]
     first = owned[0]
-    intents = [record for record in owned if record.kind in INTENTS]
+    intents = [record for record in owned if record.kind in INTENT_KINDS]
     intent = intents[-1] if intents else None
     steps = first.detail.get("steps")
-    end = next((r for r in reversed(records) if r.kind in ENDS and r.seq > owned[-1].seq), None)
-    return Unfinished(
+    end = next((r for r in reversed(records) if r.kind in END_KINDS and r.seq > owned[-1].seq), None)
+    return RecordedRun(
         run=first.run or "",
         cluster=str(first.body.get("cluster", "")),
         action=first.action or "",
         effect=first.effect,
         target=first.target or "",
-        who=first.who,
+        user=first.user,
         reason=first.reason or "",
         plan_hash=first.plan_hash or "",
-        began=first.at,
-        steps=steps if isinstance(steps, int) else 0,
-        proved=len({r.step for r in records if r.kind == "step.verified" and r.outcome == "success"}),
-        intent=str(intent.detail.get("does", "")) if intent else "",
+        started_at=first.at,
+        step_count=steps if isinstance(steps, int) else 0,
+        verified_steps=len({r.step for r in records if r.kind == "step.verified" and r.outcome == "success"}),
+        last_intent=str(intent.detail.get("does", "")) if intent else "",
         command=str(intent.detail.get("command", "")) if intent else "",
         step=intent.step or 0 if intent else 0,
-        begun=max((record.step or 0 for record in intents), default=0),
+        started_steps=max((record.step or 0 for record in intents), default=0),
         intent_kind=intent.kind if intent else "",
-        answered=intent is not None and any(r.kind == "step.result" and r.seq > intent.seq for r in records),
-        running=end is None and alive(owned[-1].body),
-        ended="" if end is None else "abandoned" if end.kind == "plan.abandoned" else end.outcome or "done",
-        ending=str(end.detail.get("says", "")) if end else "",
-        changed=any(record.detail.get("command") for record in intents),
+        was_answered=intent is not None and any(r.kind == "step.result" and r.seq > intent.seq for r in records),
+        running=end is None and is_alive(owned[-1].body),
+        outcome="" if end is None else "abandoned" if end.kind == "plan.abandoned" else end.outcome or "done",
+        end_message=str(end.detail.get("says", "")) if end else "",
+        sent_changes=any(record.detail.get("command") for record in intents),
     )

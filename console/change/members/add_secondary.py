@@ -3,57 +3,57 @@
 from collections.abc import Mapping
 
 from console.change.members import configuration as members
-from console.change.members.candidate import candidate_checks, sync_s
-from console.change.members.configuration_proofs import ConfigurationIs, Synced
+from console.change.members.candidate import check_candidate, estimate_sync_s
+from console.change.members.configuration_proofs import HasConfiguration, MemberSynced
 from console.change.model.action import Action, Parameter, Value, make_deadline_parameters, reverse_with
 from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
-from console.cluster.analysis.whatif import Impact, impact, with_member_added
-from console.cluster.base.duration import span
-from console.cluster.configuration import Lines
+from console.cluster.analysis.whatif import Impact, assess_impact, with_member_added
+from console.cluster.base.duration import format_span
+from console.cluster.configuration import MemberConfigs
 from console.cluster.snapshot import Snapshot, SpareMember
 from console.cluster.snapshot.activity import Effect
 from console.cluster.views import MemberConfig
 from console.ports.protocols import Reconfigures
 
-CHOICES = ("wait", "extend", "undo")
+TIMEOUT_CHOICES = ("wait", "extend", "undo")
 """The possible actions if the initial sync is not finished at the deadline."""
 
 PARAMETERS = (
     Parameter(
         name="votes",
-        kind=int,
+        value_type=int,
         default=1,
-        says="Votes; 0: the member never votes and never becomes Primary",
-        least=0,
-        most=1,
+        description="Votes; 0: the member never votes and never becomes Primary",
+        minimum=0,
+        maximum=1,
     ),
     *make_deadline_parameters(
-        3600.0, "How long to wait for the initial sync", "the sync is not finished", CHOICES, max_s=604800
+        3600.0, "How long to wait for the initial sync", "the sync is not finished", TIMEOUT_CHOICES, max_s=604800
     ),
 )
 
 
-def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """Add it without a vote, wait until it is SECONDARY and has caught up, then give it its vote."""
-    spare, votes = _find(snapshot, target), int(parameters["votes"])
+    spare, votes = _find_spare(snapshot, target), int(parameters["votes"])
     replica_set = snapshot.replica_set
     checks: tuple[Check, ...] = (
-        *members.changing_checks(replica_set, _with_vote(_without_vote(snapshot, spare), spare.address, votes)),
-        *(members.answers_check(m, members.SERVING) for m in replica_set.members if m.configured),
-        *candidate_checks(replica_set, spare, votes),
-        *((members.voters_check(replica_set.votes, replica_set.votes + votes),) if votes else ()),
+        *members.check_reconfig(replica_set, _with_vote(_without_vote(snapshot, spare), spare.address, votes)),
+        *(members.check_state(m, members.HEALTHY_STATES) for m in replica_set.members if m.configured),
+        *check_candidate(replica_set, spare, votes),
+        *((members.check_odd_voters(replica_set.votes, replica_set.votes + votes),) if votes else ()),
     )
     return Plan(
         title=f"Add {spare.name} to the replica set" + ("" if votes else " without a vote"),
         checks=checks,
-        steps=_steps(snapshot, spare, votes, float(parameters["deadline"])),
-        impact=_impact(snapshot, spare, votes),
-        fingerprint=(*members.fingerprint(snapshot), (f"{spare.name} process", spare.process_id)),
-        notes=_notes(snapshot, spare),
+        steps=_make_steps(snapshot, spare, votes, float(parameters["deadline"])),
+        impact=_assess_impact(snapshot, spare, votes),
+        fingerprint=(*members.make_fingerprint(snapshot), (f"{spare.name} process", spare.process_id)),
+        notes=_list_notes(snapshot, spare),
     )
 
 
-def _find(snapshot: Snapshot, name: str) -> SpareMember:
+def _find_spare(snapshot: Snapshot, name: str) -> SpareMember:
     """The spare member with this name. Raises PlanError with how to add one."""
     spare = next((s for s in snapshot.spare_members if name in (s.name, s.address)), None)
     if spare is None:
@@ -65,111 +65,113 @@ def _find(snapshot: Snapshot, name: str) -> SpareMember:
             )
         table = '[[nodes]] with name, address, roles = ["member"] and spare = true'
         advice = f". Add a new member to the cluster file first: {table}"
-        raise PlanError.for_unknown("spare member", name, spares, advice)
+        raise PlanError.from_unknown_name("spare member", name, spares, advice)
     return spare
 
 
-def _steps(snapshot: Snapshot, spare: SpareMember, votes: int, deadline_s: float) -> tuple[Step, ...]:
-    before, without_vote = members.lines(snapshot), _without_vote(snapshot, spare)
-    added = members.reconfigured(
+def _make_steps(snapshot: Snapshot, spare: SpareMember, votes: int, deadline_s: float) -> tuple[Step, ...]:
+    before, without_vote = members.read_config(snapshot), _without_vote(snapshot, spare)
+    add_step = members.make_reconfig_step(
         f"add {spare.name} ({spare.address}) without a vote",
         f"{spare.name} is in the configuration, without a vote",
         before,
         without_vote,
         term=snapshot.replica_set.term,
     )
-    copied = make_wait_step(
+    sync_step = make_wait_step(
         f"wait until {spare.name} has finished its initial sync and caught up",
-        Synced(spare.name, spare.address),
+        MemberSynced(spare.name, spare.address),
         deadline_s,
-        steady_s=1.0,
-        asks=CHOICES,
+        stable_for_s=1.0,
+        timeout_choices=TIMEOUT_CHOICES,
     )
     if not votes:
-        return added, copied
-    return added, copied, *_given_its_vote(spare, without_vote)
+        return add_step, sync_step
+    return add_step, sync_step, *_make_vote_steps(spare, without_vote)
 
 
-def _without_vote(snapshot: Snapshot, spare: SpareMember) -> Lines:
+def _without_vote(snapshot: Snapshot, spare: SpareMember) -> MemberConfigs:
     """The configuration with the member in it, without a vote."""
-    return (*members.lines(snapshot), MemberConfig(address=spare.address, votes=0, priority=0.0))
+    return (*members.read_config(snapshot), MemberConfig(address=spare.address, votes=0, priority=0.0))
 
 
-def _with_vote(without_vote: Lines, address: str, votes: int) -> Lines:
-    return members.with_values(without_vote, address, votes=votes, priority=float(votes))
+def _with_vote(without_vote: MemberConfigs, address: str, votes: int) -> MemberConfigs:
+    return members.update_member(without_vote, address, votes=votes, priority=float(votes))
 
 
-def _given_its_vote(spare: SpareMember, without_vote: Lines) -> tuple[Step, ...]:
+def _make_vote_steps(spare: SpareMember, without_vote: MemberConfigs) -> tuple[Step, ...]:
     """The steps that give it its vote, at the current Primary, which refuses if the configuration has changed."""
     voting = _with_vote(without_vote, spare.address, 1)
-    says = f"{spare.name} has an active vote and priority 1"
-    counted = ConfigurationIs(says, voting, counted=spare.address)
-    voters = [line for line in without_vote if line.votes]
-    if sum(not line.arbiter for line in voters) > len(voters) // 2:
-        does = f"give {spare.name} its vote and priority 1"
-        return (members.reconfigured(does, says, without_vote, voting, proof=counted),)
+    expected = f"{spare.name} has an active vote and priority 1"
+    proof = HasConfiguration(expected, voting, required_voter=spare.address)
+    voters = [config for config in without_vote if config.votes]
+    if sum(not config.arbiter for config in voters) > len(voters) // 2:
+        title = f"give {spare.name} its vote and priority 1"
+        return (members.make_reconfig_step(title, expected, without_vote, voting, proof=proof),)
     # With arbiters it could be elected without the newest writes: MongoDB requires the vote before the priority.
-    vote_only = members.with_values(without_vote, spare.address, votes=1)
-    first = f"{spare.name} has an active vote"
+    vote_only = members.update_member(without_vote, spare.address, votes=1)
+    vote_active = f"{spare.name} has an active vote"
     return (
-        members.reconfigured(
+        members.make_reconfig_step(
             f"give {spare.name} its vote",
-            first,
+            vote_active,
             without_vote,
             vote_only,
-            proof=ConfigurationIs(first, vote_only, counted=spare.address),
+            proof=HasConfiguration(vote_active, vote_only, required_voter=spare.address),
         ),
-        members.reconfigured(f"give {spare.name} priority 1", says, vote_only, voting, proof=counted),
+        members.make_reconfig_step(f"give {spare.name} priority 1", expected, vote_only, voting, proof=proof),
     )
 
 
-def _impact(snapshot: Snapshot, spare: SpareMember, votes: int) -> Impact:
-    then = with_member_added(snapshot, spare.name, votes)
-    weighed = impact(snapshot, then, tier="replica_set")
-    return members.with_even_warning(weighed, then.replica_set.votes) if votes else weighed
+def _assess_impact(snapshot: Snapshot, spare: SpareMember, votes: int) -> Impact:
+    after = with_member_added(snapshot, spare.name, votes)
+    result = assess_impact(snapshot, after, tier="replica_set")
+    return members.warn_if_even_voters(result, after.replica_set.votes) if votes else result
 
 
-def _notes(snapshot: Snapshot, spare: SpareMember) -> tuple[str, ...]:
-    estimate_s = sync_s(snapshot.replica_set)
-    about = (
+def _list_notes(snapshot: Snapshot, spare: SpareMember) -> tuple[str, ...]:
+    estimate_s = estimate_sync_s(snapshot.replica_set)
+    estimate = (
         ""
         if estimate_s is None
-        else f" Estimated time: {span(estimate_s)}. It puts load on the member from which it copies."
+        else f" Estimated time: {format_span(estimate_s)}. It puts load on the member from which it copies."
     )
-    keeps = (
+    data_note = (
         f"{spare.name} was a member of this set: it continues from its data if the oplog still reaches back far enough."
         if spare.former
         else f"The initial sync deletes everything in the data directory of {spare.name}. It has never been in a "
-        f"replica set; check on its host that the directory is empty.{about}"
+        f"replica set; check on its host that the directory is empty.{estimate}"
     )
     return (
-        keeps,
+        data_note,
         f"The initial sync is finished when {spare.name} is SECONDARY. Until then it adds no fault tolerance.",
     )
 
 
-def _resume_checks(snapshot: Snapshot, left: Plan) -> tuple[Check, ...]:
+def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """After it was added, only the checks of the replica set; before, those of a new plan."""
-    member = snapshot.member(left.target)
+    member = snapshot.member(plan.target)
     if member and member.configured:
-        votes = int(left.parameters["votes"])
-        return members.changing_checks(snapshot.replica_set, _with_vote(members.lines(snapshot), member.address, votes))
-    return plan(snapshot, left.target, left.parameters).checks
+        votes = int(plan.parameters["votes"])
+        return members.check_reconfig(
+            snapshot.replica_set, _with_vote(members.read_config(snapshot), member.address, votes)
+        )
+    return make_plan(snapshot, plan.target, plan.parameters).checks
 
 
-def _targets(snapshot: Snapshot) -> tuple[str, ...]:
+def _list_targets(snapshot: Snapshot) -> tuple[str, ...]:
     return tuple(spare.name for spare in snapshot.spare_members)
 
 
 ACTION = Action(
     name="add-secondary",
-    does="Add a spare member to the replica set, wait for its initial sync, then give it a vote",
+    description="Add a spare member to the replica set, wait for its initial sync, then give it a vote",
     tier="replica_set",
     effect=Effect.ADD,
-    draft=plan,
-    reverse=reverse_with("remove-member"),
+    draft_plan=make_plan,
+    find_reversal=reverse_with("remove-member"),
     capabilities=(Reconfigures,),
     parameters=PARAMETERS,
-    targets=_targets,
-    resume_checks=_resume_checks,
+    list_targets=_list_targets,
+    check_resume=_check_resume,
 )

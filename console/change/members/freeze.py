@@ -9,7 +9,7 @@ from console.change.members.configuration_proofs import StaysSecondary
 from console.change.members.operations import Freeze
 from console.change.model.action import Action, Parameter, Value, reverse_with
 from console.change.model.plan import Plan, Step
-from console.cluster.analysis.whatif import impact, with_priority
+from console.cluster.analysis.whatif import assess_impact, with_priority
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import MemberState, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -18,29 +18,29 @@ from console.ports.protocols import Freezes
 PARAMETERS = (
     Parameter(
         name="seconds",
-        kind=Duration,
+        value_type=Duration,
         default=120,
-        says="How long the member does not seek election",
-        least=2,
-        most=86400,
+        description="How long the member does not seek election",
+        minimum=2,
+        maximum=86400,
     ),
 )
 
 
 def plan_unfreeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """One command; its answer is the proof, because a freeze cannot be read back."""
-    member = members.find(snapshot, target)
+    member = members.find_member(snapshot, target)
     step = Step(
-        does=f"let {member.name} seek election again",
+        description=f"let {member.name} seek election again",
         op=Freeze(member.address, 0),
         proof=StaysSecondary(member.name),
-        undo_says="the remaining time of the freeze is unknown; freeze it again if needed",
+        undo_note="the remaining time of the freeze is unknown; freeze it again if needed",
     )
     return Plan(
         title=f"Unfreeze {member.name}",
-        checks=(members.answers_check(member, (MemberState.SECONDARY,)), members.operator_check(snapshot.replica_set)),
+        checks=(members.check_state(member, (MemberState.SECONDARY,)), members.check_permission(snapshot.replica_set)),
         steps=(step,),
-        impact=impact(snapshot, snapshot, tier="replica_set"),
+        impact=assess_impact(snapshot, snapshot, tier="replica_set"),
         fingerprint=((f"{member.name} state", str(member.state)),),
         notes=("Whether the member is frozen cannot be read back. If it is not, this changes nothing.",),
     )
@@ -48,15 +48,19 @@ def plan_unfreeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Valu
 
 def plan_freeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """The checks and the proof of an unfreeze, whose command is the rollback."""
-    member, seconds = members.find(snapshot, target), int(parameters["seconds"])
+    member, seconds = members.find_member(snapshot, target), int(parameters["seconds"])
     unfreeze = plan_unfreeze(snapshot, target, parameters)
     [step] = unfreeze.steps
-    does = f"prevent {member.name} from seeking election for {seconds} s"
+    title = f"prevent {member.name} from seeking election for {seconds} s"
     return replace(
         unfreeze,
         title=f"Freeze {member.name} for {seconds} s",
-        steps=(replace(step, does=does, op=Freeze(member.address, seconds), undo=step.op, undo_says="end the freeze"),),
-        impact=impact(snapshot, with_priority(snapshot, member.name, 0), tier="replica_set"),
+        steps=(
+            replace(
+                step, description=title, op=Freeze(member.address, seconds), undo=step.op, undo_note="end the freeze"
+            ),
+        ),
+        impact=assess_impact(snapshot, with_priority(snapshot, member.name, 0), tier="replica_set"),
         notes=(
             f"The freeze ends after {seconds} s, or when the member restarts. A freeze cannot be read back: the only "
             "evidence is MongoDB's answer, which is recorded in the journal.",
@@ -65,24 +69,24 @@ def plan_freeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]
     )
 
 
-FREEZE = Action(
+FREEZE_ACTION = Action(
     name="freeze",
-    does="Prevent a secondary from seeking election for some time",
+    description="Prevent a secondary from seeking election for some time",
     tier="replica_set",
     effect=Effect.FREEZE,
-    draft=plan_freeze,
-    reverse=reverse_with("unfreeze"),
+    draft_plan=plan_freeze,
+    find_reversal=reverse_with("unfreeze"),
     capabilities=(Freezes,),
     parameters=PARAMETERS,
-    targets=members.secondaries,
+    list_targets=members.list_secondaries,
 )
-UNFREEZE = Action(
+UNFREEZE_ACTION = Action(
     name="unfreeze",
-    does="Let a frozen secondary seek election again",
+    description="Let a frozen secondary seek election again",
     tier="replica_set",
     effect=Effect.UNFREEZE,
-    draft=plan_unfreeze,
-    reverse=None,
+    draft_plan=plan_unfreeze,
+    find_reversal=None,
     capabilities=(Freezes,),
-    targets=members.secondaries,
+    list_targets=members.list_secondaries,
 )

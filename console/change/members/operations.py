@@ -1,21 +1,22 @@
 """Operations that change the replica set."""
 
+from msgspec import field
 from msgspec.structs import replace
 
-from console.change.members.configuration_proofs import ConfigurationIs
-from console.change.model.operation import Op
+from console.change.members.configuration_proofs import HasConfiguration
+from console.change.model.operation import Operation
 from console.change.model.proof import Proof
-from console.cluster.analysis.assumptions import elected, led_by
-from console.cluster.analysis.candidates import caught_up, succession
+from console.cluster.analysis.candidates import can_take_over, rank_for_election
+from console.cluster.analysis.simulation import simulate_election, with_primary
 from console.cluster.base.immutable import Immutable
-from console.cluster.configuration import Lines, moved
+from console.cluster.configuration import MemberConfigs, list_changed_addresses
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.views import MemberConfig
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Freezes, Reconfigures, Refused, StepsDown, Unclear
 
 
-class StepDown(Immutable, Op, tag="StepDown"):
+class StepDown(Immutable, Operation, tag="StepDown"):
     """Ask the Primary of a term to step down, never with force. It cannot be rolled back."""
 
     causes_election = True
@@ -23,25 +24,29 @@ class StepDown(Immutable, Op, tag="StepDown"):
     period_s: int
     catch_up_s: int
     term: int
-    follow: tuple[tuple[str, str], ...] = ()
+    sync_sources: tuple[tuple[str, str], ...] = field(name="follow", default=())
     """(member, sync source) to set before the step-down, so that a majority replicates from the new Primary at once."""
 
-    async def apply(self, reach: PluginInstances) -> None:
+    async def apply(self, plugins: PluginInstances) -> None:
         """Send the command once; a lost answer raises Unclear, and the command is never repeated."""
-        await reach.require(StepsDown).step_down(
-            self.address, period_s=self.period_s, catch_up_s=self.catch_up_s, term=self.term, follow=self.follow
+        await plugins.require(StepsDown).step_down(
+            self.address, period_s=self.period_s, catch_up_s=self.catch_up_s, term=self.term, follow=self.sync_sources
         )
 
-    def command(self, reach: PluginInstances) -> str:
-        return reach.require(StepsDown).step_down_command(
-            self.address, period_s=self.period_s, catch_up_s=self.catch_up_s, follow=self.follow
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(StepsDown).step_down_command(
+            self.address, period_s=self.period_s, catch_up_s=self.catch_up_s, follow=self.sync_sources
         )
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         """The expected successor is Primary; without one, the member most likely to be elected."""
-        able = (m for m in snapshot.replica_set.members if caught_up(m) and m.address != self.address)
-        successor = self.follow[0][0] if self.follow else next((m.address for m in sorted(able, key=succession)), "")
-        return replace(snapshot, replica_set=led_by(snapshot.replica_set, successor))
+        ready = (m for m in snapshot.replica_set.members if can_take_over(m) and m.address != self.address)
+        successor = (
+            self.sync_sources[0][0]
+            if self.sync_sources
+            else next((m.address for m in sorted(ready, key=rank_for_election)), "")
+        )
+        return replace(snapshot, replica_set=with_primary(snapshot.replica_set, successor))
 
     def list_election_blocks(self) -> tuple[tuple[str, int], ...]:
         return ((self.address, self.period_s),)
@@ -50,35 +55,37 @@ class StepDown(Immutable, Op, tag="StepDown"):
         return None  # any later election may move the Primary
 
 
-class Reconfigure(Immutable, Op, tag="Reconfigure"):
-    """Change the configuration at the Primary, if its lines are as expected."""
+class Reconfigure(Immutable, Operation, tag="Reconfigure"):
+    """Change the configuration at the Primary, if its members are as expected."""
 
     causes_election = True
     before: tuple[MemberConfig, ...]
     after: tuple[MemberConfig, ...]
     term: int | None = None
     """Refused in any other term; None: any, for later steps, as the Primary may have changed."""
-    thorough: bool = False
-    """Change only the lines that are still as expected and keep the others; for a rollback."""
+    best_effort: bool = field(name="thorough", default=False)
+    """Change only the members that are still as expected and keep the others; for a rollback."""
 
-    async def apply(self, reach: PluginInstances) -> None:
-        """Send nothing if the configuration already has these lines."""
-        await reach.require(Reconfigures).reconfigure(self.before, self.after, term=self.term, thorough=self.thorough)
+    async def apply(self, plugins: PluginInstances) -> None:
+        """Send nothing if the configuration already has these members."""
+        await plugins.require(Reconfigures).reconfigure(
+            self.before, self.after, term=self.term, thorough=self.best_effort
+        )
 
-    def command(self, reach: PluginInstances) -> str:
-        return reach.require(Reconfigures).reconfigure_command(self.before, self.after)
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(Reconfigures).reconfigure_command(self.before, self.after)
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         return _predict_configuration(snapshot, self.after)
 
     def list_reconfigured(self) -> tuple[str, ...]:
-        return moved(self.before, self.after)
+        return list_changed_addresses(self.before, self.after)
 
     def make_lasting_proof(self, proof: Proof) -> Proof:
-        return ConfigurationIs(proof.says, self.after, only=self.list_reconfigured())
+        return HasConfiguration(proof.description, self.after, only_addresses=self.list_reconfigured())
 
 
-class ForceReconfigure(Immutable, Op, tag="ForceReconfigure"):
+class ForceReconfigure(Immutable, Operation, tag="ForceReconfigure"):
     """Force a configuration on one member of a replica set without a majority. It cannot be rolled back."""
 
     causes_election = True
@@ -86,39 +93,39 @@ class ForceReconfigure(Immutable, Op, tag="ForceReconfigure"):
     before: tuple[MemberConfig, ...]
     after: tuple[MemberConfig, ...]
 
-    async def apply(self, reach: PluginInstances) -> None:
-        """Send nothing if the configuration already has these lines."""
-        await reach.require(Reconfigures).force_reconfigure(self.address, self.before, self.after)
+    async def apply(self, plugins: PluginInstances) -> None:
+        """Send nothing if the configuration already has these members."""
+        await plugins.require(Reconfigures).force_reconfigure(self.address, self.before, self.after)
 
-    def command(self, reach: PluginInstances) -> str:
-        return reach.require(Reconfigures).force_reconfigure_command(self.address, self.before, self.after)
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(Reconfigures).force_reconfigure_command(self.address, self.before, self.after)
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         return _predict_configuration(snapshot, self.after)
 
     def list_reconfigured(self) -> tuple[str, ...]:
-        return moved(self.before, self.after)
+        return list_changed_addresses(self.before, self.after)
 
     def make_lasting_proof(self, proof: Proof) -> Proof:
-        return ConfigurationIs(proof.says, self.after, only=self.list_reconfigured())
+        return HasConfiguration(proof.description, self.after, only_addresses=self.list_reconfigured())
 
 
-class Freeze(Immutable, Op, tag="Freeze"):
+class Freeze(Immutable, Operation, tag="Freeze"):
     """Prevent a secondary from seeking election; 0 seconds ends the freeze."""
 
     causes_election = False
     address: str
     seconds: int
 
-    async def apply(self, reach: PluginInstances) -> None:
+    async def apply(self, plugins: PluginInstances) -> None:
         """Send the command; a lost answer raises Refused, because the result cannot be read back."""
         try:
-            await reach.require(Freezes).freeze(self.address, self.seconds)
-        except Unclear as lost:
-            raise Refused(f"{lost}; whether the freeze is active cannot be read back") from None
+            await plugins.require(Freezes).freeze(self.address, self.seconds)
+        except Unclear as error:
+            raise Refused(f"{error}; whether the freeze is active cannot be read back") from None
 
-    def command(self, reach: PluginInstances) -> str:
-        return reach.require(Freezes).freeze_command(self.address, self.seconds)
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(Freezes).freeze_command(self.address, self.seconds)
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         return snapshot
@@ -127,38 +134,38 @@ class Freeze(Immutable, Op, tag="Freeze"):
         return ((self.address, self.seconds),)
 
 
-def _predict_configuration(snapshot: Snapshot, lines: Lines) -> Snapshot:
+def _predict_configuration(snapshot: Snapshot, configs: MemberConfigs) -> Snapshot:
     """Apply a new configuration: new members have caught up, removed ones run on outside the set."""
     replica_set, version = snapshot.replica_set, (snapshot.replica_set.config_version or 0) + 1
-    there = {member.address: member for member in replica_set.members}
+    existing = {member.address: member for member in replica_set.members}
     members = []
-    for line in lines:
-        values = {name: getattr(line, name) for name in line.__struct_fields__ if name != "address"}
-        member = there.get(line.address) or _predict_added(snapshot, line.address)
+    for config in configs:
+        values = {name: getattr(config, name) for name in config.__struct_fields__ if name != "address"}
+        member = existing.get(config.address) or _predict_added(snapshot, config.address)
         members.append(replace(member, **values, configured=True, config_version=version))
-    inside = {member.address for member in members}
+    addresses = {member.address for member in members}
     names = {member.name for member in members}
-    seen_inside = (replace(m, seen_by=tuple(view for view in m.seen_by if view[0] in names)) for m in members)
-    outside = (_predict_removed(member) for member in replica_set.members if member.address not in inside)
+    kept = (replace(m, seen_by=tuple(view for view in m.seen_by if view[0] in names)) for m in members)
+    removed = (_predict_removed(member) for member in replica_set.members if member.address not in addresses)
     votes = sum(member.voting for member in members)
-    left = replace(
+    after = replace(
         replica_set,
-        members=(*seen_inside, *outside),
+        members=(*kept, *removed),
         votes=votes,
         majority=votes // 2 + 1,
         config_version=version,
     )
-    spares = tuple(spare for spare in snapshot.spare_members if spare.address not in inside)
-    return replace(snapshot, replica_set=elected(left), spare_members=spares)
+    spares = tuple(spare for spare in snapshot.spare_members if spare.address not in addresses)
+    return replace(snapshot, replica_set=simulate_election(after), spare_members=spares)
 
 
 def _predict_added(snapshot: Snapshot, address: str) -> Member:
     """A prepared member after its initial sync, modelled on a secondary of the set."""
     spare = next((s for s in snapshot.spare_members if s.address == address), None)
     members = snapshot.replica_set.members
-    like = next((m for m in members if m.state is MemberState.SECONDARY and m.up), members[0])
+    template = next((m for m in members if m.state is MemberState.SECONDARY and m.up), members[0])
     return replace(
-        like,
+        template,
         name=spare.name if spare else address,
         address=address,
         domain=spare.domain if spare else "",

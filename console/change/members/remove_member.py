@@ -3,43 +3,43 @@
 from collections.abc import Mapping
 
 from console.change.members import configuration as members
-from console.change.members.configuration_proofs import Outside
+from console.change.members.configuration_proofs import MemberRemoved
 from console.change.model.action import Action, Value, reverse_with
 from console.change.model.plan import Check, Plan
-from console.cluster.analysis.candidates import caught_up, list_electable
-from console.cluster.analysis.whatif import impact, member_removed, standing
+from console.cluster.analysis.candidates import can_take_over, list_electable
+from console.cluster.analysis.whatif import assess_impact, measure_redundancy, with_member_removed
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Reconfigures
 
 
-def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """One reconfiguration; the rollback adds the member again with its previous settings."""
-    member, before = members.find(snapshot, target), members.lines(snapshot)
-    after = tuple(line for line in before if line.address != member.address)
-    then = member_removed(snapshot, member.name)
-    votes = then.replica_set.votes
-    weighed = impact(snapshot, then, tier="replica_set")
+    member, before = members.find_member(snapshot, target), members.read_config(snapshot)
+    after = tuple(config for config in before if config.address != member.address)
+    predicted = with_member_removed(snapshot, member.name)
+    votes = predicted.replica_set.votes
+    result = assess_impact(snapshot, predicted, tier="replica_set")
     return Plan(
         title=f"Remove {member.name} from the replica set",
         checks=(
-            _not_primary_check(snapshot, member),
-            *members.changing_checks(snapshot.replica_set, after),
-            *_what_is_left(members.with_old_data_unknown(then), member, snapshot.replica_set.primary),
-            *((members.voters_check(snapshot.replica_set.votes, votes),) if member.voting else ()),
+            _check_not_primary(snapshot, member),
+            *members.check_reconfig(snapshot.replica_set, after),
+            *_check_remaining(members.mark_stale_unknown(predicted), member, snapshot.replica_set.primary),
+            *((members.check_odd_voters(snapshot.replica_set.votes, votes),) if member.voting else ()),
         ),
         steps=(
-            members.reconfigured(
+            members.make_reconfig_step(
                 f"remove {member.name} ({member.address})",
                 "",
                 before,
                 after,
                 term=snapshot.replica_set.term,
-                proof=Outside(member.name, member.address, after),
+                proof=MemberRemoved(member.name, member.address, after),
             ),
         ),
-        impact=members.with_even_warning(weighed, votes) if member.voting else weighed,
-        fingerprint=members.fingerprint(snapshot),
+        impact=members.warn_if_even_voters(result, votes) if member.voting else result,
+        fingerprint=members.make_fingerprint(snapshot),
         notes=(
             *([f"{member.name} keeps running with its data but no longer serves clients."] if member.up else ()),
             f"Clients with {member.name} in their connection string use the other members; remove it there too.",
@@ -47,10 +47,10 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     )
 
 
-def _not_primary_check(snapshot: Snapshot, member: Member) -> Check:
+def _check_not_primary(snapshot: Snapshot, member: Member) -> Check:
     is_primary = member is snapshot.replica_set.primary or member.writable
     return Check(
-        says=f"state of {member.name}",
+        name=f"state of {member.name}",
         ok=not is_primary,
         value="PRIMARY" if is_primary else str(member.state),
         limit="not PRIMARY",
@@ -58,27 +58,27 @@ def _not_primary_check(snapshot: Snapshot, member: Member) -> Check:
     )
 
 
-def _what_is_left(then: Snapshot, member: Member, primary: Member | None) -> tuple[Check, ...]:
-    left, current = standing(then), primary.name if primary else ""
-    others = [m.name for m in list_electable(then.replica_set) if m.name != current]
+def _check_remaining(after: Snapshot, member: Member, primary: Member | None) -> tuple[Check, ...]:
+    remaining, current = measure_redundancy(after), primary.name if primary else ""
+    others = [m.name for m in list_electable(after.replica_set) if m.name != current]
     return (
         Check(
-            says=f"votes up without {member.name}",
-            ok=left.votes_up >= left.majority,
-            value=f"{left.votes_up} of {then.replica_set.votes}",
-            limit=f"at least {left.majority}",
+            name=f"votes up without {member.name}",
+            ok=remaining.votes_up >= remaining.majority,
+            value=f"{remaining.votes_up} of {after.replica_set.votes}",
+            limit=f"at least {remaining.majority}",
         ),
         Check(
-            says=f"voting members with data up without {member.name}",
-            ok=left.copies_up >= left.write_majority,
-            value=str(left.copies_up),
-            limit=f"at least {left.write_majority}",
+            name=f"voting members with data up without {member.name}",
+            ok=remaining.data_voters_up >= remaining.write_majority,
+            value=str(remaining.data_voters_up),
+            limit=f"at least {remaining.write_majority}",
         ),
-        *members.check_default_without(member, then.replica_set),
-        *members.check_election(then.replica_set),
+        *members.check_writes_without(member, after.replica_set),
+        *members.check_election(after.replica_set),
         Check(
-            says="other members that can become Primary",
-            ok=bool(others) or not caught_up(member),
+            name="other members that can become Primary",
+            ok=bool(others) or not can_take_over(member),
             value=", ".join(others) or "none",
             limit=f"at least 1, unless {member.name} cannot become Primary either",
         ),
@@ -87,12 +87,12 @@ def _what_is_left(then: Snapshot, member: Member, primary: Member | None) -> tup
 
 ACTION = Action(
     name="remove-member",
-    does="Remove a member from the replica set",
+    description="Remove a member from the replica set",
     tier="replica_set",
     effect=Effect.REMOVE,
-    draft=plan,
-    reverse=reverse_with("add-secondary"),
+    draft_plan=make_plan,
+    find_reversal=reverse_with("add-secondary"),
     capabilities=(Reconfigures,),
-    targets=members.secondaries,
-    drastic=True,
+    list_targets=members.list_secondaries,
+    is_destructive=True,
 )

@@ -4,52 +4,52 @@ from collections.abc import Mapping
 
 from console.change.members import configuration as members
 from console.change.members import step_down_to
-from console.change.members.election_proofs import CanHandOver, NewPrimary
+from console.change.members.election_proofs import CanHandOver, HasNewPrimary
 from console.change.members.operations import StepDown
 from console.change.model.action import (
     Action,
+    CurrentSetting,
+    CurrentSettings,
     Parameter,
     Reversal,
-    Setting,
-    Settings,
     Value,
 )
 from console.change.model.plan import Check, Plan, PlanError, Step
-from console.cluster.analysis.candidates import LAG_LIMIT_S, up_to_date, without_passing_lag
-from console.cluster.analysis.reachability import find_broken_links, list_cut_off
-from console.cluster.analysis.redundancy import quorum
-from console.cluster.analysis.whatif import Candidate, electable_after_step_down, impact
+from console.cluster.analysis.candidates import LAG_LIMIT_S, list_up_to_date, without_transient_lag
+from console.cluster.analysis.reachability import find_broken_links, list_cut_off_peers
+from console.cluster.analysis.redundancy import measure_quorum
+from console.cluster.analysis.whatif import Candidate, assess_impact, list_candidates
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
 from console.ports.protocols import StepsDown
 
-PROOF_S = 30.0
+ELECTION_TIMEOUT_S = 30.0
 """The time limit for a new Primary: without a handover, an election starts after its timeout (default 10 s)."""
 
 PARAMETERS = (
     Parameter(
         name="period",
-        kind=Duration,
+        value_type=Duration,
         default=60,
-        says="How long the old Primary does not seek election",
-        least=30,
-        most=86400,
+        description="How long the old Primary does not seek election",
+        minimum=30,
+        maximum=86400,
     ),
     Parameter(
         name="catch-up",
-        kind=Duration,
+        value_type=Duration,
         default=10,
-        says="How long to wait for a secondary to catch up; writes wait meanwhile",
-        least=1,
-        most=29,
+        description="How long to wait for a secondary to catch up; writes wait meanwhile",
+        minimum=1,
+        maximum=29,
     ),
     step_down_to.PARAMETER,
 )
 
 
-def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """One step; the proof is one new writable Primary in a higher term, confirmed by every reachable member."""
     replica_set = snapshot.replica_set
     primary = replica_set.primary
@@ -59,51 +59,55 @@ def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Pl
     if target and snapshot.member(target) is None:
         names = ", ".join(member.name for member in replica_set.members)
         raise PlanError(f"no member '{target}'; there are: {names or 'none'}", unknown_name=target)
-    to = step_down_to.chosen(snapshot, str(parameters["to"]))
-    candidates, later = step_down_to.first(electable_after_step_down(snapshot), to), without_passing_lag(snapshot)
-    soon = [c.member for c in step_down_to.first(electable_after_step_down(later), to) if c.eligible]
+    chosen = step_down_to.resolve_successor(snapshot, str(parameters["to"]))
+    candidates, later = step_down_to.sort_candidates(list_candidates(snapshot), chosen), without_transient_lag(snapshot)
+    ready_soon = [c.member for c in step_down_to.sort_candidates(list_candidates(later), chosen) if c.eligible]
     eligible = [c.member for c in candidates if c.eligible]
-    successors = soon if to in soon and to not in eligible else eligible or soon
-    steps = () if primary is None else (_step(primary, parameters, _follow(replica_set, primary, successors)),)
-    made = Plan(
+    successors = ready_soon if chosen in ready_soon and chosen not in eligible else eligible or ready_soon
+    steps = (
+        ()
+        if primary is None
+        else (_make_step(primary, parameters, _plan_sync_sources(replica_set, primary, successors)),)
+    )
+    plan = Plan(
         target=target or replica_set.name,
         title=f"Step down {target}" if target else "Step down the Primary",
         checks=(
-            members.primary_check(replica_set, target),
-            members.operator_check(replica_set),
-            members.quorum_check(replica_set),
-            *(members.check_backup_lock(primary) or [_majority_check(replica_set, later.replica_set)]),
-            *(() if to or not successors else _check_cut_off(replica_set, successors[0])),
-            _eligible_check(candidates, soon),
-            *(_candidate(candidate) for candidate in candidates),
+            members.check_primary(replica_set, target),
+            members.check_permission(replica_set),
+            members.check_quorum(replica_set),
+            *(members.check_backup_lock(primary) or [_check_majority(replica_set, later.replica_set)]),
+            *(() if chosen or not successors else _check_cut_off(replica_set, successors[0])),
+            _check_eligible(candidates, ready_soon),
+            *(_check_candidate(candidate) for candidate in candidates),
         ),
         steps=steps,
-        impact=impact(snapshot, snapshot, tier="replica_set"),
+        impact=assess_impact(snapshot, snapshot, tier="replica_set"),
         fingerprint=make_fingerprint(replica_set),
-        notes=_notes(replica_set, successors, parameters),
+        notes=_list_notes(replica_set, successors, parameters),
     )
-    return step_down_to.in_favour_of(made, snapshot, to, candidates, soon) if to else made
+    return step_down_to.with_successor(plan, snapshot, chosen, candidates, ready_soon) if chosen else plan
 
 
-def _step(primary: Member, parameters: Mapping[str, Value], follow: tuple[tuple[str, str], ...]) -> Step:
+def _make_step(primary: Member, parameters: Mapping[str, Value], sources: tuple[tuple[str, str], ...]) -> Step:
     return Step(
-        does=f"ask {primary.name} to step down and hand over",
+        description=f"ask {primary.name} to step down and hand over",
         op=StepDown(
             address=primary.address,
             period_s=int(parameters["period"]),
             catch_up_s=int(parameters["catch-up"]),
             term=primary.term or 0,
-            follow=follow,
+            sync_sources=sources,
         ),
         # Without writes the lag can look high for a moment: check it again right before the command.
-        expects=CanHandOver(),
-        proof=NewPrimary(old=primary.name, term=primary.term or 0),
-        undo_says="only a new step-down moves the Primary back",
-        patience_s=PROOF_S + int(parameters["catch-up"]),
+        precondition=CanHandOver(),
+        proof=HasNewPrimary(old_primary=primary.name, term=primary.term or 0),
+        undo_note="only a new step-down moves the Primary back",
+        timeout_s=ELECTION_TIMEOUT_S + int(parameters["catch-up"]),
     )
 
 
-def _follow(replica_set: ReplicaSet, primary: Member, successors: list[str]) -> tuple[tuple[str, str], ...]:
+def _plan_sync_sources(replica_set: ReplicaSet, primary: Member, successors: list[str]) -> tuple[tuple[str, str], ...]:
     """(member, sync source) at the handover: the likely successor from the Primary, the others from the successor.
 
     The current sync sources are ignored: they can change at any time, and the plan would change with them.
@@ -124,15 +128,15 @@ def _follow(replica_set: ReplicaSet, primary: Member, successors: list[str]) -> 
     return ((successor.address, primary.address), *followers) if followers else ()
 
 
-def _majority_check(replica_set: ReplicaSet, later: ReplicaSet) -> Check:
+def _check_majority(replica_set: ReplicaSet, later: ReplicaSet) -> Check:
     """The Primary steps down only if a majority gets its newest write within the catch-up time."""
-    near, needed = up_to_date(replica_set), quorum(replica_set).write_majority
+    current, needed = list_up_to_date(replica_set), measure_quorum(replica_set).write_majority
     return Check(
-        says="members with the newest writes",
-        ok=len(near) >= needed,
-        value=join_names(m.name for m in near),
+        name="members with the newest writes",
+        ok=len(current) >= needed,
+        value=join_names(m.name for m in current),
         limit=f"at least {needed}, at most {LAG_LIMIT_S:g} s behind",
-        warns=len(near) < needed <= len(up_to_date(later)),
+        only_warns=len(current) < needed <= len(list_up_to_date(later)),
     )
 
 
@@ -140,38 +144,38 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
     """The Primary does not know of broken links between secondaries, and could hand over to one of them."""
     primary, broken = replica_set.primary, find_broken_links(replica_set)
     rivals = [m for m in replica_set.members if primary and m is not primary and (primary.name, m.name) not in broken]
-    names = [member.name for member in rivals if member.electable and list_cut_off(replica_set, member)]
+    names = [member.name for member in rivals if member.electable and list_cut_off_peers(replica_set, member)]
     if not names:
         return ()
     fix = f"repair the network, or run `step-down --to {successor}`"
     return (
-        Check(says="possible successors that are cut off", ok=False, value=join_names(names), limit="none", fix=fix),
+        Check(name="possible successors that are cut off", ok=False, value=join_names(names), limit="none", fix=fix),
     )
 
 
-def _eligible_check(candidates: list[Candidate], soon: list[str]) -> Check:
+def _check_eligible(candidates: list[Candidate], ready_soon: list[str]) -> Check:
     eligible = [candidate.member for candidate in candidates if candidate.eligible]
-    why = "; ".join(f"{c.member}: {c.why}" for c in candidates if not c.eligible)
+    reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates if not c.eligible)
     return Check(
-        says="secondaries that can take over",
+        name="secondaries that can take over",
         ok=bool(eligible),
-        value=join_names(eligible) if eligible else f"none ({why or 'there is no other member'})",
+        value=join_names(eligible) if eligible else f"none ({reasons or 'there is no other member'})",
         limit="at least 1",
-        warns=not eligible and bool(soon),
+        only_warns=not eligible and bool(ready_soon),
     )
 
 
-def _candidate(candidate: Candidate) -> Check:
+def _check_candidate(candidate: Candidate) -> Check:
     return Check(
-        says=f"candidate {candidate.member}",
+        name=f"candidate {candidate.member}",
         ok=candidate.eligible,
-        value=", ".join(f"{p.name} {p.value}" for p in candidate.predicates),
-        limit=", ".join(f"{p.name} {p.limit}" for p in candidate.predicates if p.limit),
-        warns=True,
+        value=", ".join(f"{p.name} {p.value}" for p in candidate.criteria),
+        limit=", ".join(f"{p.name} {p.limit}" for p in candidate.criteria if p.limit),
+        only_warns=True,
     )
 
 
-def _notes(replica_set: ReplicaSet, successors: list[str], parameters: Mapping[str, Value]) -> tuple[str, ...]:
+def _list_notes(replica_set: ReplicaSet, successors: list[str], parameters: Mapping[str, Value]) -> tuple[str, ...]:
     primary = replica_set.primary
     if primary is None or not successors:
         return ()
@@ -194,28 +198,28 @@ def make_fingerprint(replica_set: ReplicaSet) -> tuple[tuple[str, str], ...]:
     )
 
 
-def _resume_checks(snapshot: Snapshot, left: Plan) -> tuple[Check, ...]:
+def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """Once the chosen member is Primary, only the checks for restoring its priority; before, those of a new plan."""
-    primary, to = snapshot.replica_set.primary, str(left.parameters.get("to", ""))
-    if primary and to in (primary.name, primary.address):
-        return members.changing_checks(snapshot.replica_set)
-    return plan(snapshot, left.target, left.parameters).checks
+    primary, chosen = snapshot.replica_set.primary, str(plan.parameters.get("to", ""))
+    if primary and chosen in (primary.name, primary.address):
+        return members.check_reconfig(snapshot.replica_set)
+    return make_plan(snapshot, plan.target, plan.parameters).checks
 
 
-def _targets(snapshot: Snapshot) -> tuple[str, ...]:
+def _list_targets(snapshot: Snapshot) -> tuple[str, ...]:
     primary = snapshot.replica_set.primary
     return (primary.name,) if primary else ()
 
 
-def _settings(snapshot: Snapshot, _: str, given: Mapping[str, Value]) -> Settings:
+def _read_settings(snapshot: Snapshot, _: str, given: Mapping[str, Value]) -> CurrentSettings:
     """The Primary, and which members can take over."""
     primary = snapshot.replica_set.primary
-    able = [candidate.member for candidate in electable_after_step_down(snapshot) if candidate.eligible]
-    possible = f"{join_names(able, 'or')}; empty: by election" if able else "no member can take over"
-    return {"to": Setting(now="", possible=possible, shown=primary.name if primary else "none")}
+    eligible = [candidate.member for candidate in list_candidates(snapshot) if candidate.eligible]
+    hint = f"{join_names(eligible, 'or')}; empty: by election" if eligible else "no member can take over"
+    return {"to": CurrentSetting(value="", range_hint=hint, display_text=primary.name if primary else "none")}
 
 
-def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     # Only a member named in the plan is certainly Primary now: another may have lost the role again.
     successor, primary = str(plan.parameters.get("to", "")), before.replica_set.primary
     if not successor or primary is None:
@@ -225,15 +229,15 @@ def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
 
 ACTION = Action(
     name="step-down",
-    does="Step down the Primary, so that an up-to-date secondary takes over",
+    description="Step down the Primary, so that an up-to-date secondary takes over",
     tier="replica_set",
     effect=Effect.OTHER,
-    draft=plan,
-    reverse=_reverse,
+    draft_plan=make_plan,
+    find_reversal=_find_reversal,
     capabilities=(StepsDown,),
     parameters=PARAMETERS,
-    targets=_targets,
+    list_targets=_list_targets,
     needs_target=False,
-    settings=_settings,
-    resume_checks=_resume_checks,
+    read_settings=_read_settings,
+    check_resume=_check_resume,
 )

@@ -32,7 +32,7 @@ class Outcome(StrEnum):
     """Stopped between two steps; completed steps remain and were verified."""
 
 
-def sentences(first: str, second: str) -> str:
+def join_sentences(first: str, second: str) -> str:
     """Join two sentences; the first may already end with a full stop."""
     return f"{first.removesuffix('.')}. {second}"
 
@@ -45,8 +45,8 @@ class Event(Immutable, kw_only=True):
     kind: EventKind
     step: int | None
     """Counted from 1; None for the run as a whole."""
-    says: str
+    message: str
     choices: tuple[str, ...] = ()
-    """The run waits for one of these answers, given with `Run.decide`."""
+    """The run waits for one of these answers, given with `Run.answer`."""
     question: str = ""
     """The message without the choices."""

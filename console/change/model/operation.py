@@ -9,7 +9,7 @@ from console.cluster.snapshot import Snapshot
 from console.ports.instances import PluginInstances
 
 
-class Op:
+class Operation:
     """One change, as data. A subclass is also `Immutable`, and its `tag` is its name in stored plans."""
 
     __slots__ = ()
@@ -17,15 +17,15 @@ class Op:
     """It causes an election, or a reconfiguration that can lead to one: this must not happen twice in a short time."""
 
     def __init_subclass__(cls) -> None:
-        if missing := {"causes_election", "apply", "command", "predict"} - vars(cls).keys():
+        if missing := {"causes_election", "apply", "format_command", "predict"} - vars(cls).keys():
             raise TypeError(f"the operation {cls.__name__} must define {', '.join(sorted(missing))}")
 
     @abstractmethod
-    async def apply(self, reach: PluginInstances) -> None:
-        """Send it. Raises Refused or Unclear."""
+    async def apply(self, plugins: PluginInstances) -> None:
+        """Send the operation. Raises Refused if it was not applied, or Unclear if the answer was lost."""
 
     @abstractmethod
-    def command(self, reach: PluginInstances) -> str:
+    def format_command(self, plugins: PluginInstances) -> str:
         """The exact commands that would be sent, one per line. Raises Refused if they cannot be."""
 
     @abstractmethod
@@ -45,15 +45,15 @@ class Op:
         return proof
 
 
-class Wait(Immutable, Op, tag="Wait"):
+class Wait(Immutable, Operation, tag="Wait"):
     """Change nothing; the step is its proof."""
 
     causes_election = False
 
-    async def apply(self, reach: PluginInstances) -> None:
+    async def apply(self, plugins: PluginInstances) -> None:
         pass
 
-    def command(self, reach: PluginInstances) -> str:
+    def format_command(self, plugins: PluginInstances) -> str:
         return ""
 
     def predict(self, snapshot: Snapshot) -> Snapshot:

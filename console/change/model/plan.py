@@ -12,13 +12,13 @@ from typing import Any
 import rfc8785
 from msgspec import field
 
-from console.change.model.operation import Op, Wait
+from console.change.model.operation import Operation, Wait
 from console.change.model.proof import Proof
 from console.cluster.analysis.whatif import Grade, Impact
 from console.cluster.base.immutable import Immutable, list_compared_fields
 from console.cluster.snapshot import Admin
 from console.cluster.snapshot.activity import Effect
-from console.cluster.text import meant
+from console.cluster.text import suggest_name
 from console.ports.system.error import OperatorError
 
 
@@ -31,22 +31,21 @@ class PlanError(OperatorError):
         self.problem, self.parameter, self.unknown_name = problem, parameter, unknown_name
 
     @classmethod
-    def for_unknown(cls, kind: str, name: str, names: Sequence[str], advice: str = "") -> "PlanError":
+    def from_unknown_name(cls, kind: str, name: str, names: Sequence[str], advice: str = "") -> "PlanError":
         """The error for a name that is not among `names`."""
-        choices = f"{meant(name, names)}there are: {', '.join(names) or 'none'}"
+        choices = f"{suggest_name(name, names)}there are: {', '.join(names) or 'none'}"
         return cls(f"no {kind} '{name}'; {choices}{advice}", unknown_name=name)
 
 
 class Check(Immutable, kw_only=True):
-    """One condition for the first operation: what was tested (`says`), found (`value`) and expected (`limit`)."""
+    """One condition for the first operation: what was tested (`name`), found (`value`) and expected (`limit`)."""
 
-    says: str
+    name: str = field(name="says")
     ok: bool
     value: str
     limit: str
     fix: str = ""
-    warns: bool = False
-    """A failure is only a warning."""
+    only_warns: bool = field(name="warns", default=False)
     skipped_balancer: str = ""
     """A load balancer that the plan does not change, because this check has found it down."""
 
@@ -63,35 +62,35 @@ class Check(Immutable, kw_only=True):
     @property
     def result(self) -> str:
         """`ok`, `warning` or `failed`, as every output calls it."""
-        return "ok" if self.ok else "warning" if self.warns else "failed"
+        return "ok" if self.ok else "warning" if self.only_warns else "failed"
 
     def describe(self) -> str:
         """`NAME: FOUND (expected: EXPECTED)`."""
-        return f"{self.says}: {self.value}" + (f" (expected: {self.expected})" if self.expected else "")
+        return f"{self.name}: {self.value}" + (f" (expected: {self.expected})" if self.expected else "")
 
 
 class Step(Immutable, kw_only=True):
     """One operation, its proof and its rollback."""
 
-    does: str
-    op: Op
+    description: str = field(name="does")
+    op: Operation
     proof: Proof
-    expects: Proof | None = None
+    precondition: Proof | None = field(name="expects", default=None)
     """Must hold right before the operation; otherwise the step is not started."""
-    undo: Op | None = None
-    undone: Proof | None = None
+    undo: Operation | None = None
+    undo_proof: Proof | None = field(name="undone", default=None)
     """Must hold after the rollback."""
-    undo_says: str = ""
-    """Why the step cannot be rolled back, if `undo` is None; what the rollback does, if only `undone` is None."""
-    patience_s: float = 15.0
+    undo_note: str = field(name="undo_says", default="")
+    """Without `undo`: why there is no rollback. With `undo` but no `undo_proof`: what the rollback does."""
+    timeout_s: float = field(name="patience_s", default=15.0)
     """Timeout for the proof."""
-    steady_s: float = 0.0
+    stable_for_s: float = field(name="steady_s", default=0.0)
     """Time for which the proof must keep holding."""
-    asks: tuple[str, ...] = ()
+    timeout_choices: tuple[str, ...] = field(name="asks", default=())
     """Choices for the operator at the timeout; empty: the plan is rolled back."""
-    stops_rollback: bool = False
+    stops_rollback: bool = field(name="bears", default=False)
     """If the rollback of this step fails, earlier steps are not rolled back."""
-    ends: Op | None = None
+    end_sessions_op: Operation | None = field(name="ends", default=None)
     """Operation of the choice `end-sessions`."""
     command: str = ""
     """The exact command, filled in by the plugin that would send it."""
@@ -100,18 +99,23 @@ class Step(Immutable, kw_only=True):
 def make_wait_step(description: str, proof: Proof, timeout_s: float, **fields: Any) -> Step:
     """A step that only waits for its proof, with further fields of `Step`."""
     return Step(
-        does=description, op=Wait(), proof=proof, undo_says="this step changes nothing", patience_s=timeout_s, **fields
+        description=description,
+        op=Wait(),
+        proof=proof,
+        undo_note="this step changes nothing",
+        timeout_s=timeout_s,
+        **fields,
     )
 
 
-class Holding(Immutable, kw_only=True):
+class PlannedHold(Immutable, kw_only=True, tag="Holding"):
     """The hold that is recorded for the target when its plan is done."""
 
     admin: Admin
     """READY: ends an earlier hold."""
-    for_s: float | None = None
+    duration_s: float | None = field(name="for_s", default=None)
     """None: until the server is set to ready."""
-    stopped: bool = False
+    service_stopped: bool = field(name="stopped", default=False)
     """The service is stopped, too: `start` ends the hold."""
 
 
@@ -119,7 +123,7 @@ class Plan(Immutable, kw_only=True):
     """What an action would do to one target, made from one snapshot."""
 
     action: str = ""
-    """Set by `Action.plan`, as are effect, target, parameters and cluster."""
+    """Set by `Action.make_plan`, as are effect, target, parameters and cluster."""
     effect: Effect = Effect.OTHER
     target: str = ""
     parameters: Mapping[str, str | int | float] = field(default_factory=dict)
@@ -132,7 +136,7 @@ class Plan(Immutable, kw_only=True):
     """The state that it was made from: (key, value). It is stored and hashed, so its keys must not be reworded."""
     notes: tuple[str, ...] = ()
     """Facts to know before confirming, such as what a drain does not stop."""
-    hold: Holding | None = None
+    hold: PlannedHold | None = None
     """None: no hold is recorded."""
     hash_version: int = 2
     """1 for a plan that Watchkeeper 0.1 has stored."""
@@ -147,82 +151,82 @@ class Plan(Immutable, kw_only=True):
         """Identity of the steps and of the state that they were made from: 16 hex digits."""
         return self._compute_hash(self.hash_version)
 
-    def has_hash(self, digits: str) -> bool:
+    def has_hash(self, plan_hash: str) -> bool:
         """Whether this is its hash, as this version or an earlier one prints it."""
-        return digits in (self.hash, self._compute_hash(1))
+        return plan_hash in (self.hash, self._compute_hash(1))
 
     def _compute_hash(self, version: int) -> str:
         if version == 1:  # it depends on the wording
-            steps = [[step.does, step.command, step.proof.says, step.patience_s] for step in self.steps]
+            steps = [[step.description, step.command, step.proof.description, step.timeout_s] for step in self.steps]
         else:
-            steps = [_list_values((step.op, step.command, step.proof, step.patience_s)) for step in self.steps]
+            steps = [_list_values((step.op, step.command, step.proof, step.timeout_s)) for step in self.steps]
         request = {"action": self.action, "target": self.target, "parameters": dict(self.parameters)}
-        return _digest({**request, "steps": steps, "fingerprint": self.fingerprint})
+        return _hash_json({**request, "steps": steps, "fingerprint": self.fingerprint})
 
     @property
     def fingerprint_hash(self) -> str:
         """Identity of the state alone."""
-        return _digest([list(pair) for pair in self.fingerprint])
+        return _hash_json([list(pair) for pair in self.fingerprint])
 
     @property
     def refusals(self) -> tuple[Check, ...]:
         """Failed checks; a plan with any is not run."""
-        return tuple(check for check in self.checks if not check.ok and not check.warns)
+        return tuple(check for check in self.checks if not check.ok and not check.only_warns)
 
     @property
-    def warned(self) -> bool:
+    def has_warnings(self) -> bool:
         """The impact is safe, but a check has failed, at least with a warning: then it is not called safe."""
         return self.impact.grade is Grade.SAFE and not all(check.ok for check in self.checks)
 
     @property
-    def confirm_words(self) -> str | None:
+    def confirm_text(self) -> str | None:
         """What must be typed: nothing for a safe plan, the target for a degraded one, the cluster for an unsafe one."""
-        words = {Grade.SAFE: None, Grade.DEGRADED: self.target, Grade.UNSAFE: self.cluster}
-        return words[self.impact.grade]
+        texts = {Grade.SAFE: None, Grade.DEGRADED: self.target, Grade.UNSAFE: self.cluster}
+        return texts[self.impact.grade]
 
     @property
     def confirm_option(self) -> str:
         """The option of the command line that confirms it."""
-        return "--yes" if self.confirm_words is None else f"--confirm {shlex.quote(self.confirm_words)}"
+        return "--yes" if self.confirm_text is None else f"--confirm {shlex.quote(self.confirm_text)}"
 
-    def difference(self, other: "Plan") -> str:
+    def describe_difference(self, other: "Plan") -> str:
         """How the state of `other` differs from that of this plan, as text; if it is the same, how the steps differ."""
         before, after = dict(self.fingerprint), dict(other.fingerprint)
-        moved = [
-            f"{what} was {before.get(what, 'absent')}, is {after.get(what, 'absent')}"
-            for what in sorted(before.keys() | after.keys())
-            if before.get(what) != after.get(what)
+        changes = [
+            f"{key} was {before.get(key, 'absent')}, is {after.get(key, 'absent')}"
+            for key in sorted(before.keys() | after.keys())
+            if before.get(key) != after.get(key)
         ]
-        return "; ".join(moved or _changed_steps(self.steps, other.steps)) or "the parameters of the plan have changed"
+        return "; ".join(changes or _diff_steps(self.steps, other.steps)) or "the parameters of the plan have changed"
 
 
-def _changed_steps(before: Sequence[Step], after: Sequence[Step]) -> Iterator[str]:
-    """Each step that was removed, added or changed."""
-    names = [step.does for step in before], [step.does for step in after]
+def _diff_steps(before: Sequence[Step], after: Sequence[Step]) -> Iterator[str]:
+    names = [step.description for step in before], [step.description for step in after]
     for change, first, last, start, end in SequenceMatcher(None, *names, autojunk=False).get_opcodes():
         if change == "equal":
-            for number, (was, now) in enumerate(zip(before[first:last], after[start:end], strict=True), start + 1):
-                yield from (f"step {number} ({now.does}): {changed}" for changed in _changed_parts(was, now))
+            for number, (old, new) in enumerate(zip(before[first:last], after[start:end], strict=True), start + 1):
+                yield from (f"step {number} ({new.description}): {changed}" for changed in _diff_step(old, new))
             continue
-        yield from (f"step {number} was removed: {before[number - 1].does}" for number in range(first + 1, last + 1))
-        yield from (f"step {number} is new: {after[number - 1].does}" for number in range(start + 1, end + 1))
+        yield from (
+            f"step {number} was removed: {before[number - 1].description}" for number in range(first + 1, last + 1)
+        )
+        yield from (f"step {number} is new: {after[number - 1].description}" for number in range(start + 1, end + 1))
 
 
-def _changed_parts(was: Step, now: Step) -> Iterator[str]:
-    old, new = was.command.splitlines(), now.command.splitlines()
+def _diff_step(before: Step, after: Step) -> Iterator[str]:
+    old, new = before.command.splitlines(), after.command.splitlines()
     if old != new:
-        gone, added = [one for one in old if one not in new], [one for one in new if one not in old]
-        if not gone and not added:  # only their order differs
-            gone, added = old, new
-        yield f"command was {', '.join(gone) or 'absent'}, is {', '.join(added) or 'absent'}"
-    if was.proof.says != now.proof.says:
-        yield f"proof was {was.proof.says}, is {now.proof.says}"
-    if was.patience_s != now.patience_s:
-        yield f"timeout was {was.patience_s:g} s, is {now.patience_s:g} s"
+        removed, added = [line for line in old if line not in new], [line for line in new if line not in old]
+        if not removed and not added:  # only their order differs
+            removed, added = old, new
+        yield f"command was {', '.join(removed) or 'absent'}, is {', '.join(added) or 'absent'}"
+    if before.proof.description != after.proof.description:
+        yield f"proof was {before.proof.description}, is {after.proof.description}"
+    if before.timeout_s != after.timeout_s:
+        yield f"timeout was {before.timeout_s:g} s, is {after.timeout_s:g} s"
 
 
-def refusals(checks: Iterable[Check]) -> str:
-    """Failed checks as one text."""
+def describe_refusals(checks: Iterable[Check]) -> str:
     return "; ".join(check.describe() for check in checks)
 
 
@@ -233,5 +237,5 @@ def _list_values(part: object) -> Any:
     return [_list_values(item) for item in part] if isinstance(part, tuple) else part
 
 
-def _digest(value: object) -> str:
+def _hash_json(value: object) -> str:
     return hashlib.sha256(rfc8785.dumps(value)).hexdigest()[:16]  # type: ignore[arg-type]

@@ -2,99 +2,99 @@
 
 from collections.abc import Iterator, Mapping
 
-from console.change.members import absence
+from console.change.members import stop_checks as absence
 from console.change.model.action import Value
 from console.change.model.plan import Check, Plan
-from console.change.nodes.service import NodeParts, find, step_down_plan
-from console.change.pools.checks import balancer_checks, capacity_check
+from console.change.nodes.service import NodeRoles, find_roles, plan_step_down
+from console.change.pools.checks import check_backends, check_capacity
 from console.change.pools.down_balancers import find_skipped
-from console.cluster.base.freshness import fresh, seen
+from console.cluster.base.freshness import describe_age, is_fresh
 from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
 from console.cluster.text import join_names
 
 
-def checks(snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Value]) -> tuple[Check, ...]:
+def check_stop(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Value]) -> tuple[Check, ...]:
     """The service can be stopped and started, and the cluster can do without the node meanwhile."""
-    away = absence.checks(snapshot, parts.member, float(parameters["absence"])) if parts.member else ()
-    data = absence.check_data(snapshot, parts.node.name)
+    absence_checks = absence.check_absence(snapshot, roles.member, float(parameters["absence"])) if roles.member else ()
+    data_checks = absence.check_data_safety(snapshot, roles.node.name)
     return (
-        check_service(parts.node, (ServiceState.RUNNING,)),
-        *right_checks(parts.node),
-        *_role_checks(snapshot, parts),
-        *_server_checks(snapshot, parts),
-        *data,
-        *away,
-        *(check for check in _primary_checks(snapshot, parts) if check not in data),
+        check_service(roles.node, (ServiceState.RUNNING,)),
+        *check_service_permission(roles.node),
+        *_check_roles(snapshot, roles),
+        *_check_server(snapshot, roles),
+        *data_checks,
+        *absence_checks,
+        *(check for check in _check_primary(snapshot, roles) if check not in data_checks),
     )
 
 
-def resume_checks(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
+def check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """The checks before an interrupted run is resumed; a step that stops the service has its own check."""
-    parts = find(snapshot, plan.target)
+    roles = find_roles(snapshot, plan.target)
     return (
-        check_service(parts.node),
-        *_role_checks(snapshot, parts),
-        *_server_checks(snapshot, parts),
-        *_primary_checks(snapshot, parts),
+        check_service(roles.node),
+        *_check_roles(snapshot, roles),
+        *_check_server(snapshot, roles),
+        *_check_primary(snapshot, roles),
     )
 
 
-def _role_checks(snapshot: Snapshot, parts: NodeParts) -> tuple[Check, ...]:
+def _check_roles(snapshot: Snapshot, roles: NodeRoles) -> tuple[Check, ...]:
     """Its role must be known: otherwise it would be stopped without a step-down or a drain."""
-    name, roles = parts.node.name, parts.node.roles
+    name, declared = roles.node.name, roles.node.roles
     checks = []
-    if "member" in roles and parts.member is None and not snapshot.replica_set.known:
+    if "member" in declared and roles.member is None and not snapshot.replica_set.known:
         value = "unknown, its configuration has not been read"
-        checks.append(Check(says=f"{name} in the replica set", ok=False, value=value, limit="known"))
-    if "app" in roles and parts.server is None:
-        checks += _unread_checks(snapshot, name)
+        checks.append(Check(name=f"{name} in the replica set", ok=False, value=value, limit="known"))
+    if "app" in declared and roles.server is None:
+        checks += _check_unread_balancers(snapshot, name)
     return tuple(checks)
 
 
-def _unread_checks(snapshot: Snapshot, name: str) -> Iterator[Check]:
+def _check_unread_balancers(snapshot: Snapshot, name: str) -> Iterator[Check]:
     """A server in no known backend may still get traffic from a load balancer that cannot be read."""
     skipped = find_skipped(snapshot)
     if never_read := [balancer.name for balancer in snapshot.balancers if balancer.age_s is None]:
         value = f"unknown, never read from {join_names(never_read)}"
-        yield Check(says=f"{name} in the backends", ok=False, value=value, limit="known")
+        yield Check(name=f"{name} in the backends", ok=False, value=value, limit="known")
     for balancer in snapshot.balancers:
-        if balancer.name in (*skipped, *never_read) or (balancer.health is Health.UP and fresh(balancer.age_s)):
+        if balancer.name in (*skipped, *never_read) or (balancer.health is Health.UP and is_fresh(balancer.age_s)):
             continue
-        value = f"unknown: {balancer.reason or seen(balancer.age_s)}"
-        yield Check(says=f"{name} in the backends of {balancer.name}", ok=False, value=value, limit="known")
+        value = f"unknown: {balancer.reason or describe_age(balancer.age_s)}"
+        yield Check(name=f"{name} in the backends of {balancer.name}", ok=False, value=value, limit="known")
 
 
-def _server_checks(snapshot: Snapshot, parts: NodeParts) -> tuple[Check, ...]:
-    if parts.server is None:
+def _check_server(snapshot: Snapshot, roles: NodeRoles) -> tuple[Check, ...]:
+    if roles.server is None:
         return ()
-    balancers = balancer_checks(snapshot, parts.server)
-    return (*balancers, capacity_check(snapshot, parts.server, Admin.MAINT))
+    balancers = check_backends(snapshot, roles.server)
+    return (*balancers, check_capacity(snapshot, roles.server, Admin.MAINT))
 
 
-def _primary_checks(snapshot: Snapshot, parts: NodeParts) -> tuple[Check, ...]:
-    stepped_down = step_down_plan(snapshot, parts)
-    return stepped_down.checks if stepped_down else ()
+def _check_primary(snapshot: Snapshot, roles: NodeRoles) -> tuple[Check, ...]:
+    handover = plan_step_down(snapshot, roles)
+    return handover.checks if handover else ()
 
 
 def check_service(node: Node, states: tuple[ServiceState, ...] = (ServiceState.RUNNING, ServiceState.STOPPED)) -> Check:
     """The service is configured, and in one of these states."""
     return Check(
-        says=f"service of {node.name}",
+        name=f"service of {node.name}",
         ok=node.has_service and node.service in states,
-        value=node.service_says,
+        value=node.service_status,
         limit=" or ".join(states) if node.has_service else "configured with `service` in its [[nodes]] table",
     )
 
 
-def right_checks(node: Node) -> tuple[Check, ...]:
+def check_service_permission(node: Node) -> tuple[Check, ...]:
     """Fails if the user may not start and stop the service; empty if it may."""
-    if not node.service_forbidden:
+    if not node.service_denial_reason:
         return ()
     return (
         Check(
-            says=f"permission to start and stop the service of {node.name}",
+            name=f"permission to start and stop the service of {node.name}",
             ok=False,
-            value=node.service_forbidden,
+            value=node.service_denial_reason,
             limit="yes",
         ),
     )

@@ -8,10 +8,10 @@ from console.cluster.text import clean
 from console.ports.inspection import logs
 from console.ports.instances import PluginInstances
 
-STOPPED_FOR_S = 3.0
+STARTUP_GRACE_S = 3.0
 """A service that was never seen running gets this long: a start script may return before it has written a PID file."""
-LAST_LINES, ERROR_LINES = 5, 2
-LINE_CHARACTERS = 400
+TAIL_LINES, MAX_ERROR_LINES = 5, 2
+MAX_LINE_LENGTH = 400
 
 
 class ExitDetector:
@@ -33,23 +33,23 @@ class ExitDetector:
         if read_after_s < 0:
             return ""
         self._has_run |= node.service is ServiceState.RUNNING
-        should_run = self._has_run or (self._confirmed and read_after_s >= STOPPED_FOR_S)
+        should_run = self._has_run or (self._confirmed and read_after_s >= STARTUP_GRACE_S)
         if should_run and (node.service is ServiceState.STOPPED or node.service_restarting):
             return f"the service of {node.name} exited during its start ({node.service_reason or node.service})"
         return ""
 
 
-async def read_last_lines(reach: PluginInstances, node: str, secrets: Collection[str]) -> list[str]:
+async def read_log_tail(plugins: PluginInstances, node: str, secrets: Collection[str]) -> list[str]:
     """The end of the log without secrets, or why it cannot be read.
 
     The last errors before it are included: mongod logs dozens of lines about its shutdown after the cause.
     """
-    log = await logs.read(reach, node, hide=secrets)
+    log = await logs.read_log(plugins, node, secrets=secrets)
     if log.problem:
         return [f"cannot read the log of {node}: {log.problem}"]
     entries = [(line, record) for line, record in zip(log.lines, log.records, strict=True) if line.strip()]
-    errors = [(line, record) for line, record in entries[:-LAST_LINES] if record and record.level in ("error", "fatal")]
+    errors = [(line, record) for line, record in entries[:-TAIL_LINES] if record and record.level in ("error", "fatal")]
     return [
-        f"log of {node}: {clean(logs.described(record) if record else line, LINE_CHARACTERS)}"
-        for line, record in (*errors[-ERROR_LINES:], *entries[-LAST_LINES:])
+        f"log of {node}: {clean(logs.format_record(record) if record else line, MAX_LINE_LENGTH)}"
+        for line, record in (*errors[-MAX_ERROR_LINES:], *entries[-TAIL_LINES:])
     ] or [f"the log of {node} is empty"]

@@ -2,45 +2,45 @@
 
 from msgspec.structs import replace
 
-from console.change.model.operation import Op
-from console.cluster.analysis.assumptions import with_started, with_stopped
+from console.change.model.operation import Operation
+from console.cluster.analysis.simulation import with_node_started, with_node_stopped
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Size, Snapshot
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Verb
 
 
-class TurnService(Immutable, Op, tag="TurnService"):
+class ControlService(Immutable, Operation, tag="TurnService"):
     """Start or stop the service of a node."""
 
     causes_election = False
     node: str
     verb: Verb
 
-    async def apply(self, reach: PluginInstances) -> None:
+    async def apply(self, plugins: PluginInstances) -> None:
         """Returns when the service manager confirms the new state."""
-        await reach.service(self.node).turn(self.verb)
+        await plugins.get_service(self.node).turn(self.verb)
 
-    def command(self, reach: PluginInstances) -> str:
-        return f"{self.node}: {reach.service(self.node).command(self.verb)}"
+    def format_command(self, plugins: PluginInstances) -> str:
+        return f"{self.node}: {plugins.get_service(self.node).command(self.verb)}"
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
-        return (with_started if self.verb == "start" else with_stopped)(snapshot, self.node)
+        return (with_node_started if self.verb == "start" else with_node_stopped)(snapshot, self.node)
 
 
-class Resize(Immutable, Op, tag="Resize"):
+class Resize(Immutable, Operation, tag="Resize"):
     """Change the size of a node; values that are None stay unchanged."""
 
     causes_election = False
     node: str
     size: Size
 
-    async def apply(self, reach: PluginInstances) -> None:
+    async def apply(self, plugins: PluginInstances) -> None:
         """Send the command; the proof reads the new size inside the node."""
-        await reach.size(self.node).resize(self.size)
+        await plugins.get_size(self.node).resize(self.size)
 
-    def command(self, reach: PluginInstances) -> str:
-        return f"{self.node}: {reach.size(self.node).resize_command(self.size)}"
+    def format_command(self, plugins: PluginInstances) -> str:
+        return f"{self.node}: {plugins.get_size(self.node).resize_command(self.size)}"
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         nodes = (

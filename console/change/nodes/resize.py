@@ -5,179 +5,195 @@ from collections.abc import Callable, Mapping
 from msgspec.structs import replace
 
 from console.change.members.configuration import check_backup_lock
-from console.change.model.action import Action, Parameter, Reversal, Setting, Settings, Value
+from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, Reversal, Value
 from console.change.model.plan import Plan, PlanError, Step, make_wait_step
 from console.change.nodes import checks as node_checks
 from console.change.nodes import service as node
 from console.change.nodes.operations import Resize
-from console.change.nodes.proofs import ServiceIs, SizeIs, size_words
-from console.change.nodes.size_checks import size_checks
+from console.change.nodes.proofs import HasServiceState, HasSize, format_size
+from console.change.nodes.size_checks import check_size
 from console.change.pools.down_balancers import skip_down_balancers
-from console.cluster.base.bytesize import ByteSize, amount
-from console.cluster.sizing import MIB, cache_for
+from console.cluster.base.bytesize import ByteSize, format_bytes
+from console.cluster.sizing import MIB, compute_default_cache
 from console.cluster.snapshot import ServiceState, Size, Snapshot
 from console.cluster.snapshot.activity import Effect
 
 
-def _has(field: str) -> Callable[[Snapshot, str], bool]:
+def _make_field_test(field: str) -> Callable[[Snapshot, str], bool]:
     """Whether a node has this value; also true while its size is unknown."""
 
-    def has(snapshot: Snapshot, target: str) -> bool:
-        there = snapshot.node(target)
-        return there is None or there.size is None or getattr(there.size, field) is not None
+    def has_field(snapshot: Snapshot, target: str) -> bool:
+        host = snapshot.node(target)
+        return host is None or host.size is None or getattr(host.size, field) is not None
 
-    return has
+    return has_field
 
 
 PARAMETERS = (
-    Parameter(name="memory", kind=ByteSize, default=0, says="Memory, such as 8GiB", default_means="unchanged"),
     Parameter(
-        name="cpus", kind=float, default=0.0, says="Number of CPUs", default_means="unchanged", least=0, most=1024
+        name="memory", value_type=ByteSize, default=0, description="Memory, such as 8GiB", default_meaning="unchanged"
+    ),
+    Parameter(
+        name="cpus",
+        value_type=float,
+        default=0.0,
+        description="Number of CPUs",
+        default_meaning="unchanged",
+        minimum=0,
+        maximum=1024,
     ),
     Parameter(
         name="cache",
-        kind=ByteSize,
+        value_type=ByteSize,
         default=0,
-        says="WiredTiger cache",
-        default_means="calculated from the memory",
+        description="WiredTiger cache",
+        default_meaning="calculated from the memory",
         tier="replica_set",
-        applies=_has("cache_bytes"),
+        applies_to=_make_field_test("cache_bytes"),
     ),
     Parameter(
         name="workers",
-        kind=int,
+        value_type=int,
         default=0,
-        says="Number of workers (concurrent requests)",
-        default_means="unchanged",
-        least=0,
-        most=100_000,
+        description="Number of workers (concurrent requests)",
+        default_meaning="unchanged",
+        minimum=0,
+        maximum=100_000,
         tier="app",
-        applies=_has("workers"),
+        applies_to=_make_field_test("workers"),
     ),
     *node.PARAMETERS,
 )
 
 
-def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """Take it out of service, resize it, start it, read its size, and put it back into service."""
-    parts = node.find(snapshot, target)
-    wanted = _wanted(parts, parameters)
-    turn = not parts.node.size_live or wanted.cache_bytes is not None
-    checks = node_checks.checks(snapshot, parts, parameters) if turn else check_backup_lock(snapshot.member(target))
+    roles = node.find_roles(snapshot, target)
+    wanted = _compute_size_change(roles, parameters)
+    restart = not roles.node.can_resize_live or wanted.cache_bytes is not None
+    checks = (
+        node_checks.check_stop(snapshot, roles, parameters) if restart else check_backup_lock(snapshot.member(target))
+    )
     return Plan(
-        title=f"Resize {target}" + (f" to {_short(wanted, parameters)}" if wanted != Size() else ""),
-        checks=(*size_checks(parts.node, wanted), *checks),
-        steps=_steps(snapshot, parts, parameters, wanted, turn) if wanted != Size() else (),
-        impact=node.impact_of(snapshot, parts, parameters),
-        fingerprint=node.fingerprint(snapshot, parts),
-        notes=(*(node.notes(snapshot, parts) if turn else ()), *_notes(wanted)),
+        title=f"Resize {target}" + (f" to {_format_title_size(wanted, parameters)}" if wanted != Size() else ""),
+        checks=(*check_size(roles.node, wanted), *checks),
+        steps=_make_steps(snapshot, roles, parameters, wanted, restart) if wanted != Size() else (),
+        impact=node.assess_downtime(snapshot, roles, parameters),
+        fingerprint=node.make_fingerprint(snapshot, roles),
+        notes=(*(node.list_notes(snapshot, roles) if restart else ()), *_list_notes(wanted)),
     )
 
 
-def settings(snapshot: Snapshot, target: str, given: Mapping[str, Value]) -> Settings:
+def read_settings(snapshot: Snapshot, target: str, given: Mapping[str, Value]) -> CurrentSettings:
     """The current size, and how far each value can be changed."""
-    there = node.find(snapshot, target).node
-    now, most, found = there.size, there.size_most, {}
-    if now is None:
+    host = node.find_roles(snapshot, target).node
+    size, limit, settings = host.size, host.max_size, {}
+    if size is None:
         return {}
-    if now.memory_bytes is not None:
-        used = "" if there.in_use_bytes is None else f"{amount(there.in_use_bytes)} in use; "
-        possible = used + _at_most(most.memory_bytes, there.memory_bytes, now.memory_bytes, amount)
-        found["memory"] = Setting(now=now.memory_bytes, possible=possible, shown=amount(now.memory_bytes))
-    if now.cpus is not None:
-        found["cpus"] = Setting(now=now.cpus, possible=_at_most(most.cpus, there.cpus, now.cpus))
-    if now.cache_bytes is not None:
+    if size.memory_bytes is not None:
+        used = "" if host.service_memory_bytes is None else f"{format_bytes(host.service_memory_bytes)} in use; "
+        hint = used + _describe_limit(limit.memory_bytes, host.memory_bytes, size.memory_bytes, format_bytes)
+        settings["memory"] = CurrentSetting(
+            value=size.memory_bytes, range_hint=hint, display_text=format_bytes(size.memory_bytes)
+        )
+    if size.cpus is not None:
+        settings["cpus"] = CurrentSetting(value=size.cpus, range_hint=_describe_limit(limit.cpus, host.cpus, size.cpus))
+    if size.cache_bytes is not None:
         memory = int(given.get("memory", 0))
-        follows = cache_for(memory) if memory not in (0, now.memory_bytes) else None
-        shown = amount(now.cache_bytes)
-        found["cache"] = Setting(now=now.cache_bytes, possible="follows the memory", shown=shown, follows=follows)
-    if now.workers is not None:
-        found["workers"] = Setting(now=now.workers, possible="requests at the same time")
-    return found
+        derived = compute_default_cache(memory) if memory not in (0, size.memory_bytes) else None
+        text = format_bytes(size.cache_bytes)
+        settings["cache"] = CurrentSetting(
+            value=size.cache_bytes, range_hint="follows the memory", display_text=text, derived_value=derived
+        )
+    if size.workers is not None:
+        settings["workers"] = CurrentSetting(value=size.workers, range_hint="requests at the same time")
+    return settings
 
 
-def _at_most(most: float | None, host: int | None, now: float, unit: Callable[[int], str] | None = None) -> str:
-    if most is not None:
-        return f"at most {unit(int(most)) if unit else f'{most:g}'}"
-    if host is not None and host > now:  # a virtual machine is its own host, which says nothing about the maximum
-        return f"the host has {unit(host) if unit else host}"
+def _describe_limit(
+    limit: float | None, total: int | None, size: float, unit: Callable[[int], str] | None = None
+) -> str:
+    if limit is not None:
+        return f"at most {unit(int(limit)) if unit else f'{limit:g}'}"
+    if total is not None and total > size:  # a virtual machine is its own host, which says nothing about the maximum
+        return f"the host has {unit(total) if unit else total}"
     return "maximum unknown"
 
 
-def _short(wanted: Size, parameters: Mapping[str, Value]) -> str:
+def _format_title_size(wanted: Size, parameters: Mapping[str, Value]) -> str:
     """The new size for a title, without a cache that follows the memory."""
     cache = wanted.cache_bytes if parameters["cache"] or wanted.memory_bytes is None else None
-    return size_words(replace(wanted, cache_bytes=cache), memory_suffix="")
+    return format_size(replace(wanted, cache_bytes=cache), memory_suffix="")
 
 
-def _wanted(parts: node.NodeParts, parameters: Mapping[str, Value]) -> Size:
+def _compute_size_change(roles: node.NodeRoles, parameters: Mapping[str, Value]) -> Size:
     """The values that differ from the current ones."""
-    now = parts.node.size
+    size = roles.node.size
     memory, cache = int(parameters["memory"]), int(parameters["cache"])
-    if not cache and memory and now and now.cache_bytes is not None:
-        cache = cache_for(memory)
-    if now is None or cache != now.cache_bytes:
+    if not cache and memory and size and size.cache_bytes is not None:
+        cache = compute_default_cache(memory)
+    if size is None or cache != size.cache_bytes:
         cache = cache // MIB * MIB  # as mongod rounds it
-    asked = Size(
+    requested = Size(
         cpus=float(parameters["cpus"]) or None,
         memory_bytes=memory or None,
         cache_bytes=cache or None,
         workers=int(parameters["workers"]) or None,
     )
-    if now is None:
-        return asked
-    if asked == Size():
+    if size is None:
+        return requested
+    if requested == Size():
         raise PlanError(
-            f"No new size for {parts.node.name}: enter a value for memory, cpus, cache or workers (--memory 8GiB)"
+            f"No new size for {roles.node.name}: enter a value for memory, cpus, cache or workers (--memory 8GiB)"
         )
-    differs = (name for name in Size.__struct_fields__ if getattr(asked, name) != getattr(now, name))
-    return Size(**{name: getattr(asked, name) for name in differs})
+    changed = (name for name in Size.__struct_fields__ if getattr(requested, name) != getattr(size, name))
+    return Size(**{name: getattr(requested, name) for name in changed})
 
 
-def _steps(
-    snapshot: Snapshot, parts: node.NodeParts, parameters: Mapping[str, Value], wanted: Size, turn: bool
+def _make_steps(
+    snapshot: Snapshot, roles: node.NodeRoles, parameters: Mapping[str, Value], wanted: Size, restart: bool
 ) -> tuple[Step, ...]:
-    name = parts.node.name
-    before = (parts.node.size or Size()).only(wanted)
-    resized = Step(
-        does=f"resize {name} to {size_words(wanted)}",
+    name = roles.node.name
+    before = (roles.node.size or Size()).only(wanted)
+    resize = Step(
+        description=f"resize {name} to {format_size(wanted)}",
         op=Resize(name, wanted),
-        expects=ServiceIs(name, ServiceState.STOPPED) if turn else None,
-        proof=SizeIs(name, wanted),
+        precondition=HasServiceState(name, ServiceState.STOPPED) if restart else None,
+        proof=HasSize(name, wanted),
         undo=Resize(name, before),
-        undone=SizeIs(name, before),
-        patience_s=60.0,
+        undo_proof=HasSize(name, before),
+        timeout_s=60.0,
     )
-    read = make_wait_step(f"read the new size inside {name}", SizeIs(name, wanted), 60.0)
-    return node.steps(snapshot, parts, parameters, (resized,), (read,)) if turn else (resized,)
+    verify = make_wait_step(f"read the new size inside {name}", HasSize(name, wanted), 60.0)
+    return node.make_restart_steps(snapshot, roles, parameters, (resize,), (verify,)) if restart else (resize,)
 
 
-def _notes(wanted: Size) -> tuple[str, ...]:
+def _list_notes(wanted: Size) -> tuple[str, ...]:
     if wanted.cache_bytes is None:
         return ()
-    return (f"The WiredTiger cache is set to {amount(wanted.cache_bytes)} when the member starts.",)
+    return (f"The WiredTiger cache is set to {format_bytes(wanted.cache_bytes)} when the member starts.",)
 
 
-def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     node = before.node(plan.target)
     size = (node.size if node else None) or Size()
-    was = {"memory": size.memory_bytes, "cpus": size.cpus, "cache": size.cache_bytes, "workers": size.workers}
-    given = {name for name in was if plan.parameters.get(name)}
+    previous = {"memory": size.memory_bytes, "cpus": size.cpus, "cache": size.cache_bytes, "workers": size.workers}
+    given = {name for name in previous if plan.parameters.get(name)}
     if "memory" in given:  # the cache was resized with it
         given.add("cache")
-    values = tuple((name, value) for name, value in was.items() if value is not None and name in given)
+    values = tuple((name, value) for name, value in previous.items() if value is not None and name in given)
     return Reversal(action=plan.action, target=plan.target, parameters=values) if values else None
 
 
 ACTION = Action(
     name="resize",
-    does="Change the memory, CPUs, cache or workers of a node, taking it out of service if needed",
+    description="Change the memory, CPUs, cache or workers of a node, taking it out of service if needed",
     tier="node",
     effect=Effect.RESIZE,
-    draft=skip_down_balancers(plan),
-    reverse=_reverse,
-    resume_checks=node_checks.resume_checks,
+    draft_plan=skip_down_balancers(make_plan),
+    find_reversal=_find_reversal,
+    check_resume=node_checks.check_resume,
     parameters=PARAMETERS,
-    settings=settings,
-    targets=lambda snapshot: tuple(n.name for n in snapshot.nodes if n.has_size and "balancer" not in n.roles),
+    read_settings=read_settings,
+    list_targets=lambda snapshot: tuple(n.name for n in snapshot.nodes if n.has_size and "balancer" not in n.roles),
 )

@@ -11,28 +11,28 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
 
 
-def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """Drain the server or step down the Primary, then stop, start, verify, and put back into service."""
-    parts = node.find(snapshot, target)
+    roles = node.find_roles(snapshot, target)
     return Plan(
         title=f"Restart {target}",
-        checks=node_checks.checks(snapshot, parts, parameters),
-        steps=node.steps(snapshot, parts, parameters),
-        impact=node.impact_of(snapshot, parts, parameters),
-        fingerprint=node.fingerprint(snapshot, parts),
-        notes=node.notes(snapshot, parts),
+        checks=node_checks.check_stop(snapshot, roles, parameters),
+        steps=node.make_restart_steps(snapshot, roles, parameters),
+        impact=node.assess_downtime(snapshot, roles, parameters),
+        fingerprint=node.make_fingerprint(snapshot, roles),
+        notes=node.list_notes(snapshot, roles),
     )
 
 
 ACTION = Action(
     name="restart",
-    does="Take a node out of service, restart its service, and put it back",
+    description="Take a node out of service, restart its service, and put it back",
     tier="node",
     effect=Effect.RESTART,
-    draft=skip_down_balancers(plan),
-    reverse=None,
-    resume_checks=node_checks.resume_checks,
+    draft_plan=skip_down_balancers(make_plan),
+    find_reversal=None,
+    check_resume=node_checks.check_resume,
     parameters=node.PARAMETERS,
-    targets=node.targets,
-    fixes=node.is_down,
+    list_targets=node.list_targets,
+    is_fix_for=node.is_down,
 )

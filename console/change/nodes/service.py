@@ -8,43 +8,44 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.members import absence, step_down
+from console.change.members import step_down
+from console.change.members import stop_checks as absence
 from console.change.model.action import Parameter, Value
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError, Step
 from console.change.model.proof import Proof
-from console.change.nodes.operations import TurnService
-from console.change.nodes.proofs import Healthy, Rejoined, Replicates, ServiceIs, Spared
+from console.change.nodes.operations import ControlService
+from console.change.nodes.proofs import HasServiceState, MemberCanStop, MemberCaughtUp, MemberRejoined, ServerHealthy
 from console.change.pools import abilities, drain
 from console.change.pools import servers as pool
-from console.change.pools.proofs import AdminIs
-from console.cluster.analysis.absence import lost
-from console.cluster.analysis.whatif import Impact, impact, without_member, without_server
+from console.change.pools.proofs import HasAdminState
+from console.cluster.analysis.absence import is_lost
+from console.cluster.analysis.whatif import Impact, assess_impact, with_member_down, with_server_in_maint
 from console.cluster.base.duration import Duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, AppServer, Health, Member, Node, ServiceState, Snapshot
 
-STOP_S = 60.0
+MIN_STOP_TIMEOUT_S = 60.0
 """The shortest time limit for a clean stop, in which mongod writes and closes its files."""
-START_S = 90.0
+START_TIMEOUT_S = 90.0
 """The time limit for a start, until the node is in service again."""
-STEADY_S = 1.0
+STABLE_FOR_S = 1.0
 
 PARAMETERS = (
-    *(replace(parameter, tier="app") for parameter in drain.WAITING),
+    *(replace(parameter, tier="app") for parameter in drain.DEADLINE_PARAMETERS),
     Parameter(
         name="absence",
-        kind=Duration,
+        value_type=Duration,
         default=120.0,
-        says="How long a member may be down; the oplog must cover twice that time",
-        least=10,
-        most=86400,
+        description="How long a member may be down; the oplog must cover twice that time",
+        minimum=10,
+        maximum=86400,
         tier="replica_set",
     ),
 )
 
 
-class NodeParts(Immutable, kw_only=True):
+class NodeRoles(Immutable, kw_only=True):
     """A node with its server and its member in the cluster."""
 
     node: Node
@@ -52,16 +53,15 @@ class NodeParts(Immutable, kw_only=True):
     """Set if it is in a pool."""
     member: Member | None = None
     """Set if it has a vote or can become Primary."""
-    replicates: bool = False
+    in_replica_set: bool = False
     """It is in the configuration of the replica set, also without a vote."""
 
     @property
     def is_primary(self) -> bool:
-        """It is the Primary."""
         return self.member is not None and self.member.writable
 
 
-def targets(snapshot: Snapshot) -> tuple[str, ...]:
+def list_targets(snapshot: Snapshot) -> tuple[str, ...]:
     """The nodes that can be restarted; not load balancers, because their clients would be disconnected."""
     return tuple(node.name for node in snapshot.nodes if node.has_service and "balancer" not in node.roles)
 
@@ -69,8 +69,8 @@ def targets(snapshot: Snapshot) -> tuple[str, ...]:
 def is_down(snapshot: Snapshot, name: str) -> bool:
     """It is seen to be down as an application server, a load balancer or a member."""
     member = snapshot.member(name)
-    things = (snapshot.app_server(name), snapshot.balancer(name), member)
-    return any(thing and thing.health is Health.DOWN for thing in things) or (member is not None and lost(member))
+    roles = (snapshot.app_server(name), snapshot.balancer(name), member)
+    return any(role and role.health is Health.DOWN for role in roles) or (member is not None and is_lost(member))
 
 
 def find_node(snapshot: Snapshot, name: str) -> Node:
@@ -78,12 +78,12 @@ def find_node(snapshot: Snapshot, name: str) -> Node:
     node = snapshot.node(name)
     if node is None:
         names = [node.name for node in snapshot.nodes]
-        raise PlanError.for_unknown("node", name, names)
+        raise PlanError.from_unknown_name("node", name, names)
     return node
 
 
-def find(snapshot: Snapshot, name: str) -> NodeParts:
-    """The node with this name and its parts. Raises PlanError with the closest name, or for a load balancer."""
+def find_roles(snapshot: Snapshot, name: str) -> NodeRoles:
+    """The node with this name and its roles. Raises PlanError with the closest name, or for a load balancer."""
     node = find_node(snapshot, name)
     if "balancer" in node.roles:
         raise PlanError(
@@ -91,129 +91,143 @@ def find(snapshot: Snapshot, name: str) -> NodeParts:
         )
     server = snapshot.app_server(name)
     member = snapshot.member(name)
-    return NodeParts(
+    return NodeRoles(
         node=node,
-        server=server if server and server.pools else None,
+        server=server if server and server.entries else None,
         member=member if member and (member.votes or member.priority) else None,
-        replicates=member is not None and member.configured,
+        in_replica_set=member is not None and member.configured,
     )
 
 
-def steps(
+def make_restart_steps(
     snapshot: Snapshot,
-    parts: NodeParts,
+    roles: NodeRoles,
     parameters: Mapping[str, Value],
     between: tuple[Step, ...] = (),
     after_start: tuple[Step, ...] = (),
 ) -> tuple[Step, ...]:
     """Take out of service, stop, `between`, start, `after_start`, and put back."""
-    return (*stopped(snapshot, parts, parameters), *between, _start(parts, between), *after_start, *_put_back(parts))
+    return (
+        *make_stop_steps(snapshot, roles, parameters),
+        *between,
+        _make_start_step(roles, between),
+        *after_start,
+        *_make_restore_steps(roles),
+    )
 
 
-def stopped(snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Value]) -> tuple[Step, ...]:
+def make_stop_steps(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Value]) -> tuple[Step, ...]:
     """Take it out of service and stop it."""
     deadline_s = float(parameters["deadline"])
-    stepped_down = step_down_plan(snapshot, parts)
+    handover = plan_step_down(snapshot, roles)
     return (
-        *(pool.taken_out(snapshot, parts.server, deadline_s, stops=True) if parts.server else ()),
-        *(stepped_down.steps if stepped_down else ()),
-        _stop(parts),
+        *(pool.make_maint_steps(snapshot, roles.server, deadline_s, stops=True) if roles.server else ()),
+        *(handover.steps if handover else ()),
+        _make_stop_step(roles),
     )
 
 
-def _start(parts: NodeParts, between: tuple[Step, ...]) -> Step:
+def _make_start_step(roles: NodeRoles, between: tuple[Step, ...]) -> Step:
     """Start the service; it is stopped again only to roll back the steps `between`."""
-    name = parts.node.name
+    name = roles.node.name
     step = Step(
-        does=f"start the service of {name}",
-        op=TurnService(name, "start"),
-        proof=in_service_proof(parts),
-        undo=TurnService(name, "stop"),
+        description=f"start the service of {name}",
+        op=ControlService(name, "start"),
+        proof=make_in_service_proof(roles),
+        undo=ControlService(name, "stop"),
         stops_rollback=True,
-        undone=ServiceIs(name, ServiceState.STOPPED),
-        patience_s=START_S,
-        steady_s=STEADY_S,
+        undo_proof=HasServiceState(name, ServiceState.STOPPED),
+        timeout_s=START_TIMEOUT_S,
+        stable_for_s=STABLE_FOR_S,
     )
-    return step if between else replace(step, undo=Wait(), undone=None, undo_says="the service keeps running")
+    return step if between else replace(step, undo=Wait(), undo_proof=None, undo_note="the service keeps running")
 
 
-def notes(snapshot: Snapshot, parts: NodeParts) -> tuple[str, ...]:
+def list_notes(snapshot: Snapshot, roles: NodeRoles) -> tuple[str, ...]:
     """Notes on sticky sessions and on the next Primary."""
-    stepped_down = step_down_plan(snapshot, parts)
-    on_primary = stepped_down.notes if stepped_down else ()
-    if parts.server is None:
-        return on_primary
-    return (*pool.sticky_notes(parts.server), *abilities.undrained_notes(snapshot, parts.server), *on_primary)
+    handover = plan_step_down(snapshot, roles)
+    notes = handover.notes if handover else ()
+    if roles.server is None:
+        return notes
+    return (*pool.list_drain_notes(roles.server), *abilities.list_no_drain_notes(snapshot, roles.server), *notes)
 
 
-def impact_of(snapshot: Snapshot, parts: NodeParts, parameters: Mapping[str, Value]) -> Impact:
+def assess_downtime(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Value]) -> Impact:
     """The impact while the node is out of service."""
-    if parts.member or (parts.replicates and absence.is_needed_for_default(snapshot, parts.node.name)):
-        after, absence_s = without_member(snapshot, parts.node.name), float(parameters["absence"])
-        return impact(snapshot, after, tier="replica_set", absence_s=absence_s)
-    found = impact(snapshot, without_server(snapshot, parts.node.name), tier="app")
-    return found if found.before.servers_known else replace(found, says="unknown: no load balancer can be read")
+    if roles.member or (roles.in_replica_set and absence.is_needed_for_write_concern(snapshot, roles.node.name)):
+        after, absence_s = with_member_down(snapshot, roles.node.name), float(parameters["absence"])
+        return assess_impact(snapshot, after, tier="replica_set", absence_s=absence_s)
+    result = assess_impact(snapshot, with_server_in_maint(snapshot, roles.node.name), tier="app")
+    return result if result.before.servers_known else replace(result, summary="unknown: no load balancer can be read")
 
 
-def fingerprint(snapshot: Snapshot, parts: NodeParts) -> tuple[tuple[str, str], ...]:
+def make_fingerprint(snapshot: Snapshot, roles: NodeRoles) -> tuple[tuple[str, str], ...]:
     """The state that the plan is valid for."""
-    found = [(f"{parts.node.name} service", str(parts.node.service)), (f"{parts.node.name} size", str(parts.node.size))]
-    if parts.server:
-        found += pool.fingerprint(parts.server)
-    if parts.member:
-        found += step_down.make_fingerprint(snapshot.replica_set)
-    return tuple(found)
+    state = [(f"{roles.node.name} service", str(roles.node.service)), (f"{roles.node.name} size", str(roles.node.size))]
+    if roles.server:
+        state += pool.make_fingerprint(roles.server)
+    if roles.member:
+        state += step_down.make_fingerprint(snapshot.replica_set)
+    return tuple(state)
 
 
-def in_service_proof(parts: NodeParts) -> Proof:
+def make_in_service_proof(roles: NodeRoles) -> Proof:
     """The proof that the node is in service again; for a spare member, that its service is running."""
-    if parts.member:
-        return Replicates(parts.node.name)
-    if parts.replicates:
-        return Rejoined(parts.node.name)
-    if "app" in parts.node.roles:
-        return Healthy(parts.node.name)
-    return ServiceIs(parts.node.name, ServiceState.RUNNING)
+    if roles.member:
+        return MemberCaughtUp(roles.node.name)
+    if roles.in_replica_set:
+        return MemberRejoined(roles.node.name)
+    if "app" in roles.node.roles:
+        return ServerHealthy(roles.node.name)
+    return HasServiceState(roles.node.name, ServiceState.RUNNING)
 
 
-def step_down_plan(snapshot: Snapshot, parts: NodeParts) -> Plan | None:
+def plan_step_down(snapshot: Snapshot, roles: NodeRoles) -> Plan | None:
     """The plan that makes another member Primary before this one is stopped; None if it is not Primary."""
-    return step_down.plan(snapshot, parts.node.name, step_down.ACTION.values({})) if parts.is_primary else None
-
-
-def _stop(parts: NodeParts) -> Step:
-    name = parts.node.name
-    return Step(
-        does=f"stop the service of {name}",
-        op=TurnService(name, "stop"),
-        expects=_expected_before_stop(parts),
-        proof=ServiceIs(name, ServiceState.STOPPED),
-        undo=TurnService(name, "start"),
-        stops_rollback=True,
-        undone=in_service_proof(parts),
-        patience_s=max(STOP_S, parts.node.service_stop_s or 0.0),
+    return (
+        step_down.make_plan(snapshot, roles.node.name, step_down.ACTION.parse_parameters({}))
+        if roles.is_primary
+        else None
     )
 
 
-def _expected_before_stop(parts: NodeParts) -> Proof | None:
+def _make_stop_step(roles: NodeRoles) -> Step:
+    name = roles.node.name
+    return Step(
+        description=f"stop the service of {name}",
+        op=ControlService(name, "stop"),
+        precondition=_make_stop_precondition(roles),
+        proof=HasServiceState(name, ServiceState.STOPPED),
+        undo=ControlService(name, "start"),
+        stops_rollback=True,
+        undo_proof=make_in_service_proof(roles),
+        timeout_s=max(MIN_STOP_TIMEOUT_S, roles.node.stop_timeout_s or 0.0),
+    )
+
+
+def _make_stop_precondition(roles: NodeRoles) -> Proof | None:
     """The condition right before the stop, because the steps before may have taken long."""
-    if parts.member or (parts.replicates and not parts.server):
-        return Spared(parts.node.name)
-    if parts.server:
-        return AdminIs(_maint(parts.server))
+    if roles.member or (roles.in_replica_set and not roles.server):
+        return MemberCanStop(roles.node.name)
+    if roles.server:
+        return HasAdminState(_list_maint_states(roles.server))
     return None
 
 
-def _put_back(parts: NodeParts) -> tuple[Step, ...]:
+def _make_restore_steps(roles: NodeRoles) -> tuple[Step, ...]:
     """Restore the previous state in each backend; if all were ready, the proof is every health check."""
-    if not parts.server or parts.server.admins == {Admin.MAINT}:
+    if not roles.server or roles.server.admin_states == {Admin.MAINT}:
         return ()
-    name, previous = parts.node.name, tuple((pool.place(entry), entry.admin) for entry in parts.server.pools)
-    step = pool.make_admin_step(f"restore the state of {name} in every pool", _maint(parts.server), previous)
-    if parts.server.admins == {Admin.READY}:
-        step = replace(step, does=f"make {name} ready in every pool", proof=pool.serves_again(parts.server))
-    return (replace(step, patience_s=30.0, steady_s=STEADY_S),)
+    name, previous = roles.node.name, tuple((pool.locate_entry(entry), entry.admin) for entry in roles.server.entries)
+    step = pool.make_admin_step(
+        f"restore the state of {name} in every pool", _list_maint_states(roles.server), previous
+    )
+    if roles.server.admin_states == {Admin.READY}:
+        step = replace(
+            step, description=f"make {name} ready in every pool", proof=pool.make_serving_proof(roles.server)
+        )
+    return (replace(step, timeout_s=30.0, stable_for_s=STABLE_FOR_S),)
 
 
-def _maint(server: AppServer) -> pool.States:
-    return tuple((pool.place(entry), Admin.MAINT) for entry in server.pools)
+def _list_maint_states(server: AppServer) -> pool.AdminStates:
+    return tuple((pool.locate_entry(entry), Admin.MAINT) for entry in server.entries)

@@ -3,77 +3,78 @@
 from collections.abc import Iterator
 
 from console.change.model.plan import Check
-from console.change.nodes.proofs import size_words
-from console.cluster.base.bytesize import amount
-from console.cluster.sizing import GIB, LEAST_CACHE_BYTES
+from console.change.nodes.proofs import format_size
+from console.cluster.base.bytesize import format_bytes
+from console.cluster.sizing import GIB, MIN_CACHE_BYTES
 from console.cluster.snapshot import Node, Size
 
-BESIDE_CACHE_BYTES = GIB
+MONGOD_OVERHEAD_BYTES = GIB
 """Memory that mongod needs in addition to its cache."""
-READ_WITHIN_S = 90.0
-"""The maximum age of the size; it does not change by itself."""
+MAX_SIZE_AGE_S = 90.0
+"""This can be long, because a size does not change by itself."""
 
 
-def size_checks(there: Node, wanted: Size) -> tuple[Check, ...]:
+def check_size(node: Node, wanted: Size) -> tuple[Check, ...]:
     """Its size is known and may be changed, and the new one is possible and large enough."""
-    read = there.size_age_s is not None and there.size_age_s <= READ_WITHIN_S
-    because = f": {there.size_reason}" if there.size_reason else ""
+    is_fresh = node.size_age_s is not None and node.size_age_s <= MAX_SIZE_AGE_S
+    reason = f": {node.size_reason}" if node.size_reason else ""
     known = Check(
-        says=f"size of {there.name}",
-        ok=there.has_size and there.size is not None and read,
-        value=(size_words(there.size) if there.size else f"unknown{because}") if there.has_size else "not configured",
-        limit=f"read within {READ_WITHIN_S:g} s" if there.has_size else "configured with `size` in its [[nodes]] table",
+        name=f"size of {node.name}",
+        ok=node.has_size and node.size is not None and is_fresh,
+        value=(format_size(node.size) if node.size else f"unknown{reason}") if node.has_size else "not configured",
+        limit=f"read within {MAX_SIZE_AGE_S:g} s" if node.has_size else "configured with `size` in its [[nodes]] table",
     )
-    if there.size is None:
+    if node.size is None:
         return (known,)
-    right = Check(says=f"permission to resize {there.name}", ok=False, value=there.size_forbidden, limit="yes")
+    permission = Check(name=f"permission to resize {node.name}", ok=False, value=node.resize_denial_reason, limit="yes")
     return (
         known,
-        *((right,) if there.size_forbidden else ()),
-        *_range_checks(there, there.size, wanted),
-        *_room_checks(there, there.size, wanted),
+        *((permission,) if node.resize_denial_reason else ()),
+        *_check_limits(node, node.size, wanted),
+        *_check_memory(node, node.size, wanted),
     )
 
 
-def _range_checks(there: Node, now: Size, wanted: Size) -> Iterator[Check]:
+def _check_limits(node: Node, current: Size, wanted: Size) -> Iterator[Check]:
     """Each value applies to this node and is not above its maximum."""
     for name in Size.__struct_fields__:
-        asked, most = getattr(wanted, name), getattr(there.size_most, name)
+        value, maximum = getattr(wanted, name), getattr(node.max_size, name)
         option = f"--{name.removesuffix('_bytes')}"
-        if asked is not None and getattr(now, name) is None:
-            yield Check(says=f"{option} for {there.name}", ok=False, value="not supported", limit="supported")
-        elif asked is not None and most is not None:
+        if value is not None and getattr(current, name) is None:
+            yield Check(name=f"{option} for {node.name}", ok=False, value="not supported", limit="supported")
+        elif value is not None and maximum is not None:
             yield Check(
-                says=f"{option} for {there.name}",
-                ok=asked <= most,
-                value=size_words(Size(**{name: asked})),
-                limit=f"at most {size_words(Size(**{name: most}))}",
+                name=f"{option} for {node.name}",
+                ok=value <= maximum,
+                value=format_size(Size(**{name: value})),
+                limit=f"at most {format_size(Size(**{name: maximum}))}",
             )
 
 
-def _room_checks(there: Node, now: Size, wanted: Size) -> Iterator[Check]:
+def _check_memory(node: Node, current: Size, wanted: Size) -> Iterator[Check]:
     """The new memory is enough for what is in use, and for the cache and the rest of mongod."""
     if wanted.memory_bytes is not None:
-        used = there.in_use_bytes
+        used = node.service_memory_bytes
         yield Check(
-            says=f"memory in use on {there.name}",
+            name=f"memory in use on {node.name}",
             ok=used is not None and wanted.memory_bytes >= used,
-            value="unknown" if used is None else amount(used),
-            limit=f"at most {amount(wanted.memory_bytes)}, the new size",
+            value="unknown" if used is None else format_bytes(used),
+            limit=f"at most {format_bytes(wanted.memory_bytes)}, the new size",
         )
-    cache, memory = wanted.cache_bytes or now.cache_bytes, wanted.memory_bytes or now.memory_bytes
+    cache, memory = wanted.cache_bytes or current.cache_bytes, wanted.memory_bytes or current.memory_bytes
     if cache and memory and (wanted.cache_bytes or wanted.memory_bytes):
-        needed = cache + BESIDE_CACHE_BYTES
+        needed = cache + MONGOD_OVERHEAD_BYTES
         yield Check(
-            says="memory for mongod",
+            name="memory for mongod",
             ok=memory >= needed,
-            value=amount(memory),
-            limit=f"at least {amount(needed)}: {amount(cache)} of cache and {amount(BESIDE_CACHE_BYTES)} for the rest",
+            value=format_bytes(memory),
+            limit=f"at least {format_bytes(needed)}: "
+            f"{format_bytes(cache)} of cache and {format_bytes(MONGOD_OVERHEAD_BYTES)} for the rest",
         )
     if wanted.cache_bytes is not None:
         yield Check(
-            says="WiredTiger cache",
-            ok=wanted.cache_bytes >= LEAST_CACHE_BYTES,
-            value=amount(wanted.cache_bytes),
-            limit=f"at least {amount(LEAST_CACHE_BYTES)}",
+            name="WiredTiger cache",
+            ok=wanted.cache_bytes >= MIN_CACHE_BYTES,
+            value=format_bytes(wanted.cache_bytes),
+            limit=f"at least {format_bytes(MIN_CACHE_BYTES)}",
         )

@@ -5,139 +5,145 @@ from collections.abc import Iterator, Mapping
 from msgspec.structs import replace
 
 from console.change.model.action import Action, Reversal, Value, make_deadline_parameters
-from console.change.model.plan import Check, Holding, Plan, Step, make_wait_step
+from console.change.model.plan import Check, Plan, PlannedHold, Step, make_wait_step
 from console.change.model.proof import Proof
 from console.change.nodes.checks import check_service
-from console.change.nodes.operations import TurnService
-from console.change.nodes.proofs import Answers, Healthy, Rejoined, ServiceIs
+from console.change.nodes.operations import ControlService
+from console.change.nodes.proofs import BalancerUp, HasServiceState, MemberRejoined, ServerHealthy
 from console.change.nodes.service import is_down
-from console.change.nodes.start_checks import StartedNode, find, start_checks
+from console.change.nodes.start_checks import NodeToStart, check_start, find_node_to_start
 from console.change.pools import ready, reload
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
-from console.cluster.analysis.assumptions import with_server, with_started
-from console.cluster.analysis.whatif import Grade, Impact, impact
+from console.cluster.analysis.simulation import with_node_started, with_server_ready
+from console.cluster.analysis.whatif import Grade, Impact, assess_impact
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
-from console.cluster.text import count, join_names
+from console.cluster.text import join_names, pluralize
 
-CHOICES = ("wait", "extend", "undo")
+TIMEOUT_CHOICES = ("wait", "extend", "undo")
 """The possible actions if the node does not work at the deadline."""
 
 PARAMETERS = make_deadline_parameters(
     300.0,
     "How long the start may take, until the node works; a rollback stops it again",
     "the node does not work",
-    CHOICES,
+    TIMEOUT_CHOICES,
 )
 
 
-def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """Start the service, wait until the node works, and end the hold of a stop."""
-    found = find(snapshot, target)
-    ready_again = found.returns and ready.step(found.returns)
+    roles = find_node_to_start(snapshot, target)
+    ready_step = roles.server_to_enable and ready.make_step(roles.server_to_enable)
     return Plan(
         title=f"Start {target}",
-        checks=tuple(start_checks(snapshot, found)),
+        checks=tuple(check_start(snapshot, roles)),
         steps=(
-            *(() if found.runs else _started(found, float(parameters["deadline"]))),
-            *([ready_again] if ready_again else []),
+            *(() if roles.is_running else _make_start_steps(roles, float(parameters["deadline"]))),
+            *([ready_step] if ready_step else []),
         ),
-        impact=_impact(snapshot, found),
+        impact=_assess_impact(snapshot, roles),
         fingerprint=(
-            (f"{target} service", str(found.node.service)),
-            *((str(pool.place(entry)), str(entry.admin)) for entry in (found.server.pools if found.server else ())),
+            (f"{target} service", str(roles.node.service)),
+            *(
+                (str(pool.locate_entry(entry)), str(entry.admin))
+                for entry in (roles.server.entries if roles.server else ())
+            ),
         ),
-        notes=tuple(_notes(snapshot, found)),
-        hold=Holding(admin=Admin.READY) if found.returns else None,
+        notes=tuple(_list_notes(snapshot, roles)),
+        hold=PlannedHold(admin=Admin.READY) if roles.server_to_enable else None,
     )
 
 
-def _started(found: StartedNode, deadline_s: float) -> Iterator[Step]:
-    name = found.node.name
+def _make_start_steps(roles: NodeToStart, deadline_s: float) -> Iterator[Step]:
+    name = roles.node.name
     yield Step(
-        does=f"start the service of {name}",
-        op=TurnService(name, "start"),
-        expects=ServiceIs(name, ServiceState.STOPPED),
-        proof=ServiceIs(name, ServiceState.RUNNING),
-        undo=TurnService(name, "stop"),
-        undone=ServiceIs(name, ServiceState.STOPPED),
-        patience_s=deadline_s,
+        description=f"start the service of {name}",
+        op=ControlService(name, "start"),
+        precondition=HasServiceState(name, ServiceState.STOPPED),
+        proof=HasServiceState(name, ServiceState.RUNNING),
+        undo=ControlService(name, "stop"),
+        undo_proof=HasServiceState(name, ServiceState.STOPPED),
+        timeout_s=deadline_s,
     )
-    if works := _works(found):
-        yield make_wait_step(f"wait until {works.says}", works, deadline_s, steady_s=1.0, asks=CHOICES)
+    if proof := _make_health_proof(roles):
+        yield make_wait_step(
+            f"wait until {proof.description}", proof, deadline_s, stable_for_s=1.0, timeout_choices=TIMEOUT_CHOICES
+        )
 
 
-def _works(found: StartedNode) -> Proof | None:
+def _make_health_proof(roles: NodeToStart) -> Proof | None:
     """What shows that the node works; None for a spare member, of which only the service is known."""
-    name = found.node.name
-    if found.member:
-        return Rejoined(name)
-    if found.balancer:
-        return Answers(name)
-    if found.server is None:
+    name = roles.node.name
+    if roles.member:
+        return MemberRejoined(name)
+    if roles.balancer:
+        return BalancerUp(name)
+    if roles.server is None:
         return None
-    serving = tuple(entry for entry in found.server.pools if entry.admin is Admin.READY and entry.known)
-    return pool.serves_again(replace(found.server, pools=serving)) if serving else Healthy(name)
+    serving = tuple(entry for entry in roles.server.entries if entry.admin is Admin.READY and entry.known)
+    return pool.make_serving_proof(replace(roles.server, entries=serving)) if serving else ServerHealthy(name)
 
 
-def _impact(snapshot: Snapshot, found: StartedNode) -> Impact:
+def _assess_impact(snapshot: Snapshot, roles: NodeToStart) -> Impact:
     """A start takes nothing out of service, so it is safe even where too little works afterwards."""
-    tier = "replica_set" if found.member else "app"
-    after = with_started(snapshot, found.node.name)
-    weighed = impact(snapshot, with_server(after, found.node.name) if found.returns else after, tier=tier)
-    then = weighed.after
-    if found.member:
-        says = f"{count(then.votes_up, 'vote')} will be up, {then.majority} are needed"
+    tier = "replica_set" if roles.member else "app"
+    after = with_node_started(snapshot, roles.node.name)
+    result = assess_impact(
+        snapshot, with_server_ready(after, roles.node.name) if roles.server_to_enable else after, tier=tier
+    )
+    redundancy = result.after
+    if roles.member:
+        summary = f"{pluralize(redundancy.votes_up, 'vote')} will be up, {redundancy.majority} are needed"
     else:
-        says = f"{then.serving} of {then.app_servers} application servers will serve"
-    return replace(weighed, grade=Grade.SAFE, says=f"nothing is taken out of service; {says}")
+        summary = f"{redundancy.servers_up} of {redundancy.app_servers} application servers will serve"
+    return replace(result, grade=Grade.SAFE, summary=f"nothing is taken out of service; {summary}")
 
 
-def _notes(snapshot: Snapshot, found: StartedNode) -> Iterator[str]:
-    name, primary = found.node.name, snapshot.replica_set.primary
-    states = found.server.admins - {Admin.READY} if found.server else ()
-    if states and not found.returns:
+def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
+    name, primary = roles.node.name, snapshot.replica_set.primary
+    states = roles.server.admin_states - {Admin.READY} if roles.server else ()
+    if states and not roles.server_to_enable:
         yield f"{name} stays out of service ({join_names(states)}). `ready {name}` puts it back into its pools."
-    if found.returns:
-        yield from reload.state_notes(snapshot, found.returns, Admin.READY, {})
-    if found.member and primary and found.member.priority > primary.priority:
+    if roles.server_to_enable:
+        yield from reload.list_state_notes(snapshot, roles.server_to_enable, Admin.READY, {})
+    if roles.member and primary and roles.member.priority > primary.priority:
         yield f"{name} has a higher priority than {primary.name}: it becomes Primary by an election after the start."
-    out = [s.name for s in snapshot.app_servers if s.admins - {Admin.READY}] if found.balancer else []
-    if out:
-        names = join_names(out)
+    drained = [s.name for s in snapshot.app_servers if s.admin_states - {Admin.READY}] if roles.balancer else []
+    if drained:
+        names = join_names(drained)
         yield f"{name} starts with its own configuration and may send traffic to {names}: repeat the drain then."
 
 
-def _is_missing(snapshot: Snapshot, found: StartedNode) -> bool:
-    """Its service is stopped, or may be."""
-    return found.stopped or (not found.runs and is_down(snapshot, found.node.name))
+def _may_be_stopped(snapshot: Snapshot, roles: NodeToStart) -> bool:
+    return roles.is_stopped or (not roles.is_running and is_down(snapshot, roles.node.name))
 
 
-def _resume_checks(snapshot: Snapshot, left: Plan) -> tuple[Check, ...]:
+def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """Only the state of the service must be known."""
-    return (check_service(find(snapshot, left.target).node),)
+    return (check_service(find_node_to_start(snapshot, plan.target).node),)
 
 
-def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     node = before.node(plan.target)
     if node and "balancer" in node.roles:
         return None  # no action stops a load balancer
     if node and node.service is ServiceState.RUNNING:
-        return pool.restore_admin(plan, before)  # it was only put back into its pools
+        return pool.find_state_reversal(plan, before)  # it was only put back into its pools
     return Reversal(action="stop", target=plan.target)
 
 
 ACTION = Action(
     name="start",
-    does="Start the service of a node, and wait until it works",
+    description="Start the service of a node, and wait until it works",
     tier="node",
     effect=Effect.START,
-    draft=skip_down_balancers(plan),
-    reverse=_reverse,
-    resume_checks=_resume_checks,
+    draft_plan=skip_down_balancers(make_plan),
+    find_reversal=_find_reversal,
+    check_resume=_check_resume,
     parameters=PARAMETERS,
-    targets=lambda snapshot: tuple(node.name for node in snapshot.nodes if node.has_service),
-    fixes=lambda snapshot, target: _is_missing(snapshot, find(snapshot, target)),
-    repairs=True,
+    list_targets=lambda snapshot: tuple(node.name for node in snapshot.nodes if node.has_service),
+    is_fix_for=lambda snapshot, target: _may_be_stopped(snapshot, find_node_to_start(snapshot, target)),
+    repairs_replica_set=True,
 )

@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 
 from console.change.model.plan import Check
-from console.change.nodes.checks import check_service, right_checks
+from console.change.nodes.checks import check_service, check_service_permission
 from console.change.nodes.service import find_node
-from console.change.pools.checks import balancer_checks, health_check
-from console.cluster.analysis.absence import lost
+from console.change.pools.checks import check_backends, check_health
+from console.cluster.analysis.absence import is_lost
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import (
     Admin,
@@ -23,91 +23,91 @@ from console.cluster.snapshot import (
 from console.cluster.text import join_names
 
 
-class StartedNode(Immutable, kw_only=True):
+class NodeToStart(Immutable, kw_only=True):
     """A node whose service is started, with its parts in the cluster."""
 
     node: Node
     server: AppServer | None
     member: Member | None
     balancer: Balancer | None
-    held: Hold | None
+    hold: Hold | None
     """Why the server is out of service, unless that was only for the time of a stop."""
 
     @property
-    def runs(self) -> bool:
-        """Its service runs already."""
+    def is_running(self) -> bool:
         return self.node.service is ServiceState.RUNNING
 
     @property
-    def stopped(self) -> bool:
-        """Its service is stopped."""
+    def is_stopped(self) -> bool:
         return self.node.service is ServiceState.STOPPED
 
     @property
-    def returns(self) -> AppServer | None:
+    def server_to_enable(self) -> AppServer | None:
         """The server, if it is put back into its pools: it was stopped in maintenance, and nothing else holds it."""
-        return self.server if self.server and self.server.admins == {Admin.MAINT} and not self.held else None
+        return self.server if self.server and self.server.admin_states == {Admin.MAINT} and not self.hold else None
 
 
-def find(snapshot: Snapshot, name: str) -> StartedNode:
+def find_node_to_start(snapshot: Snapshot, name: str) -> NodeToStart:
     """The node with this name and its parts. Raises PlanError with the closest name."""
     spares = (server for server in snapshot.spare_servers if server.name == name)
     member = snapshot.member(name)
-    return StartedNode(
+    return NodeToStart(
         node=find_node(snapshot, name),
         server=snapshot.app_server(name) or next(spares, None),
         member=member if member and member.configured else None,
         balancer=snapshot.balancer(name),
-        held=next((hold for hold in snapshot.holds if hold.target == name and not hold.stopped), None),
+        hold=next((hold for hold in snapshot.holds if hold.target == name and not hold.stopped), None),
     )
 
 
-def start_checks(snapshot: Snapshot, found: StartedNode) -> Iterator[Check]:
+def check_start(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
     """The service can be started, and nothing else runs in its place."""
-    node = found.node
-    if node.shell:
+    node = roles.node
+    if node.has_shell:
         up = node.health is Health.UP
         value = f"{node.health}" + (f": {node.reason}" if node.reason else "")
         # A stopped container or virtual machine does not answer, but its platform can start it.
-        yield Check(says=f"host of {node.name}", ok=up, value=value, limit="up", warns=True)
+        yield Check(name=f"host of {node.name}", ok=up, value=value, limit="up", only_warns=True)
     yield check_service(node)
-    yield from right_checks(node)
-    if not found.runs:
-        yield from _other_process(snapshot, found)
-    if found.returns:
-        yield from balancer_checks(snapshot, found.returns)
-        if found.runs:
-            yield health_check(found.returns)
-    if "member" in node.roles and not found.member and not node.spare and snapshot.replica_set.known:
+    yield from check_service_permission(node)
+    if not roles.is_running:
+        yield from _check_other_process(snapshot, roles)
+    if roles.server_to_enable:
+        yield from check_backends(snapshot, roles.server_to_enable)
+        if roles.is_running:
+            yield check_health(roles.server_to_enable)
+    if "member" in node.roles and not roles.member and not node.spare and snapshot.replica_set.known:
         # Removed members still have the old configuration, and could elect a Primary of their own.
         fix = "to add it again, set `spare = true` in its [[nodes]] table"
         yield Check(
-            says=f"{node.name} in the replica set", ok=False, value="not configured", limit="configured", fix=fix
+            name=f"{node.name} in the replica set", ok=False, value="not configured", limit="configured", fix=fix
         )
-    if hold := found.held:
+    if hold := roles.hold:
         value = hold.describe()
-        yield Check(says=f"reason why {node.name} is out of service", ok=False, value=value, limit="none", warns=True)
+        yield Check(
+            name=f"reason why {node.name} is out of service", ok=False, value=value, limit="none", only_warns=True
+        )
 
 
-def _other_process(snapshot: Snapshot, found: StartedNode) -> Iterator[Check]:
+def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
     """While the service is stopped, nothing may answer in its place: it could not use the same port and files."""
-    name = found.node.name
+    name = roles.node.name
     spare = next((spare for spare in snapshot.spare_members if spare.name == name), None)
-    for thing in (found.member, found.server, found.balancer, spare):
-        if thing is not None:
-            health, reason = _answer(thing)
+    for role in (roles.member, roles.server, roles.balancer, spare):
+        if role is not None:
+            health, reason = _read_health(role)
             answers = {Health.UP: "yes", Health.DOWN: "no", Health.UNKNOWN: "unknown"}[health]
             yield Check(
-                says=f"another process answers at {thing.address}",
+                name=f"another process answers at {role.address}",
                 ok=health is Health.DOWN,
                 value=f"{answers} ({reason})" if reason else answers,
                 limit="no",
-                warns=health is Health.UNKNOWN,
+                only_warns=health is Health.UNKNOWN,
             )
 
 
-def _answer(thing: Member | AppServer | Balancer | SpareMember) -> tuple[Health, str]:
+def _read_health(role: Member | AppServer | Balancer | SpareMember) -> tuple[Health, str]:
     """Whether it answers; of a member that is not read yet, what all other members report."""
-    if isinstance(thing, Member) and thing.health is Health.UNKNOWN and lost(thing):
-        return Health.DOWN, f"no answer to {join_names(name for name, _ in thing.seen_by)}"
-    return thing.health, thing.reason
+    if isinstance(role, Member) and role.health is Health.UNKNOWN and is_lost(role):
+        return Health.DOWN, f"no answer to {join_names(name for name, _ in role.seen_by)}"
+    return role.health, role.reason

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from console.change.model.action import Action, Reversal, Value
-from console.change.model.plan import Holding, Plan
+from console.change.model.plan import Plan, PlannedHold
 from console.change.nodes import checks as node_checks
 from console.change.nodes import service as node
 from console.change.pools import reload
@@ -12,43 +12,45 @@ from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
 
 
-def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """Drain the server or step down the Primary, then stop the service; nothing if it is stopped already."""
-    parts = node.find(snapshot, target)
-    stopped = parts.node.service is ServiceState.STOPPED
+    roles = node.find_roles(snapshot, target)
+    stopped = roles.node.service is ServiceState.STOPPED
     held = any(hold.target == target for hold in snapshot.holds)  # for another reason, which stays
     return Plan(
         title=f"Stop {target}",
-        checks=() if stopped else node_checks.checks(snapshot, parts, parameters),
-        steps=() if stopped else node.stopped(snapshot, parts, parameters),
-        impact=node.impact_of(snapshot, parts, parameters),
-        fingerprint=node.fingerprint(snapshot, parts),
+        checks=() if stopped else node_checks.check_stop(snapshot, roles, parameters),
+        steps=() if stopped else node.make_stop_steps(snapshot, roles, parameters),
+        impact=node.assess_downtime(snapshot, roles, parameters),
+        fingerprint=node.make_fingerprint(snapshot, roles),
         notes=(
-            *node.notes(snapshot, parts),
+            *node.list_notes(snapshot, roles),
             f"It stays out of service until `start {target}`.",
-            *(reload.state_notes(snapshot, parts.server, Admin.MAINT, parameters) if parts.server else ()),
+            *(reload.list_state_notes(snapshot, roles.server, Admin.MAINT, parameters) if roles.server else ()),
         ),
-        hold=Holding(admin=Admin.MAINT, stopped=True) if parts.server and not stopped and not held else None,
+        hold=PlannedHold(admin=Admin.MAINT, service_stopped=True)
+        if roles.server and not stopped and not held
+        else None,
     )
 
 
-def _reverse(plan: Plan, before: Snapshot) -> Reversal | None:
+def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     node, server = before.node(plan.target), before.app_server(plan.target)
     was_stopped = node is not None and node.service is ServiceState.STOPPED
     # `start` makes a server ready, so it only reverses a stop of a server that was ready.
-    if was_stopped or (server and not server.admins <= {Admin.READY}):
+    if was_stopped or (server and not server.admin_states <= {Admin.READY}):
         return None
     return Reversal(action="start", target=plan.target)
 
 
 ACTION = Action(
     name="stop",
-    does="Take a node out of service and stop its service, for example to install a patch",
+    description="Take a node out of service and stop its service, for example to install a patch",
     tier="node",
     effect=Effect.STOP,
-    draft=skip_down_balancers(plan),
-    reverse=_reverse,
-    resume_checks=node_checks.resume_checks,
+    draft_plan=skip_down_balancers(make_plan),
+    find_reversal=_find_reversal,
+    check_resume=node_checks.check_resume,
     parameters=node.PARAMETERS,
-    targets=node.targets,
+    list_targets=node.list_targets,
 )

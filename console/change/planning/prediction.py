@@ -9,34 +9,34 @@ from functools import reduce
 from msgspec.structs import replace
 
 from console.change.model.plan import Plan, Step
-from console.change.nodes.operations import TurnService
-from console.cluster.analysis.redundancy import standing
-from console.cluster.merging.observation_store import judged
+from console.change.nodes.operations import ControlService
+from console.cluster.analysis.redundancy import measure_redundancy
+from console.cluster.merging.observation_store import judge_snapshot
 from console.cluster.snapshot import Admin, Snapshot
 
 
-def predicted(snapshot: Snapshot, plan: Plan) -> Snapshot:
+def predict_snapshot(snapshot: Snapshot, plan: Plan) -> Snapshot:
     """The snapshot after all steps of the plan."""
     if plan.hold and plan.hold.admin is Admin.READY:
         snapshot = replace(snapshot, holds=tuple(hold for hold in snapshot.holds if hold.target != plan.target))
     # A service that is stopped and started again is as before.
-    lasting = (step.op for step in plan.steps if not (plan.effect.is_temporary and isinstance(step.op, TurnService)))
-    return judged(reduce(lambda before, op: op.predict(before), lasting, snapshot))
+    lasting = (step.op for step in plan.steps if not (plan.effect.is_temporary and isinstance(step.op, ControlService)))
+    return judge_snapshot(reduce(lambda before, op: op.predict(before), lasting, snapshot))
 
 
-def outage(snapshot: Snapshot, steps: Iterable[Step]) -> str:
+def predict_rollback_outage(snapshot: Snapshot, steps: Iterable[Step]) -> str:
     """Which of these steps would stop service or writes when it is rolled back, if they work now; empty: none."""
-    now = standing(snapshot)
+    before = measure_redundancy(snapshot)
     for step in steps:
         if step.undo is None:
             continue
-        snapshot = judged(step.undo.predict(snapshot))
-        then = standing(snapshot)
+        snapshot = judge_snapshot(step.undo.predict(snapshot))
+        after = measure_redundancy(snapshot)
         stops = [
-            *(["service"] if now.serving and not then.serving else ()),
-            *(["writes"] if now.writes_stand and not then.writes_stand else ()),
+            *(["service"] if before.servers_up and not after.servers_up else ()),
+            *(["writes"] if before.can_write and not after.can_write else ()),
         ]
         if stops:
-            return f"to roll back '{step.does}' would stop {' and '.join(stops)}"
-        now = then
+            return f"to roll back '{step.description}' would stop {' and '.join(stops)}"
+        before = after
     return ""

@@ -5,7 +5,7 @@ from console.change.model.action import Action
 from console.change.model.plan import PlanError
 from console.change.nodes import resize, restart, start, stop
 from console.change.pools import add_server, drain, maint, ready, remove_server, set_weight
-from console.cluster.text import meant
+from console.cluster.text import suggest_name
 
 ACTIONS: tuple[Action, ...] = (
     drain.ACTION,
@@ -18,8 +18,8 @@ ACTIONS: tuple[Action, ...] = (
     add_secondary.ACTION,
     remove_member.ACTION,
     set_priority.ACTION,
-    freeze.FREEZE,
-    freeze.UNFREEZE,
+    freeze.FREEZE_ACTION,
+    freeze.UNFREEZE_ACTION,
     start.ACTION,
     restart.ACTION,
     stop.ACTION,
@@ -28,9 +28,9 @@ ACTIONS: tuple[Action, ...] = (
 )
 
 
-def action_named(name: str) -> Action:
-    """The action of that name. Raises PlanError with the nearest."""
+def find_action(name: str) -> Action:
+    """Raises PlanError with the closest name if there is no such action."""
     by_name = {action.name: action for action in ACTIONS}
     if name in by_name:
         return by_name[name]
-    raise PlanError(f"no action '{name}'; {meant(name, by_name)}there are: {', '.join(by_name)}")
+    raise PlanError(f"no action '{name}'; {suggest_name(name, by_name)}there are: {', '.join(by_name)}")

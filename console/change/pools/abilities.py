@@ -6,20 +6,20 @@ from itertools import product
 from console.change.model.plan import Check, Plan
 from console.change.pools.down_balancers import list_backend_servers
 from console.change.pools.operations import BackendServer
-from console.change.pools.session_wait import GRACE_S
-from console.cluster.diagnoses.pools import places
+from console.change.pools.session_wait import GRACE_PERIOD_S
+from console.cluster.diagnoses.pools import join_backends
 from console.cluster.snapshot import AppServer, PoolMember, Snapshot
 from console.ports.capabilities import find_refusal
 from console.ports.protocols.declaration import CAPABILITIES
 
 
-def drains(snapshot: Snapshot, at: PoolMember | BackendServer) -> bool:
+def can_drain(snapshot: Snapshot, entry: PoolMember | BackendServer) -> bool:
     """Whether a server can be drained there; assumed until the backend has been read."""
-    backend = snapshot.backend(at.balancer, at.backend)
+    backend = snapshot.backend(entry.balancer, entry.backend)
     return backend is None or not backend.refuses_drain
 
 
-def lasts(snapshot: Snapshot, pool: PoolMember) -> bool:
+def survives_reload(snapshot: Snapshot, pool: PoolMember) -> bool:
     """Whether runtime changes there survive a reload without being written to the configuration."""
     backend = snapshot.backend(pool.balancer, pool.backend)
     return backend is not None and backend.lasts
@@ -28,45 +28,46 @@ def lasts(snapshot: Snapshot, pool: PoolMember) -> bool:
 def check_capabilities(snapshot: Snapshot, plan: Plan, protocols: Iterable[type]) -> Iterator[Check]:
     """A failed check for each capability that a backend of the plan lacks; without steps, a backend of its target."""
     server = snapshot.app_server(plan.target)
-    entries = list(list_backend_servers(plan.steps)) or (server.known_pools if server else [])
+    entries = list(list_backend_servers(plan.steps)) or (server.known_entries if server else [])
     backends = dict.fromkeys((entry.balancer, entry.backend) for entry in entries)
     for protocol, (balancer, backend) in product(protocols, backends):
         if reason := find_refusal(snapshot.backend(balancer, backend), protocol):
             name = f"{balancer} can {CAPABILITIES[protocol].task} in {backend} without a reload"
-            yield Check(says=name, ok=False, value=reason, limit="yes")
+            yield Check(name=name, ok=False, value=reason, limit="yes")
 
 
-def drain_checks(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
+def check_drain_support(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
     """A failed check for each backend that cannot drain, with the alternative."""
     return tuple(
         Check(
-            says=f"drain in backend {pool.backend} on {pool.balancer}",
+            name=f"drain in backend {pool.backend} on {pool.balancer}",
             ok=False,
             value=f"not supported: {backend.refuses_drain}. Use `maint {server.name}`: it stops new requests and lets "
             "requests in flight finish",
             limit="supported",
         )
-        for pool in server.pools
+        for pool in server.entries
         if (backend := snapshot.backend(pool.balancer, pool.backend)) and backend.refuses_drain
     )
 
 
-def undrained_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
+def list_no_drain_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
     """The backends in which maintenance starts without a drain or without a count of sessions, and why."""
     undrained: dict[str, list[PoolMember]] = {}
-    for pool in server.pools:
+    for pool in server.entries:
         if (backend := snapshot.backend(pool.balancer, pool.backend)) and backend.refuses_drain:
             undrained.setdefault(backend.refuses_drain, []).append(pool)
-    uncounted = [pool for pool in server.pools if pool.sessions is None]
+    uncounted = [pool for pool in server.entries if pool.sessions is None]
     notes = [
-        f"No drain in {places(pools)}: {why}. Maintenance stops new requests to {server.name} and lets requests in "
+        f"No drain in {join_backends(pools)}: {reason}. "
+        f"Maintenance stops new requests to {server.name} and lets requests in "
         "flight finish."
-        for why, pools in undrained.items()
+        for reason, pools in undrained.items()
     ]
     if uncounted:
-        where = places(uncounted)
+        backends = join_backends(uncounted)
         notes.append(
-            f"The number of sessions of {server.name} in {where} is unknown: the plan waits for the old workers of "
-            f"the load balancer or, if they cannot be seen, for a grace period of up to {GRACE_S:g} s."
+            f"The number of sessions of {server.name} in {backends} is unknown: the plan waits for the old workers of "
+            f"the load balancer or, if they cannot be seen, for a grace period of up to {GRACE_PERIOD_S:g} s."
         )
     return tuple(notes)

@@ -2,63 +2,63 @@
 
 from console.change.model.proof import Proof, ProofResult
 from console.change.pools.operations import BackendServer
-from console.change.pools.proofs import unseen, where
+from console.change.pools.proofs import explain_missing_data, format_backends
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 
 
-class LinesRead(Immutable, Proof, tag="LinesRead"):
+class HasConfigLines(Immutable, Proof, tag="LinesRead"):
     """The configuration of every load balancer has this line for the server; None: no line."""
 
     lines: tuple[tuple[BackendServer, str | None], ...]
 
     @property
-    def says(self) -> str:
+    def description(self) -> str:
         clauses = []
-        for has in (True, False):
-            if places := [place for place, line in self.lines if (line is not None) is has]:
-                line = "the new line" if has else "no line"
-                clauses.append(f"the configuration of {where(places)} has {line} for {places[0].server}")
+        for has_line in (True, False):
+            if entries := [entry for entry, line in self.lines if (line is not None) is has_line]:
+                line = "the new line" if has_line else "no line"
+                clauses.append(f"the configuration of {format_backends(entries)} has {line} for {entries[0].server}")
         return ", ".join(clauses)
 
-    def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        for place, wanted in self.lines:
-            found, why = _read(snapshot, place, since_s)
-            if why:
-                return ProofResult(False, why, blind=True)
-            if found != wanted:
-                return ProofResult(False, f"{place}: found {found or 'no line'}, expected {wanted or 'no line'}")
-        return ProofResult(True, self.says)
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        for entry, wanted in self.lines:
+            actual, reason = _read_line(snapshot, entry, since_s)
+            if reason:
+                return ProofResult(False, reason, no_data=True)
+            if actual != wanted:
+                return ProofResult(False, f"{entry}: found {actual or 'no line'}, expected {wanted or 'no line'}")
+        return ProofResult(True, self.description)
 
 
-class LinesUndone(Immutable, Proof, tag="LinesUndone"):
+class ConfigLinesReverted(Immutable, Proof, tag="LinesUndone"):
     """No configuration has the line that the change wrote; changes by others are kept."""
 
     lines: tuple[tuple[BackendServer, str | None], ...]
     """The lines that the change wrote."""
 
     @property
-    def says(self) -> str:
-        places = [place for place, _ in self.lines]
-        return f"the configuration of {where(places)} has the previous line for {places[0].server}"
+    def description(self) -> str:
+        entries = [entry for entry, _ in self.lines]
+        return f"the configuration of {format_backends(entries)} has the previous line for {entries[0].server}"
 
-    def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        for place, unwanted in self.lines:
-            found, why = _read(snapshot, place, since_s)
-            if why:
-                return ProofResult(False, why, blind=True)
-            if found == unwanted:
-                return ProofResult(False, f"{place}: still {found or 'no line'}")
-        return ProofResult(True, self.says)
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        for entry, unwanted in self.lines:
+            actual, reason = _read_line(snapshot, entry, since_s)
+            if reason:
+                return ProofResult(False, reason, no_data=True)
+            if actual == unwanted:
+                return ProofResult(False, f"{entry}: still {actual or 'no line'}")
+        return ProofResult(True, self.description)
 
 
-def _read(snapshot: Snapshot, place: BackendServer, since_s: float) -> tuple[str | None, str]:
+def _read_line(snapshot: Snapshot, entry: BackendServer, since_s: float) -> tuple[str | None, str]:
     """The current line of a server, or the reason why it is unknown."""
-    if why := unseen(snapshot, place, since_s):
-        return None, why
-    backend = snapshot.backend(place.balancer, place.backend)
+    if reason := explain_missing_data(snapshot, entry, since_s):
+        return None, reason
+    backend = snapshot.backend(entry.balancer, entry.backend)
     if backend is None or backend.refuses_lines:
-        why = backend.refuses_lines if backend else "no such backend"
-        return None, f"cannot read the configuration of {place}: {why}"
-    written = backend.line_written(place.server)
-    return (written.line if written else None), ""
+        reason = backend.refuses_lines if backend else "no such backend"
+        return None, f"cannot read the configuration of {entry}: {reason}"
+    configured = backend.line_written(entry.server)
+    return (configured.line if configured else None), ""

@@ -10,12 +10,12 @@ from console.change.model.action import Value
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, Step
 from console.change.pools.operations import BackendServer
-from console.change.pools.proofs import AdminIs
+from console.change.pools.proofs import HasAdminState
 from console.cluster.analysis.whatif import Grade
-from console.cluster.base.freshness import fresh
+from console.cluster.base.freshness import is_fresh
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Snapshot
-from console.cluster.text import form, join_names
+from console.cluster.text import inflect, join_names
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Refused
 
@@ -24,7 +24,7 @@ Planner = Callable[[Snapshot, str, Mapping[str, Value]], Plan]
 
 def find_skipped(snapshot: Snapshot) -> tuple[str, ...]:
     """The load balancers that were just seen down; none unless another one is up."""
-    recent = [balancer for balancer in snapshot.balancers if fresh(balancer.age_s)]
+    recent = [balancer for balancer in snapshot.balancers if is_fresh(balancer.age_s)]
     if not any(balancer.health is Health.UP for balancer in recent):
         return ()
     return tuple(balancer.name for balancer in recent if balancer.health is Health.DOWN)
@@ -35,7 +35,9 @@ def drop_skipped_pools(snapshot: Snapshot) -> Snapshot:
     skipped = find_skipped(snapshot)
     if not skipped:
         return snapshot
-    servers = (replace(s, pools=tuple(p for p in s.pools if p.balancer not in skipped)) for s in snapshot.app_servers)
+    servers = (
+        replace(s, entries=tuple(p for p in s.entries if p.balancer not in skipped)) for s in snapshot.app_servers
+    )
     return replace(snapshot, app_servers=tuple(servers))
 
 
@@ -63,7 +65,7 @@ def adapt_stored_plan(plan: Plan, snapshot: Snapshot, plugins: PluginInstances) 
 def _mark_skipped(plan: Plan, skipped: tuple[str, ...]) -> Plan:
     names = join_names(skipped)
     grade = Grade.DEGRADED if plan.impact.grade is Grade.SAFE else plan.impact.grade
-    summary = f"{plan.impact.says}; {names} {form(len(skipped), 'is', 'are')} down and will not be changed"
+    summary = f"{plan.impact.summary}; {names} {inflect(len(skipped), 'is', 'are')} down and will not be changed"
     note = (
         f"After a start, {names} will use the configured state of {plan.target}. The console then reports any "
         "difference between the load balancers: repeat this change to remove it."
@@ -71,7 +73,7 @@ def _mark_skipped(plan: Plan, skipped: tuple[str, ...]) -> Plan:
     return replace(
         plan,
         steps=tuple(_mark_step(step, skipped) for step in plan.steps),
-        impact=replace(plan.impact, grade=grade, says=summary),
+        impact=replace(plan.impact, grade=grade, summary=summary),
         fingerprint=(*plan.fingerprint, *((f"{name} health", "down") for name in skipped)),
         notes=(note, *plan.notes),
     )
@@ -79,16 +81,21 @@ def _mark_skipped(plan: Plan, skipped: tuple[str, ...]) -> Plan:
 
 def _mark_step(step: Step, skipped: tuple[str, ...]) -> Step:
     """A server is not stopped after a skipped load balancer has returned, because that sends it traffic."""
-    if isinstance(step.expects, AdminIs):
-        return replace(step, expects=replace(step.expects, down=tuple(sorted({*step.expects.down, *skipped}))))
+    if isinstance(step.precondition, HasAdminState):
+        return replace(
+            step,
+            precondition=replace(
+                step.precondition, down_balancers=tuple(sorted({*step.precondition.down_balancers, *skipped}))
+            ),
+        )
     if isinstance(step.op, Wait) or not any(_list_balancers(step.op)):
         return step
-    return replace(step, does=f"{step.does} (without {join_names(skipped)})")
+    return replace(step, description=f"{step.description} (without {join_names(skipped)})")
 
 
 def _adapt_step(step: Step, skipped: tuple[str, ...], plugins: PluginInstances) -> Step:
     def adapt(part: Any, substitute: object) -> Any:
-        """An operation or a proof without its skipped places; the substitute if it has no other."""
+        """An operation or a proof without its skipped entries; the substitute if it has no other."""
         used = set(_list_balancers(part))
         if not used:
             return part
@@ -101,28 +108,28 @@ def _adapt_step(step: Step, skipped: tuple[str, ...], plugins: PluginInstances) 
         }
         return replace(part, **kept)
 
-    still_down = AdminIs((), down=skipped)
-    operation, command = adapt(step.op, Wait()), step.command
+    still_down = HasAdminState((), down_balancers=skipped)
+    operation, text = adapt(step.op, Wait()), step.command
     with suppress(Refused):  # the step reports it when it is sent
-        command = command if operation == step.op else operation.command(plugins)
+        text = text if operation == step.op else operation.format_command(plugins)
     return replace(
         step,
         op=operation,
         proof=adapt(step.proof, still_down),
-        expects=adapt(step.expects, still_down),
+        precondition=adapt(step.precondition, still_down),
         undo=adapt(step.undo, Wait()),
-        undone=adapt(step.undone, still_down),
-        ends=adapt(step.ends, None),
-        command=command,
+        undo_proof=adapt(step.undo_proof, still_down),
+        end_sessions_op=adapt(step.end_sessions_op, None),
+        command=text,
     )
 
 
 def _list_balancers(value: object) -> Iterator[str]:
-    return (place.balancer for place in list_backend_servers(value))
+    return (entry.balancer for entry in list_backend_servers(value))
 
 
 def list_backend_servers(value: object) -> Iterator[BackendServer]:
-    """Those in a part of a plan."""
+    """Every BackendServer in a part of a plan, at any depth."""
     if isinstance(value, BackendServer):
         yield value
     elif isinstance(value, Immutable | tuple):

@@ -2,108 +2,131 @@
 
 from statistics import median
 
+from msgspec import field
+
 from console.change.model.proof import Proof, ProofResult
-from console.change.pools.operations import BackendServer, Entry
-from console.change.pools.proofs import WeightIs, fresh_pool, healthy, pool_at, unseen, where
+from console.change.pools.operations import BackendServer, ServerSpec
+from console.change.pools.proofs import (
+    HasWeight,
+    explain_missing_data,
+    find_entry,
+    find_fresh_entry,
+    find_health_failure,
+    format_backends,
+)
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Snapshot
 
-SLOWER_TIMES, SLOWER_MS = 3.0, 50.0
+MAX_LATENCY_FACTOR, LATENCY_MARGIN_MS = 3.0, 50.0
 """An added server may answer this many times slower than the median of the others, plus this many milliseconds."""
 
 
-class Stands(Immutable, Proof, tag="Stands"):
+class ServerPresent(Immutable, Proof, tag="Stands"):
     """The server is in every backend with the expected address and weight, and its health check is enabled."""
 
-    entries: tuple[Entry, ...]
+    entries: tuple[ServerSpec, ...]
 
     @property
-    def says(self) -> str:
-        return f"{self.entries[0].place.server} is present on {where(entry.place for entry in self.entries)}"
+    def description(self) -> str:
+        return (
+            f"{self.entries[0].location.server} is present on "
+            f"{format_backends(entry.location for entry in self.entries)}"
+        )
 
-    def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         for entry in self.entries:
-            pool, why = fresh_pool(snapshot, entry.place, since_s)
+            pool, reason = find_fresh_entry(snapshot, entry.location, since_s)
             if pool is None:
-                return ProofResult(False, why, blind=True)
-            found, wanted = (pool.address, pool.weight), (entry.address, entry.weight)
-            if found != wanted:
-                return ProofResult(False, f"{entry.place}: found {_entry(*found)}, expected {_entry(*wanted)}")
-            if entry.checked and not pool.checked:
-                return ProofResult(False, f"{entry.place} has no health check")
-        return ProofResult(True, self.says)
+                return ProofResult(False, reason, no_data=True)
+            actual, wanted = (pool.address, pool.weight), (entry.address, entry.weight)
+            if actual != wanted:
+                return ProofResult(
+                    False, f"{entry.location}: found {_format_entry(*actual)}, expected {_format_entry(*wanted)}"
+                )
+            if entry.has_health_check and not pool.checked:
+                return ProofResult(False, f"{entry.location} has no health check")
+        return ProofResult(True, self.description)
 
 
-class Gone(Immutable, Proof, tag="Gone"):
+class ServerDeleted(Immutable, Proof, tag="Gone"):
     """The server is in none of these backends."""
 
-    places: tuple[BackendServer, ...]
+    entries: tuple[BackendServer, ...] = field(name="places")
 
     @property
-    def says(self) -> str:
-        return f"{self.places[0].server} is deleted from {where(self.places)}"
+    def description(self) -> str:
+        return f"{self.entries[0].server} is deleted from {format_backends(self.entries)}"
 
-    def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        for place in self.places:
-            if why := unseen(snapshot, place, since_s):
-                return ProofResult(False, why, blind=True)
-            if pool_at(snapshot, place):
-                return ProofResult(False, f"{place} still exists")
-        return ProofResult(True, self.says)
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        for entry in self.entries:
+            if reason := explain_missing_data(snapshot, entry, since_s):
+                return ProofResult(False, reason, no_data=True)
+            if find_entry(snapshot, entry):
+                return ProofResult(False, f"{entry} still exists")
+        return ProofResult(True, self.description)
 
 
-class Passes(Immutable, Proof, tag="Passes"):
+class PassesHealthChecks(Immutable, Proof, tag="Passes"):
     """The server passes its own health check and those of the load balancers, and receives no traffic yet."""
 
     server: str
-    places: tuple[BackendServer, ...]
+    entries: tuple[BackendServer, ...] = field(name="places")
 
     @property
-    def says(self) -> str:
-        return f"{self.server} passes the health checks of {where(self.places)}, without traffic"
+    def description(self) -> str:
+        return f"{self.server} passes the health checks of {format_backends(self.entries)}, without traffic"
 
-    def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        return healthy(snapshot, self.server, self.places, Admin.DRAIN, since_s) or ProofResult(True, self.says)
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        return find_health_failure(snapshot, self.server, self.entries, Admin.DRAIN, since_s) or ProofResult(
+            True, self.description
+        )
 
 
-class ServesWell(Immutable, Proof, tag="ServesWell"):
+class ServesWithoutErrors(Immutable, Proof, tag="ServesWell"):
     """An added server has its weight, fails no request, and is not much slower than the others."""
 
     server: str
     weights: tuple[tuple[BackendServer, int], ...]
-    agents: tuple[BackendServer, ...] = ()
+    agent_entries: tuple[BackendServer, ...] = field(name="agents", default=())
     """Backends in which an agent check may change the weight."""
 
     @property
-    def says(self) -> str:
-        return f"{WeightIs(self.weights).says}, is healthy, fails no request and is not much slower than the others"
+    def description(self) -> str:
+        return (
+            f"{HasWeight(self.weights).description}, is healthy, "
+            "fails no request and is not much slower than the others"
+        )
 
-    def look(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         """A failed request is final; every other condition may still be met."""
-        places = tuple(place for place, _ in self.weights)
-        for pool in filter(None, (pool_at(snapshot, place) for place in places)):
+        entries = tuple(entry for entry, _ in self.weights)
+        for pool in filter(None, (find_entry(snapshot, entry) for entry in entries)):
             if pool.errors or pool.errors_s:  # counted since the server was added
                 failed = f"{pool.errors} of {pool.requests} requests to {self.server} failed"
                 return ProofResult(False, f"{failed} in {pool.backend} on {pool.balancer}", final=True)
-        if bad := healthy(snapshot, self.server, places, Admin.READY, since_s):
-            return bad
-        weighed = WeightIs(tuple(one for one in self.weights if one[0] not in self.agents)).look(snapshot, since_s)
-        if not weighed.holds:
-            return weighed
-        took_ms, limit_ms = _latencies_ms(snapshot, self.server)
-        if took_ms is not None and limit_ms is not None and took_ms > limit_ms:
-            says = f"{self.server} answers in {took_ms:.0f} ms; the limit from the other servers is {limit_ms:.0f} ms"
-            return ProofResult(False, says)
-        return ProofResult(True, f"{weighed.says or f'{self.server} is ready'}, is healthy and fails no request")
+        if failure := find_health_failure(snapshot, self.server, entries, Admin.READY, since_s):
+            return failure
+        result = HasWeight(tuple(pair for pair in self.weights if pair[0] not in self.agent_entries)).evaluate(
+            snapshot, since_s
+        )
+        if not result.holds:
+            return result
+        latency_ms, limit_ms = _read_latency_ms(snapshot, self.server)
+        if latency_ms is not None and limit_ms is not None and latency_ms > limit_ms:
+            text = (
+                f"{self.server} answers in {latency_ms:.0f} ms; the limit from the other servers is {limit_ms:.0f} ms"
+            )
+            return ProofResult(False, text)
+        return ProofResult(True, f"{result.message or f'{self.server} is ready'}, is healthy and fails no request")
 
 
-def _latencies_ms(snapshot: Snapshot, name: str) -> tuple[float | None, float | None]:
+def _read_latency_ms(snapshot: Snapshot, name: str) -> tuple[float | None, float | None]:
     """The latency of the server's health check, and its limit; None where unknown."""
     server = snapshot.app_server(name)
     others = [s.latency_ms for s in snapshot.app_servers if s.name != name and s.latency_ms is not None]
-    limit_ms = SLOWER_TIMES * median(others) + SLOWER_MS if others else None
+    limit_ms = MAX_LATENCY_FACTOR * median(others) + LATENCY_MARGIN_MS if others else None
     return (server.latency_ms if server else None), limit_ms
 
 
-def _entry(address: str, weight: int) -> str:
+def _format_entry(address: str, weight: int) -> str:
     return f"{address} with weight {weight}"

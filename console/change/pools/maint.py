@@ -5,51 +5,51 @@ from collections.abc import Mapping
 from msgspec.structs import replace
 
 from console.change.model.action import Action, Value
-from console.change.model.plan import Holding, Plan
+from console.change.model.plan import Plan, PlannedHold
 from console.change.pools import abilities, drain, persist, reload, until
 from console.change.pools import servers as pool
-from console.change.pools.checks import balancer_checks, capacity_check
+from console.change.pools.checks import check_backends, check_capacity
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.snapshot import Admin, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin
 
 
-def plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """The steps of a drain, then maintenance on all load balancers or on none."""
-    server = pool.find(snapshot, target)
-    as_drain = drain.plan(snapshot, target, parameters)
-    places = [pool.place(entry) for entry in server.pools]
-    maintained = pool.taken_out(snapshot, server, float(parameters["deadline"]))
-    written = persist.steps(snapshot, places, parameters, lambda line, _: line.maint if line else None)
+    server = pool.find_server(snapshot, target)
+    drain_plan = drain.make_plan(snapshot, target, parameters)
+    entries = [pool.locate_entry(entry) for entry in server.entries]
+    maint_steps = pool.make_maint_steps(snapshot, server, float(parameters["deadline"]))
+    persist_steps = persist.make_steps(snapshot, entries, parameters, lambda line, _: line.maint if line else None)
     return replace(
-        as_drain,
+        drain_plan,
         title=f"Put {target} into maintenance",
         checks=(
-            *balancer_checks(snapshot, server),
-            capacity_check(snapshot, server, Admin.MAINT),
-            *persist.checks(snapshot, places, parameters),
+            *check_backends(snapshot, server),
+            check_capacity(snapshot, server, Admin.MAINT),
+            *persist.check_writable(snapshot, entries, parameters),
         ),
-        steps=(*maintained, *written),
-        hold=Holding(admin=Admin.MAINT, for_s=until.seconds(str(parameters["until"]))),
+        steps=(*maint_steps, *persist_steps),
+        hold=PlannedHold(admin=Admin.MAINT, duration_s=until.parse_seconds(str(parameters["until"]))),
         notes=(
-            *pool.sticky_notes(server),
-            *until.notes(str(parameters["until"])),
-            *abilities.undrained_notes(snapshot, server),
+            *pool.list_drain_notes(server),
+            *until.list_notes(str(parameters["until"])),
+            *abilities.list_no_drain_notes(snapshot, server),
             f"The load balancers do not check {target} during maintenance; `ready {target}` checks its health first.",
-            *reload.state_notes(snapshot, server, Admin.MAINT, parameters),
+            *reload.list_state_notes(snapshot, server, Admin.MAINT, parameters),
         ),
     )
 
 
 ACTION = Action(
     name="maint",
-    does="Drain a server, then put it into maintenance in every pool",
+    description="Drain a server, then put it into maintenance in every pool",
     tier="app",
     effect=Effect.MAINT,
-    draft=skip_down_balancers(plan),
-    reverse=pool.restore_admin,
+    draft_plan=skip_down_balancers(make_plan),
+    find_reversal=pool.find_state_reversal,
     capabilities=(SetsAdmin,),
     parameters=(*drain.PARAMETERS, persist.PARAMETER),
-    targets=pool.servers,
+    list_targets=pool.list_servers,
 )

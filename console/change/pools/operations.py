@@ -5,9 +5,10 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import reduce
 
+from msgspec import field
 from msgspec.structs import replace
 
-from console.change.model.operation import Op
+from console.change.model.operation import Operation
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, AppServer, Backend, Health, PoolMember, Snapshot
 from console.ports.instances import PluginInstances
@@ -25,159 +26,160 @@ class BackendServer(Immutable, tag="Place"):
         return f"{self.balancer}: {self.backend}/{self.server}"
 
 
-class Entry(Immutable, kw_only=True):
+class ServerSpec(Immutable, kw_only=True, tag="Entry"):
     """The settings of a server in one backend."""
 
-    place: BackendServer
+    location: BackendServer = field(name="place")
     address: str
     """host:port, as the load balancer reaches it."""
     weight: int
     options: str
     """Further parameters in the syntax of the load balancer."""
-    checked: bool = True
-    """Whether the options configure a health check."""
+    has_health_check: bool = field(name="checked", default=True)
 
     def make_pool_member(self) -> PoolMember:
         """The entry as its load balancer reports it right after it was added."""
         return PoolMember(
-            balancer=self.place.balancer,
-            backend=self.place.backend,
-            server=self.place.server,
+            balancer=self.location.balancer,
+            backend=self.location.backend,
+            server=self.location.server,
             admin=Admin.MAINT,
-            check=Health.UP if self.checked else Health.UNKNOWN,
+            check=Health.UP if self.has_health_check else Health.UNKNOWN,
             check_says="",
             weight=self.weight,
             sessions=0,
             queue=0,
             address=self.address,
-            checked=self.checked,
+            checked=self.has_health_check,
             options=self.options,
             dynamic=True,
         )
 
 
-class SetAdmin(Immutable, Op, tag="SetAdmin"):
+class SetAdminState(Immutable, Operation, tag="SetAdmin"):
     """Set the administrative state of a server in each backend."""
 
     causes_election = False
     states: tuple[tuple[BackendServer, Admin], ...]
-    thorough: bool = False
+    best_effort: bool = field(name="thorough", default=False)
     """Continue after a refusal; for a rollback."""
 
-    async def apply(self, reach: PluginInstances) -> None:
+    async def apply(self, plugins: PluginInstances) -> None:
         changes = (
-            reach.require(SetsAdmin, place.balancer).set_admin(place.backend, place.server, admin)
-            for place, admin in self.states
+            plugins.require(SetsAdmin, entry.balancer).set_admin(entry.backend, entry.server, admin)
+            for entry, admin in self.states
         )
-        await in_order(changes, self.thorough)
+        await apply_in_order(changes, self.best_effort)
 
-    def command(self, reach: PluginInstances) -> str:
-        return _lines(
-            (place, reach.require(SetsAdmin, place.balancer).admin_command(place.backend, place.server, admin))
-            for place, admin in self.states
+    def format_command(self, plugins: PluginInstances) -> str:
+        return _join_commands(
+            (entry, plugins.require(SetsAdmin, entry.balancer).admin_command(entry.backend, entry.server, admin))
+            for entry, admin in self.states
         )
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         admins = dict(self.states)
-        return _change_pools(snapshot, lambda place, pool: _set_state(pool, admins[place]) if place in admins else pool)
+        return _change_pools(snapshot, lambda entry, pool: _set_state(pool, admins[entry]) if entry in admins else pool)
 
 
-class EndSessions(Immutable, Op, tag="EndSessions"):
+class EndSessions(Immutable, Operation, tag="EndSessions"):
     """End all sessions of a server; requests in flight fail."""
 
     causes_election = False
-    places: tuple[BackendServer, ...]
+    entries: tuple[BackendServer, ...] = field(name="places")
 
-    async def apply(self, reach: PluginInstances) -> None:
-        for place in self.places:
-            await reach.require(EndsSessions, place.balancer).end_sessions(place.backend, place.server)
+    async def apply(self, plugins: PluginInstances) -> None:
+        for entry in self.entries:
+            await plugins.require(EndsSessions, entry.balancer).end_sessions(entry.backend, entry.server)
 
-    def command(self, reach: PluginInstances) -> str:
-        return _lines(
-            (place, reach.require(EndsSessions, place.balancer).end_sessions_command(place.backend, place.server))
-            for place in self.places
+    def format_command(self, plugins: PluginInstances) -> str:
+        return _join_commands(
+            (entry, plugins.require(EndsSessions, entry.balancer).end_sessions_command(entry.backend, entry.server))
+            for entry in self.entries
         )
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         return snapshot
 
 
-class SetWeights(Immutable, Op, tag="SetWeights"):
+class SetWeights(Immutable, Operation, tag="SetWeights"):
     """Set the weight of a server in each backend."""
 
     causes_election = False
     weights: tuple[tuple[BackendServer, int], ...]
-    thorough: bool = False
+    best_effort: bool = field(name="thorough", default=False)
 
-    async def apply(self, reach: PluginInstances) -> None:
+    async def apply(self, plugins: PluginInstances) -> None:
         changes = (
-            reach.require(SetsWeight, place.balancer).set_weight(place.backend, place.server, weight)
-            for place, weight in self.weights
+            plugins.require(SetsWeight, entry.balancer).set_weight(entry.backend, entry.server, weight)
+            for entry, weight in self.weights
         )
-        await in_order(changes, self.thorough)
+        await apply_in_order(changes, self.best_effort)
 
-    def command(self, reach: PluginInstances) -> str:
-        return _lines(
-            (place, reach.require(SetsWeight, place.balancer).weight_command(place.backend, place.server, weight))
-            for place, weight in self.weights
+    def format_command(self, plugins: PluginInstances) -> str:
+        return _join_commands(
+            (entry, plugins.require(SetsWeight, entry.balancer).weight_command(entry.backend, entry.server, weight))
+            for entry, weight in self.weights
         )
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         weights = dict(self.weights)
-        return _change_pools(snapshot, lambda place, pool: replace(pool, weight=weights.get(place, pool.weight)))
+        return _change_pools(snapshot, lambda entry, pool: replace(pool, weight=weights.get(entry, pool.weight)))
 
 
-class AddServers(Immutable, Op, tag="AddServers"):
+class AddServers(Immutable, Operation, tag="AddServers"):
     """Add a server in maintenance, with its health check enabled."""
 
     causes_election = False
-    entries: tuple[Entry, ...]
-    thorough: bool = False
+    entries: tuple[ServerSpec, ...]
+    best_effort: bool = field(name="thorough", default=False)
 
-    async def apply(self, reach: PluginInstances) -> None:
-        await in_order((_add(reach, entry) for entry in self.entries), self.thorough)
+    async def apply(self, plugins: PluginInstances) -> None:
+        await apply_in_order((_add_server(plugins, entry) for entry in self.entries), self.best_effort)
 
-    def command(self, reach: PluginInstances) -> str:
-        return _lines((entry.place, command) for entry in self.entries for command in _commands(reach, entry))
+    def format_command(self, plugins: PluginInstances) -> str:
+        return _join_commands(
+            (entry.location, command) for entry in self.entries for command in _list_add_commands(plugins, entry)
+        )
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         return reduce(_predict_entry, self.entries, snapshot)
 
 
-class DeleteServers(Immutable, Op, tag="DeleteServers"):
+class DeleteServers(Immutable, Operation, tag="DeleteServers"):
     """Delete a server that is in maintenance."""
 
     causes_election = False
-    places: tuple[BackendServer, ...]
+    entries: tuple[BackendServer, ...] = field(name="places")
 
-    async def apply(self, reach: PluginInstances) -> None:
+    async def apply(self, plugins: PluginInstances) -> None:
         """In all backends at once, because each command waits until the last connection to the server has closed."""
 
-        async def delete(place: BackendServer) -> None:
-            await reach.require(AddsServers, place.balancer).delete_server(place.backend, place.server)
+        async def delete(entry: BackendServer) -> None:
+            await plugins.require(AddsServers, entry.balancer).delete_server(entry.backend, entry.server)
 
-        _raise_first(await asyncio.gather(*map(delete, self.places), return_exceptions=True))
+        _raise_first(await asyncio.gather(*map(delete, self.entries), return_exceptions=True))
 
-    def command(self, reach: PluginInstances) -> str:
-        return _lines(
-            (place, reach.require(AddsServers, place.balancer).delete_server_command(place.backend, place.server))
-            for place in self.places
+    def format_command(self, plugins: PluginInstances) -> str:
+        return _join_commands(
+            (entry, plugins.require(AddsServers, entry.balancer).delete_server_command(entry.backend, entry.server))
+            for entry in self.entries
         )
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         """A server stays in the configuration files; a prepared one without any backend is a spare again."""
-        for pool in (pool for server in snapshot.app_servers for pool in server.pools if pool.dynamic is False):
-            if (place := BackendServer(pool.balancer, pool.backend, pool.server)) in self.places:
-                snapshot = mark_missing(snapshot, place, missing=True)
-        snapshot = _change_pools(snapshot, lambda place, pool: None if place in self.places else pool)
+        for pool in (pool for server in snapshot.app_servers for pool in server.entries if pool.dynamic is False):
+            if (entry := BackendServer(pool.balancer, pool.backend, pool.server)) in self.entries:
+                snapshot = mark_missing(snapshot, entry, missing=True)
+        snapshot = _change_pools(snapshot, lambda entry, pool: None if entry in self.entries else pool)
         spare = {node.name for node in snapshot.nodes if node.spare}
-        gone = tuple(server for server in snapshot.app_servers if not server.pools and server.name in spare)
-        left = tuple(server for server in snapshot.app_servers if server not in gone)
-        return replace(snapshot, app_servers=left, spare_servers=(*snapshot.spare_servers, *gone))
+        removed = tuple(server for server in snapshot.app_servers if not server.entries and server.name in spare)
+        kept = tuple(server for server in snapshot.app_servers if server not in removed)
+        return replace(snapshot, app_servers=kept, spare_servers=(*snapshot.spare_servers, *removed))
 
 
-async def in_order(changes: Iterator[Awaitable[None]], thorough: bool) -> None:
-    """Run the changes in order, until the first refusal unless thorough. Raises Refused before Unclear."""
+async def apply_in_order(changes: Iterator[Awaitable[None]], best_effort: bool) -> None:
+    """Stop at the first refusal, unless `best_effort`. Raises Refused in preference to Unclear."""
     failures: list[BaseException] = []
     for change in changes:
         try:
@@ -187,7 +189,7 @@ async def in_order(changes: Iterator[Awaitable[None]], thorough: bool) -> None:
             failures.append(unclear)
         except Refused as refusal:
             failures.append(refusal)
-            if not thorough:
+            if not best_effort:
                 break
     _raise_first(failures)
 
@@ -198,31 +200,35 @@ def _raise_first(results: Iterable[BaseException | None]) -> None:
         raise failure
 
 
-async def _add(reach: PluginInstances, entry: Entry) -> None:
-    port, place = reach.require(AddsServers, entry.place.balancer), entry.place
+async def _add_server(plugins: PluginInstances, entry: ServerSpec) -> None:
+    plugin, location = plugins.require(AddsServers, entry.location.balancer), entry.location
     try:
-        await port.add_server(
-            place.backend, place.server, address=entry.address, weight=entry.weight, options=entry.options
+        await plugin.add_server(
+            location.backend, location.server, address=entry.address, weight=entry.weight, options=entry.options
         )
     except Unclear:
         with suppress(Refused):  # the server may have been added, and then it needs its health check
-            if entry.checked:
-                await port.enable_check(place.backend, place.server)
+            if entry.has_health_check:
+                await plugin.enable_check(location.backend, location.server)
         raise
-    if entry.checked:
-        await port.enable_check(place.backend, place.server)
+    if entry.has_health_check:
+        await plugin.enable_check(location.backend, location.server)
 
 
-def _commands(reach: PluginInstances, entry: Entry) -> list[str]:
-    port, place = reach.require(AddsServers, entry.place.balancer), entry.place
-    added = port.add_server_command(
-        place.backend, place.server, address=entry.address, weight=entry.weight, options=entry.options
+def _list_add_commands(plugins: PluginInstances, entry: ServerSpec) -> list[str]:
+    plugin, location = plugins.require(AddsServers, entry.location.balancer), entry.location
+    command = plugin.add_server_command(
+        location.backend, location.server, address=entry.address, weight=entry.weight, options=entry.options
     )
-    return [added, port.enable_check_command(place.backend, place.server)] if entry.checked else [added]
+    return (
+        [command, plugin.enable_check_command(location.backend, location.server)]
+        if entry.has_health_check
+        else [command]
+    )
 
 
-def _lines(commands: Iterable[tuple[BackendServer, str]]) -> str:
-    return "\n".join(f"{place.balancer}: {command}" for place, command in commands)
+def _join_commands(commands: Iterable[tuple[BackendServer, str]]) -> str:
+    return "\n".join(f"{entry.balancer}: {command}" for entry, command in commands)
 
 
 def _set_state(pool: PoolMember, admin: Admin) -> PoolMember:
@@ -231,17 +237,17 @@ def _set_state(pool: PoolMember, admin: Admin) -> PoolMember:
 
 
 def _change_pools(snapshot: Snapshot, change: Callable[[BackendServer, PoolMember], PoolMember | None]) -> Snapshot:
-    def changed(server: AppServer) -> AppServer:
-        pools = (change(BackendServer(pool.balancer, pool.backend, pool.server), pool) for pool in server.pools)
-        return replace(server, pools=tuple(pool for pool in pools if pool is not None))
+    def update(server: AppServer) -> AppServer:
+        pools = (change(BackendServer(pool.balancer, pool.backend, pool.server), pool) for pool in server.entries)
+        return replace(server, entries=tuple(pool for pool in pools if pool is not None))
 
-    return replace(snapshot, app_servers=tuple(map(changed, snapshot.app_servers)))
+    return replace(snapshot, app_servers=tuple(map(update, snapshot.app_servers)))
 
 
-def _predict_entry(snapshot: Snapshot, entry: Entry) -> Snapshot:
-    there = {server.name: server for server in (*snapshot.spare_servers, *snapshot.app_servers)}
-    server = there.get(entry.place.server, AppServer(name=entry.place.server, address=entry.address))
-    joined = replace(server, pools=(*server.pools, entry.make_pool_member()))
+def _predict_entry(snapshot: Snapshot, entry: ServerSpec) -> Snapshot:
+    servers = {server.name: server for server in (*snapshot.spare_servers, *snapshot.app_servers)}
+    server = servers.get(entry.location.server, AppServer(name=entry.location.server, address=entry.address))
+    joined = replace(server, entries=(*server.entries, entry.make_pool_member()))
     return replace(
         snapshot,
         app_servers=(*(s for s in snapshot.app_servers if s.name != server.name), joined),
@@ -249,14 +255,14 @@ def _predict_entry(snapshot: Snapshot, entry: Entry) -> Snapshot:
     )
 
 
-def mark_missing(snapshot: Snapshot, place: BackendServer, *, missing: bool) -> Snapshot:
+def mark_missing(snapshot: Snapshot, entry: BackendServer, *, missing: bool) -> Snapshot:
     """Note whether a server is only in the configuration file: deleted at run time, while its line remains."""
 
     def mark(balancer: str, pool: Backend) -> Backend:
-        if (balancer, pool.name) != (place.balancer, place.backend):
+        if (balancer, pool.name) != (entry.balancer, entry.backend):
             return pool
-        others = tuple(name for name in pool.missing if name != place.server)
-        return replace(pool, missing=(*others, place.server) if missing else others)
+        others = tuple(name for name in pool.missing if name != entry.server)
+        return replace(pool, missing=(*others, entry.server) if missing else others)
 
     balancers = (replace(b, pools=tuple(mark(b.name, pool) for pool in b.pools)) for b in snapshot.balancers)
     return replace(snapshot, balancers=tuple(balancers))

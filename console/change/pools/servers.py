@@ -5,124 +5,136 @@ from statistics import median_low
 
 from console.change.model.action import Reversal
 from console.change.model.plan import Plan, PlanError, Step, make_wait_step
-from console.change.pools.abilities import drains
-from console.change.pools.operations import BackendServer, EndSessions, SetAdmin
-from console.change.pools.proofs import AdminIs, NoSessions, Serves
-from console.cluster.diagnoses.pools import places
-from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot, all_sessions
-from console.cluster.text import count, join_names
+from console.change.pools.abilities import can_drain
+from console.change.pools.operations import BackendServer, EndSessions, SetAdminState
+from console.change.pools.proofs import HasAdminState, NoSessions, ServesTraffic
+from console.cluster.diagnoses.pools import join_backends
+from console.cluster.snapshot import Admin, AppServer, PoolMember, Snapshot, sum_sessions
+from console.cluster.text import join_names, pluralize
 
-IDLE_FOR_S = 1.0
+MIN_IDLE_TIME_S = 1.0
 """How long a server must have no sessions before it counts as drained."""
-CHOICES = ("wait", "extend", "end-sessions", "undo")
+TIMEOUT_CHOICES = ("wait", "extend", "end-sessions", "undo")
 """The possible actions if sessions remain at the deadline."""
-States = tuple[tuple[BackendServer, Admin], ...]
+AdminStates = tuple[tuple[BackendServer, Admin], ...]
 
 
-def servers(snapshot: Snapshot) -> tuple[str, ...]:
+def list_servers(snapshot: Snapshot) -> tuple[str, ...]:
     """The application servers that are in a pool."""
-    return tuple(server.name for server in snapshot.app_servers if server.pools)
+    return tuple(server.name for server in snapshot.app_servers if server.entries)
 
 
-def find(snapshot: Snapshot, name: str) -> AppServer:
+def find_server(snapshot: Snapshot, name: str) -> AppServer:
     """The application server with this name. Raises PlanError with the closest name."""
     server = snapshot.app_server(name)
     if server is None:
         names = [server.name for server in snapshot.app_servers]
-        raise PlanError.for_unknown("application server", name, names)
+        raise PlanError.from_unknown_name("application server", name, names)
     return server
 
 
-def place(pool: PoolMember) -> BackendServer:
+def locate_entry(pool: PoolMember) -> BackendServer:
     """The load balancer, backend and server name of a pool entry."""
     return BackendServer(pool.balancer, pool.backend, pool.server)
 
 
-def fingerprint(server: AppServer) -> tuple[tuple[str, str], ...]:
+def make_fingerprint(server: AppServer) -> tuple[tuple[str, str], ...]:
     """The state that a pool plan is valid for."""
     return (
         (f"{server.name} health", str(server.health)),
-        *((str(place(pool)), f"{pool.admin}, check {pool.check}") for pool in server.pools),
+        *((str(locate_entry(pool)), f"{pool.admin}, check {pool.check}") for pool in server.entries),
     )
 
 
-def usual_weight(snapshot: Snapshot, balancer: str, backend: str, but: str) -> int:
+def find_median_weight(snapshot: Snapshot, balancer: str, backend: str, excluded: str) -> int:
     """The median weight of the other servers in a backend; 1 if there are none."""
     others = [
         pool.weight
         for server in snapshot.app_servers
-        for pool in server.pools
+        for pool in server.entries
         if (pool.balancer, pool.backend) == (balancer, backend)
-        and server.name != but
+        and server.name != excluded
         and pool.weight > 0
         and not pool.backup
     ]
     return median_low(others) if others else 1
 
 
-def sticky_notes(server: AppServer, *, maintained: bool = True) -> tuple[str, ...]:
-    """What can work against a drain: sticky sessions and agent checks; with `maintained`, maintenance follows it."""
-    agents = [pool for pool in server.pools if pool.agent is not None]
-    says = f"The agent check of {server.name} in {places(agents)} is turned off until `ready {server.name}`"
-    agent = (f"{says}, so that it cannot end this state.",) if agents else ()
-    pinned = [pool for pool in server.pools if pool.sticky]
+def list_drain_notes(server: AppServer, *, then_maint: bool = True) -> tuple[str, ...]:
+    """What can work against a drain: sticky sessions and agent checks; with `then_maint`, maintenance follows it."""
+    agents = [pool for pool in server.entries if pool.agent is not None]
+    note = f"The agent check of {server.name} in {join_backends(agents)} is turned off until `ready {server.name}`"
+    agent = (f"{note}, so that it cannot end this state.",) if agents else ()
+    pinned = [pool for pool in server.entries if pool.sticky]
     if not pinned:
         return agent
-    where = ", ".join(sorted({f"{pool.backend} on {pool.balancer}" for pool in pinned}))
-    now = all_sessions(pinned)
-    sessions = "unknown number of sessions" if now is None else count(now, "session")
-    moved = "The maintenance that follows moves them" if maintained else "Only `maint` moves them"
+    backends = ", ".join(sorted({f"{pool.backend} on {pool.balancer}" for pool in pinned}))
+    total = sum_sessions(pinned)
+    sessions = "unknown number of sessions" if total is None else pluralize(total, "session")
+    remedy = "The maintenance that follows moves them" if then_maint else "Only `maint` moves them"
     return (
         *agent,
-        f"Sticky sessions in {where}: clients with a cookie for {server.name} still reach it while it drains "
-        f"({sessions} now). {moved} to other servers.",
+        f"Sticky sessions in {backends}: clients with a cookie for {server.name} still reach it while it drains "
+        f"({sessions} now). {remedy} to other servers.",
     )
 
 
-def taken_out(snapshot: Snapshot, server: AppServer, deadline_s: float, *, stops: bool = False) -> tuple[Step, ...]:
+def make_maint_steps(
+    snapshot: Snapshot, server: AppServer, deadline_s: float, *, stops: bool = False
+) -> tuple[Step, ...]:
     """Drain where possible, wait for sessions, then maintenance, and wait for the sessions that a drain cannot end.
 
     A server that is already in maintenance needs no step; if it `stops` next, its sessions are still waited for.
     """
-    maintained = set_admin(server.pools, Admin.MAINT, f"put {server.name} into maintenance on every load balancer")
-    last_wait = wait_idle(snapshot, server, server.pools, deadline_s, last=True)
-    if maintained is None:
+    maint_step = plan_admin_change(
+        server.entries, Admin.MAINT, f"put {server.name} into maintenance on every load balancer"
+    )
+    last_wait = make_session_wait(snapshot, server, server.entries, deadline_s, last=True)
+    if maint_step is None:
         return (last_wait,) if stops and last_wait else ()
-    counted = [pool for pool in server.pools if drains(snapshot, pool) and pool.sessions is not None]
+    counted = [pool for pool in server.entries if can_drain(snapshot, pool) and pool.sessions is not None]
     # A sticky client can begin a request at any time before the maintenance.
-    drain_suffices = len(counted) == len(server.pools) and not any(pool.sticky for pool in counted)
+    drain_suffices = len(counted) == len(server.entries) and not any(pool.sticky for pool in counted)
     steps = (
         # From maintenance, a drain would bring sticky clients back.
-        drained_on(snapshot, server, [pool for pool in server.pools if pool.admin is not Admin.MAINT]),
-        wait_idle(snapshot, server, counted, deadline_s),
-        maintained,
+        make_drain_step(snapshot, server, [pool for pool in server.entries if pool.admin is not Admin.MAINT]),
+        make_session_wait(snapshot, server, counted, deadline_s),
+        maint_step,
         None if drain_suffices else last_wait,
     )
     return tuple(step for step in steps if step)
 
 
-def drained_on(snapshot: Snapshot, server: AppServer, pools: Sequence[PoolMember]) -> Step | None:
+def make_drain_step(snapshot: Snapshot, server: AppServer, pools: Sequence[PoolMember]) -> Step | None:
     """The step that drains each of these backends that supports it; None if there is nothing to drain."""
-    draining = [pool for pool in pools if drains(snapshot, pool)]
-    every = (
-        "every load balancer" if len(draining) == len(server.pools) else join_names(pool.balancer for pool in draining)
+    draining = [pool for pool in pools if can_drain(snapshot, pool)]
+    scope = (
+        "every load balancer"
+        if len(draining) == len(server.entries)
+        else join_names(pool.balancer for pool in draining)
     )
-    return set_admin(draining, Admin.DRAIN, f"drain {server.name} on {every}")
+    return plan_admin_change(draining, Admin.DRAIN, f"drain {server.name} on {scope}")
 
 
-def set_admin(pools: Sequence[PoolMember], admin: Admin, does: str) -> Step | None:
+def plan_admin_change(pools: Sequence[PoolMember], admin: Admin, description: str) -> Step | None:
     """The step that sets one state in all these backends; None if all have it already."""
     if all(pool.admin is admin and not _agent_differs(pool, admin) for pool in pools):
         return None
-    after = tuple((place(pool), admin) for pool in pools)
-    before = tuple((place(pool), pool.admin) for pool in pools)
-    return make_admin_step(does, before, after)
+    after = tuple((locate_entry(pool), admin) for pool in pools)
+    before = tuple((locate_entry(pool), pool.admin) for pool in pools)
+    return make_admin_step(description, before, after)
 
 
-def make_admin_step(description: str, before: States, after: States) -> Step:
+def make_admin_step(description: str, before: AdminStates, after: AdminStates) -> Step:
     """The step from one administrative state to another, with its rollback."""
-    undo = SetAdmin(before, thorough=True)
-    return Step(does=description, op=SetAdmin(after), proof=AdminIs(after), undo=undo, undone=AdminIs(before))
+    undo = SetAdminState(before, best_effort=True)
+    return Step(
+        description=description,
+        op=SetAdminState(after),
+        proof=HasAdminState(after),
+        undo=undo,
+        undo_proof=HasAdminState(before),
+    )
 
 
 def _agent_differs(pool: PoolMember, admin: Admin) -> bool:
@@ -130,13 +142,13 @@ def _agent_differs(pool: PoolMember, admin: Admin) -> bool:
     return pool.agent is not None and pool.agent is not (admin is Admin.READY)
 
 
-def serves_again(server: AppServer) -> Serves:
+def make_serving_proof(server: AppServer) -> ServesTraffic:
     """The proof that the server is healthy and receives traffic in each of its backends."""
-    unchecked = tuple(place(pool) for pool in server.pools if not pool.checked)
-    return Serves(server.name, tuple(place(pool) for pool in server.pools), unchecked)
+    unchecked = tuple(locate_entry(pool) for pool in server.entries if not pool.checked)
+    return ServesTraffic(server.name, tuple(locate_entry(pool) for pool in server.entries), unchecked)
 
 
-def wait_idle(
+def make_session_wait(
     snapshot: Snapshot, server: AppServer, pools: Sequence[PoolMember], deadline_s: float, *, last: bool = False
 ) -> Step | None:
     """The step that waits for sessions to end, and asks what to do at the deadline; None without backends.
@@ -146,25 +158,29 @@ def wait_idle(
     if not pools:
         return None
     counted = [pool for pool in pools if pool.sessions is not None]
-    ending = tuple(
-        place(pool)
+    endable = tuple(
+        locate_entry(pool)
         for pool in counted
         if (backend := snapshot.backend(pool.balancer, pool.backend)) is None or not backend.refuses_ending
     )
-    uncounted = tuple(place(pool) for pool in pools if pool.sessions is None)
+    uncounted = tuple(locate_entry(pool) for pool in pools if pool.sessions is None)
     return make_wait_step(
         f"wait until {server.name} has no {'requests in flight' if last else 'sessions'}",
-        NoSessions(tuple(map(place, pools)), uncounted),
+        NoSessions(tuple(map(locate_entry, pools)), uncounted),
         deadline_s,
-        steady_s=IDLE_FOR_S,
-        asks=CHOICES if ending or uncounted else tuple(choice for choice in CHOICES if choice != "end-sessions"),
-        ends=EndSessions(ending) if ending else None,
+        stable_for_s=MIN_IDLE_TIME_S,
+        timeout_choices=TIMEOUT_CHOICES
+        if endable or uncounted
+        else tuple(choice for choice in TIMEOUT_CHOICES if choice != "end-sessions"),
+        end_sessions_op=EndSessions(endable) if endable else None,
     )
 
 
-def restore_admin(plan: Plan, before: Snapshot) -> Reversal | None:
+def find_state_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     """The action that is named after the previous state of the server; None if its pools differed."""
     server = before.app_server(plan.target)
     return (
-        Reversal(action=server.pools[0].admin.value, target=plan.target) if server and len(server.admins) == 1 else None
+        Reversal(action=server.entries[0].admin.value, target=plan.target)
+        if server and len(server.admin_states) == 1
+        else None
     )

@@ -2,34 +2,34 @@
 
 from console.change.model.action import Parameter
 from console.change.model.plan import PlanError
-from console.cluster.base.duration import Duration, spelled
+from console.cluster.base.duration import Duration, format_duration
 
-OPEN = "open"
-MOST_S = 90 * 86400
+OPEN_ENDED = "open"
+MAX_DURATION_S = 90 * 86400
 
 PARAMETER = Parameter(
     name="until",
-    kind=str,
-    default=OPEN,
-    says="How long the server will be out of service, such as 30min, 2h or 1d; shown to other operators",
+    value_type=str,
+    default=OPEN_ENDED,
+    description="How long the server will be out of service, such as 30min, 2h or 1d; shown to other operators",
 )
 
 
-def seconds(text: str) -> float | None:
+def parse_seconds(text: str) -> float | None:
     """`2h30m` in seconds; None for `open`. Raises PlanError."""
-    if text.strip().lower() == OPEN:
+    if text.strip().lower() == OPEN_ENDED:
         return None
     try:
-        read = Duration(text)
+        duration = Duration(text)
     except ValueError:
-        read = Duration(0)
-    if not 0 < read <= MOST_S:
-        problem = f"expected a duration of at most 90d such as 30min, 2h or 1d, or {OPEN}, got '{text}'"
+        duration = Duration(0)
+    if not 0 < duration <= MAX_DURATION_S:
+        problem = f"expected a duration of at most 90d such as 30min, 2h or 1d, or {OPEN_ENDED}, got '{text}'"
         raise PlanError(problem, parameter="until")
-    return float(read)
+    return float(duration)
 
 
-def notes(text: str) -> tuple[str, ...]:
+def list_notes(text: str) -> tuple[str, ...]:
     """The duration as it was understood; none for `open`."""
-    for_s = seconds(text)
-    return () if for_s is None else (f"Out of service for {spelled(for_s)}; other operators see this.",)
+    seconds = parse_seconds(text)
+    return () if seconds is None else (f"Out of service for {format_duration(seconds)}; other operators see this.",)

@@ -6,26 +6,26 @@ from statistics import median
 
 from console.change.model.action import Reversal
 from console.change.model.plan import Plan
-from console.change.planning.planner import way_back
+from console.change.planning.planner import find_reversal
 from console.cluster.analysis.candidates import LAG_LIMIT_S
-from console.cluster.base.duration import span
+from console.cluster.base.duration import format_span
 from console.cluster.base.immutable import Immutable
-from console.cluster.history.samples import EVERY_S, Sample
-from console.cluster.service.meter import WINDOW_S
+from console.cluster.history.samples import SAMPLE_INTERVAL_S, Sample
+from console.cluster.service.meter import RATE_WINDOW_S
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import join_names
 
-COMPARED_S = 180.0
+COMPARISON_WINDOW_S = 180.0
 """Length of each of the two periods that are compared."""
-LEAST_S = 3 * EVERY_S
+MIN_WINDOW_S = 3 * SAMPLE_INTERVAL_S
 """Shortest period that can be compared."""
-ERRORS_S = 0.2
+ERROR_RATE_MARGIN = 0.2
 """A smaller rise of errors per second is ignored."""
-LATENCY_MS = 20.0
+LATENCY_MARGIN_MS = 20.0
 """A smaller rise is ignored."""
 
 
-class AftercareResult(StrEnum):
+class ChangeVerdict(StrEnum):
     """Result of the comparison."""
 
     WORSE = "worse"
@@ -33,107 +33,116 @@ class AftercareResult(StrEnum):
     UNKNOWN = "unknown"
 
 
-class Before(Immutable, kw_only=True):
+class Baseline(Immutable, kw_only=True):
     """State and history at the start of a change."""
 
     snapshot: Snapshot
     samples: tuple[Sample, ...]
 
 
-class Measure(Immutable, kw_only=True):
+class MetricChange(Immutable, kw_only=True):
     """One number before and after; None if unknown."""
 
-    what: str
+    name: str
     before: float | None
-    since: float | None
+    after: float | None
     unit: str
     worse: bool | None
 
     def __str__(self) -> str:
-        was, now = ("unknown" if v is None else f"{round(v, 1):g}{self.unit}" for v in (self.before, self.since))
-        return f"{self.what} {now} (before: {was})"
+        old, new = ("unknown" if v is None else f"{round(v, 1):g}{self.unit}" for v in (self.before, self.after))
+        return f"{self.name} {new} (before: {old})"
 
 
-class Aftercare(Immutable, kw_only=True):
+class PostChangeReport(Immutable, kw_only=True):
     """Result of the comparison, and the action that reverses the change."""
 
     title: str
-    verdict: AftercareResult
-    says: str
+    verdict: ChangeVerdict
+    summary: str
     watched_s: float
-    measures: tuple[Measure, ...]
-    way_back: Reversal | None
+    metrics: tuple[MetricChange, ...]
+    reversal: Reversal | None
 
 
-def aftercare(plan: Plan, was: Before, history: Iterable[Sample], ended_s: float) -> Aftercare:
+def compare_with_baseline(
+    plan: Plan, baseline: Baseline, history: Iterable[Sample], ended_s: float
+) -> PostChangeReport:
     """Compare the minutes after a change, which ended at `ended_s` (monotonic), with those before it."""
     # Rates cover some seconds: the first samples still include the change itself.
-    since = [sample for sample in history if ended_s + WINDOW_S < sample.at_s <= ended_s + COMPARED_S]
-    newest_s = max((sample.at_s for sample in was.samples), default=0.0)
-    before = [sample for sample in was.samples if sample.at_s > newest_s - COMPARED_S]
-    measures = _measures(before, since)
-    watched_s = max((sample.at_s for sample in since), default=ended_s) - ended_s
-    verdict, says = _judged(measures, len(before) * EVERY_S, watched_s)
-    return Aftercare(
+    after = [sample for sample in history if ended_s + RATE_WINDOW_S < sample.at_s <= ended_s + COMPARISON_WINDOW_S]
+    newest_s = max((sample.at_s for sample in baseline.samples), default=0.0)
+    before = [sample for sample in baseline.samples if sample.at_s > newest_s - COMPARISON_WINDOW_S]
+    metrics = _compare_metrics(before, after)
+    watched_s = max((sample.at_s for sample in after), default=ended_s) - ended_s
+    verdict, summary = _judge(metrics, len(before) * SAMPLE_INTERVAL_S, watched_s)
+    return PostChangeReport(
         title=plan.title,
         verdict=verdict,
-        says=f"{plan.title}: {says}",
+        summary=f"{plan.title}: {summary}",
         watched_s=watched_s,
-        measures=measures,
-        way_back=way_back(plan, was.snapshot),
+        metrics=metrics,
+        reversal=find_reversal(plan, baseline.snapshot),
     )
 
 
-def _judged(measures: tuple[Measure, ...], before_s: float, since_s: float) -> tuple[AftercareResult, str]:
-    if before_s < LEAST_S or since_s < LEAST_S:
-        data = f"{span(before_s)} before the change and {span(since_s)} after it"
-        return AftercareResult.UNKNOWN, f"effect unknown, because there is too little data: {data}"
-    if worse := [measure for measure in measures if measure.worse]:
-        return AftercareResult.WORSE, f"worse in the {span(since_s)} after the change: {', '.join(map(str, worse))}"
-    if lost := [measure.what for measure in measures if measure.before is not None and measure.since is None]:
+def _judge(metrics: tuple[MetricChange, ...], before_s: float, after_s: float) -> tuple[ChangeVerdict, str]:
+    if before_s < MIN_WINDOW_S or after_s < MIN_WINDOW_S:
+        data = f"{format_span(before_s)} before the change and {format_span(after_s)} after it"
+        return ChangeVerdict.UNKNOWN, f"effect unknown, because there is too little data: {data}"
+    if worse := [metric for metric in metrics if metric.worse]:
         return (
-            AftercareResult.UNKNOWN,
-            f"effect unknown, because there is no data after the change on {join_names(lost)}",
+            ChangeVerdict.WORSE,
+            f"worse in the {format_span(after_s)} after the change: {', '.join(map(str, worse))}",
         )
-    if all(measure.worse is None for measure in measures):
-        return AftercareResult.UNKNOWN, "effect unknown, because nothing was measured"
-    compared = ", ".join(str(measure) for measure in measures if measure.worse is not None)
-    return AftercareResult.SAME, f"nothing got worse in the {span(since_s)} after the change: {compared}"
+    if missing := [metric.name for metric in metrics if metric.before is not None and metric.after is None]:
+        return (
+            ChangeVerdict.UNKNOWN,
+            f"effect unknown, because there is no data after the change on {join_names(missing)}",
+        )
+    if all(metric.worse is None for metric in metrics):
+        return ChangeVerdict.UNKNOWN, "effect unknown, because nothing was measured"
+    compared = ", ".join(str(metric) for metric in metrics if metric.worse is not None)
+    return ChangeVerdict.SAME, f"nothing got worse in the {format_span(after_s)} after the change: {compared}"
 
 
-def _measures(before: list[Sample], since: list[Sample]) -> tuple[Measure, ...]:
+def _compare_metrics(before: list[Sample], after: list[Sample]) -> tuple[MetricChange, ...]:
     return (
-        _measure("errors", "/s", lambda s: s.errors_s, before, since, _mean, lambda was: 2 * was + ERRORS_S),
-        _measure("latency", " ms", lambda s: s.latency_ms, before, since, median, lambda was: was * 1.5 + LATENCY_MS),
-        _measure("lag", " s", lambda s: s.lag_s, before, since, max, lambda was: was + LAG_LIMIT_S),
-        _measure("elections", "", _term, before, since, _rises, lambda _: 0.0),
+        _compare(
+            "errors", "/s", lambda s: s.errors_per_s, before, after, _mean, lambda old: 2 * old + ERROR_RATE_MARGIN
+        ),
+        _compare(
+            "latency", " ms", lambda s: s.latency_ms, before, after, median, lambda old: old * 1.5 + LATENCY_MARGIN_MS
+        ),
+        _compare("lag", " s", lambda s: s.lag_s, before, after, max, lambda old: old + LAG_LIMIT_S),
+        _compare("elections", "", _read_term, before, after, _count_elections, lambda _: 0.0),
     )
 
 
-def _measure(
-    what: str,
+def _compare(
+    name: str,
     unit: str,
     value: Callable[[Sample], float | None],
     before: list[Sample],
-    since: list[Sample],
-    over: Callable[[list[float]], float],
+    after: list[Sample],
+    aggregate: Callable[[list[float]], float],
     limit: Callable[[float], float],
-) -> Measure:
-    was, now = ([v for sample in samples if (v := value(sample)) is not None] for samples in (before, since))
-    return Measure(
-        what=what,
-        before=over(was) if was else None,
-        since=over(now) if now else None,
+) -> MetricChange:
+    old, new = ([v for sample in samples if (v := value(sample)) is not None] for samples in (before, after))
+    return MetricChange(
+        name=name,
+        before=aggregate(old) if old else None,
+        after=aggregate(new) if new else None,
         unit=unit,
-        worse=over(now) > limit(over(was)) if was and now else None,
+        worse=aggregate(new) > limit(aggregate(old)) if old and new else None,
     )
 
 
-def _term(sample: Sample) -> float | None:
+def _read_term(sample: Sample) -> float | None:
     return None if sample.term is None else float(sample.term)
 
 
-def _rises(terms: list[float]) -> float:
+def _count_elections(terms: list[float]) -> float:
     """Elections within these samples, which exclude that of the change itself."""
     return max(terms) - terms[0]
 

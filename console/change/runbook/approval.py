@@ -4,69 +4,80 @@ import asyncio
 from collections.abc import Callable
 from datetime import UTC, datetime
 
-from console.change.engine.cluster_lock import owner
+from console.change.engine.cluster_lock import format_owner
 from console.change.model.plan import PlanError
-from console.change.runbook.context import writable
-from console.change.runbook.operator import World
+from console.change.runbook.context import require_journal
+from console.change.runbook.operator import RunbookSession
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Approval
 from console.ports.protocols import LeaseStore, Refused, Unclear
 
-LOOK_EVERY_S = 1.0
-PATIENCE_S = 3600.0
+POLL_INTERVAL_S = 1.0
+APPROVAL_TIMEOUT_S = 3600.0
 
 
-class Answered(Immutable, kw_only=True):
-    """Result of a request for approval."""
+class ApprovalResult(Immutable, kw_only=True):
+    """The answer of the second operator, or why there is none."""
 
-    agreed: bool
-    by: str = ""
+    approved: bool
+    approver: str = ""
     refusal: str = ""
     """Why it was not approved."""
 
 
-async def approved(store: LeaseStore | None, id: str, says: str, reason: str, given_up: Callable[[], bool]) -> Answered:
+async def request_approval(
+    store: LeaseStore | None, id: str, title: str, reason: str, is_cancelled: Callable[[], bool]
+) -> ApprovalResult:
     """Request approval and wait for the answer of another operator."""
     if store is None:
-        return Answered(agreed=False, refusal="another operator must approve, but this cluster cannot store approvals")
-    asks, left_s = Approval(id=id, owner=owner(), says=says, reason=reason, since=datetime.now(UTC)), PATIENCE_S
+        return ApprovalResult(
+            approved=False, refusal="another operator must approve, but this cluster cannot store approvals"
+        )
+    request, left_s = (
+        Approval(id=id, owner=format_owner(), says=title, reason=reason, since=datetime.now(UTC)),
+        APPROVAL_TIMEOUT_S,
+    )
     try:
-        await store.ask(asks)
-        while left_s > 0 and not given_up():
-            found = next((one for one in (await store.look()).approvals if one.id == id), asks)
-            if found.agreed is not None:
-                return _result(found)
-            await asyncio.sleep(LOOK_EVERY_S)
-            left_s -= LOOK_EVERY_S
-    except (Refused, Unclear) as problem:
-        return Answered(agreed=False, refusal=f"could not request the approval of another operator: {problem}")
+        await store.ask(request)
+        while left_s > 0 and not is_cancelled():
+            current = next((approval for approval in (await store.look()).approvals if approval.id == id), request)
+            if current.agreed is not None:
+                return _make_result(current)
+            await asyncio.sleep(POLL_INTERVAL_S)
+            left_s -= POLL_INTERVAL_S
+    except (Refused, Unclear) as error:
+        return ApprovalResult(approved=False, refusal=f"could not request the approval of another operator: {error}")
     finally:
         await _delete(store, id)
-    return Answered(agreed=False, refusal="not approved by another operator")
+    return ApprovalResult(approved=False, refusal="not approved by another operator")
 
 
-async def answer(world: World, run: str, *, agrees: bool) -> Approval:
+async def answer_approval(world: RunbookSession, run: str, *, approve: bool) -> Approval:
     """Approve or refuse the request of a run. Raises PlanError, JournalError, Refused or Unclear."""
-    journal, store = writable(world), world.lease_store
-    waiting = [one for one in (await world.look()).approvals if one.agreed is None]
-    found = next((one for one in waiting if run in (one.id, one.run)), None)
-    if store is None or found is None:
-        there = ", ".join(one.run for one in waiting) or "none"
-        raise PlanError(f"run '{run}' does not wait for approval; waiting runs: {there}")
-    if _user(found.owner) == _user(owner()):
-        raise PlanError(f"{found.owner} requested this approval: another user must approve, and you are {owner()}")
-    detail = {"asked": found.id, "by": found.owner, "says": found.says, "agrees": agrees}
-    await journal.append("approval.given", reason=found.reason, detail=detail)
-    await store.agree(found.id, owner(), agreed=agrees)
-    return found
+    journal, store = require_journal(world), world.lease_store
+    waiting = [approval for approval in (await world.refresh()).approvals if approval.agreed is None]
+    request = next((approval for approval in waiting if run in (approval.id, approval.run)), None)
+    if store is None or request is None:
+        runs = ", ".join(approval.run for approval in waiting) or "none"
+        raise PlanError(f"run '{run}' does not wait for approval; waiting runs: {runs}")
+    if _parse_user(request.owner) == _parse_user(format_owner()):
+        raise PlanError(
+            f"{request.owner} requested this approval: another user must approve, and you are {format_owner()}"
+        )
+    detail = {"asked": request.id, "by": request.owner, "says": request.says, "agrees": approve}
+    await journal.append("approval.given", reason=request.reason, detail=detail)
+    await store.agree(request.id, format_owner(), agreed=approve)
+    return request
 
 
-def _result(found: Approval) -> Answered:
-    if not found.agreed:
-        return Answered(agreed=False, by=found.by, refusal=f"refused by {found.by}")
-    if _user(found.by) == _user(found.owner):
-        return Answered(agreed=False, by=found.by, refusal=f"{found.by} requested the approval and cannot approve it")
-    return Answered(agreed=True, by=found.by)
+def _make_result(request: Approval) -> ApprovalResult:
+    if not request.agreed:
+        return ApprovalResult(approved=False, approver=request.by, refusal=f"refused by {request.by}")
+    if _parse_user(request.by) == _parse_user(request.owner):
+        return ApprovalResult(
+            approved=False, approver=request.by, refusal=f"{request.by} requested the approval and cannot approve it"
+        )
+    return ApprovalResult(approved=True, approver=request.by)
 
 
 async def _delete(store: LeaseStore, id: str) -> None:
@@ -76,5 +87,5 @@ async def _delete(store: LeaseStore, id: str) -> None:
         return  # the request expires after a day
 
 
-def _user(owner_: str) -> str:
+def _parse_user(owner_: str) -> str:
     return owner_.partition("@")[0]

@@ -6,60 +6,60 @@ from pathlib import Path
 
 from console.change.model.action import Parameter
 from console.change.model.plan import PlanError
-from console.change.planning.registry import action_named
+from console.change.planning.registry import find_action
 from console.change.runbook.format import Runbook
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Snapshot
 
-TYPES: dict[type, str] = {int: "integer", float: "number", ByteSize: "size", Duration: "duration"}
-PURPOSE = "Runs {name} on {number} targets in turn; each is checked after the previous one."
+PARAMETER_TYPES: dict[type, str] = {int: "integer", float: "number", ByteSize: "size", Duration: "duration"}
+PURPOSE_TEMPLATE = "Runs {name} on {number} targets in turn; each is checked after the previous one."
 
 
-def several(snapshot: Snapshot, name: str, targets: Sequence[str]) -> Runbook:
+def make_batch_runbook(snapshot: Snapshot, name: str, targets: Sequence[str]) -> Runbook:
     """A runbook with one stage per target and the parameters of the action.
 
     Raises PlanError for an unknown action or target.
     """
-    action = action_named(name)
-    there = action.targets(snapshot)
-    if strangers := [target for target in targets if target not in there]:
+    action = find_action(name)
+    possible = action.list_targets(snapshot)
+    if unknown := [target for target in targets if target not in possible]:
         raise PlanError(
-            f"{name} is not possible for {', '.join(strangers)}; possible targets: {', '.join(there) or 'none'}"
+            f"{name} is not possible for {', '.join(unknown)}; possible targets: {', '.join(possible) or 'none'}"
         )
-    of_each = [action.asked_of(snapshot, target) for target in targets]
-    asked = [parameter for parameter in action.parameters if all(parameter in those for those in of_each)]
-    text = "\n".join(_lines(name, list(dict.fromkeys(targets)), asked))
+    per_target = [action.list_parameters(snapshot, target) for target in targets]
+    shared = [parameter for parameter in action.parameters if all(parameter in accepted for accepted in per_target)]
+    text = "\n".join(_render_toml(name, list(dict.fromkeys(targets)), shared))
     return Runbook.decode(f"{name}-{len(targets)}", text, Path(f"{name}-{len(targets)}.toml"))
 
 
-def _lines(name: str, targets: Sequence[str], asked: Sequence[Parameter]) -> Iterator[str]:
-    yield f"title = {_quoted(name + ' ' + ', '.join(targets))}"
-    yield f"purpose = {_quoted(PURPOSE.format(name=name, number=len(targets)))}"
-    for parameter in asked:
+def _render_toml(name: str, targets: Sequence[str], shared: Sequence[Parameter]) -> Iterator[str]:
+    yield f"title = {_quote(name + ' ' + ', '.join(targets))}"
+    yield f"purpose = {_quote(PURPOSE_TEMPLATE.format(name=name, number=len(targets)))}"
+    for parameter in shared:
         yield "\n[[parameters]]"
-        default, says = _field(parameter)
-        yield f"name = {_quoted(parameter.name)}"
-        yield f"type = {_quoted(TYPES.get(parameter.kind, 'text'))}"
-        yield f"says = {_quoted(says)}"
+        default, description = _make_field(parameter)
+        yield f"name = {_quote(parameter.name)}"
+        yield f"type = {_quote(PARAMETER_TYPES.get(parameter.value_type, 'text'))}"
+        yield f"says = {_quote(description)}"
         yield f"default = {default}"
         if parameter.choices:
-            yield f"choices = [{', '.join(map(_quoted, parameter.choices))}]"
-    given = ", ".join(f"{_quoted(p.name)} = {_quoted('{' + p.name + '}')}" for p in asked)
+            yield f"choices = [{', '.join(map(_quote, parameter.choices))}]"
+    arguments = ", ".join(f"{_quote(p.name)} = {_quote('{' + p.name + '}')}" for p in shared)
     for target in targets:
-        yield f"\n[[stages]]\nname = {_quoted(f'{name} {target}')}\naction = {_quoted(name)}\non = {_quoted(target)}"
-        if given:
-            yield f"with = {{ {given} }}"
+        yield f"\n[[stages]]\nname = {_quote(f'{name} {target}')}\naction = {_quote(name)}\non = {_quote(target)}"
+        if arguments:
+            yield f"with = {{ {arguments} }}"
 
 
-def _quoted(text: str) -> str:
+def _quote(text: str) -> str:
     return json.dumps(text, ensure_ascii=False)
 
 
-def _field(parameter: Parameter) -> tuple[str, str]:
+def _make_field(parameter: Parameter) -> tuple[str, str]:
     """Default and description, as in the form for one target; `0: unchanged` becomes an empty field."""
-    written = parameter.written(parameter.default)
-    says = parameter.note or ", ".join(parameter.choices) or parameter.says
-    if parameter.default_means:
-        return _quoted(""), f"{says}; empty: {parameter.default_means}"
-    return written if parameter.kind in (int, float) else _quoted(written), says
+    default = parameter.format_value(parameter.default)
+    description = parameter.hint or ", ".join(parameter.choices) or parameter.description
+    if parameter.default_meaning:
+        return _quote(""), f"{description}; empty: {parameter.default_meaning}"
+    return default if parameter.value_type in (int, float) else _quote(default), description

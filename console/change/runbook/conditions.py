@@ -5,135 +5,137 @@ from functools import partial
 
 from console.change.model.plan import Check
 from console.cluster.analysis.candidates import LAG_LIMIT_S
-from console.cluster.analysis.redundancy import quorum, serving
-from console.cluster.base.freshness import FRESH_S, fresh
+from console.cluster.analysis.redundancy import count_serving, measure_quorum
+from console.cluster.base.freshness import MAX_AGE_S, is_fresh
 from console.cluster.snapshot import Health, MemberState, Result, Severity, Snapshot
 
 Condition = Callable[[Snapshot], Check]
 TargetCondition = Callable[[Snapshot, str, str], Check]
-"""Of a snapshot, the name of a target, and the boot ID of its host when the runbook reached it."""
+"""Takes a snapshot, the name of a target, and the boot ID of its host when the runbook reached it."""
 
 
-def _all_servers_serve(snapshot: Snapshot) -> Check:
-    servers = [server for server in snapshot.app_servers if server.pools]
-    well = [server for server in servers if server.serving and fresh(server.age_s)]
-    wrong = ", ".join(server.name for server in servers if server not in well)
-    if not wrong and snapshot.service.requests.failing:
+def _check_servers(snapshot: Snapshot) -> Check:
+    servers = [server for server in snapshot.app_servers if server.entries]
+    healthy = [server for server in servers if server.serving and is_fresh(server.age_s)]
+    unhealthy = ", ".join(server.name for server in servers if server not in healthy)
+    if not unhealthy and snapshot.service.requests.failing:
         return _check_answer("requests", snapshot)
     return Check(
-        says="application servers in service",
-        ok=bool(servers) and len(well) == len(servers),
-        value=f"{len(well)} of {len(servers)}" + (f", not {wrong}" if wrong else ""),
-        limit=f"all, seen within {FRESH_S:g} s",
+        name="application servers in service",
+        ok=bool(servers) and len(healthy) == len(servers),
+        value=f"{len(healthy)} of {len(servers)}" + (f", not {unhealthy}" if unhealthy else ""),
+        limit=f"all, seen within {MAX_AGE_S:g} s",
     )
 
 
-def _all_members_replicate(snapshot: Snapshot) -> Check:
+def _check_members(snapshot: Snapshot) -> Check:
     members = [member for member in snapshot.replica_set.members if member.configured]
-    well = [
+    healthy = [
         member
         for member in members
         if member.health is Health.UP
         and member.state in (MemberState.PRIMARY, MemberState.SECONDARY)
         and (member.writable or (member.lag_s is not None and member.lag_s <= LAG_LIMIT_S))
     ]
-    wrong = ", ".join(f"{member.name} {member.state}" for member in members if member not in well)
-    if not wrong and snapshot.service.writes.failing:
+    unhealthy = ", ".join(f"{member.name} {member.state}" for member in members if member not in healthy)
+    if not unhealthy and snapshot.service.writes.failing:
         return _check_answer("writes", snapshot)
     return Check(
-        says="members that are PRIMARY or up to date",
-        ok=bool(members) and len(well) == len(members),
-        value=f"{len(well)} of {len(members)}" + (f", not {wrong}" if wrong else ""),
+        name="members that are PRIMARY or up to date",
+        ok=bool(members) and len(healthy) == len(members),
+        value=f"{len(healthy)} of {len(members)}" + (f", not {unhealthy}" if unhealthy else ""),
         limit=f"all, lag at most {LAG_LIMIT_S:g} s",
     )
 
 
-def _one_primary(snapshot: Snapshot) -> Check:
-    leading = [member.name for member in snapshot.replica_set.members if member.writable]
-    return Check(says="Primary", ok=len(leading) == 1, value=", ".join(leading) or "none", limit="exactly one")
+def _check_one_primary(snapshot: Snapshot) -> Check:
+    primaries = [member.name for member in snapshot.replica_set.members if member.writable]
+    return Check(name="Primary", ok=len(primaries) == 1, value=", ".join(primaries) or "none", limit="exactly one")
 
 
-def _no_primary(snapshot: Snapshot) -> Check:
+def _check_no_primary(snapshot: Snapshot) -> Check:
     writable = any(member.writable for member in snapshot.replica_set.members)
-    return Check(says="Primary", ok=not writable, value=_one_primary(snapshot).value, limit="none")
+    return Check(name="Primary", ok=not writable, value=_check_one_primary(snapshot).value, limit="none")
 
 
-def _one_member_can_fail(snapshot: Snapshot) -> Check:
-    left = quorum(snapshot.replica_set).members
-    return Check(says="members that can fail while writes continue", ok=left >= 1, value=str(left), limit="at least 1")
-
-
-def _one_server_can_fail(snapshot: Snapshot) -> Check:
-    left = max(0, serving(snapshot) - 1)
+def _check_member_redundancy(snapshot: Snapshot) -> Check:
+    spare = measure_quorum(snapshot.replica_set).tolerated_losses
     return Check(
-        says="application servers that can fail while service continues",
-        ok=left >= 1,
-        value=str(left),
+        name="members that can fail while writes continue", ok=spare >= 1, value=str(spare), limit="at least 1"
+    )
+
+
+def _check_server_redundancy(snapshot: Snapshot) -> Check:
+    spare = max(0, count_serving(snapshot) - 1)
+    return Check(
+        name="application servers that can fail while service continues",
+        ok=spare >= 1,
+        value=str(spare),
         limit="at least 1",
     )
 
 
-def _nothing_critical(snapshot: Snapshot) -> Check:
-    found = [finding.says for finding in snapshot.findings if finding.severity is Severity.CRITICAL]
-    found = found or [answer.evidence for answer in snapshot.service.answers.values() if answer.failing]
-    value = "; ".join(found) or "none"
-    return Check(says="critical findings", ok=not found, value=value, limit="none")
+def _check_findings(snapshot: Snapshot) -> Check:
+    critical = [finding.message for finding in snapshot.findings if finding.severity is Severity.CRITICAL]
+    critical = critical or [answer.evidence for answer in snapshot.service.answers.values() if answer.failing]
+    value = "; ".join(critical) or "none"
+    return Check(name="critical findings", ok=not critical, value=value, limit="none")
 
 
 def _check_answer(name: str, snapshot: Snapshot) -> Check:
     answer = snapshot.service.answers[name]
-    return Check(says=f"{name} succeed", ok=answer.result is Result.YES, value=answer.describe(), limit="yes")
+    return Check(name=f"{name} succeed", ok=answer.result is Result.YES, value=answer.describe(), limit="yes")
 
 
-def _all_balancers_answer(snapshot: Snapshot) -> Check:
-    wrong = [b.name for b in snapshot.balancers if b.health is not Health.UP or not fresh(b.age_s)]
+def _check_balancers(snapshot: Snapshot) -> Check:
+    unhealthy = [b.name for b in snapshot.balancers if b.health is not Health.UP or not is_fresh(b.age_s)]
     return Check(
-        says="load balancers that answer",
-        ok=bool(snapshot.balancers) and not wrong,
-        value=f"not {', '.join(wrong)}" if wrong else f"all {len(snapshot.balancers)}",
-        limit=f"all, seen within {FRESH_S:g} s",
+        name="load balancers that answer",
+        ok=bool(snapshot.balancers) and not unhealthy,
+        value=f"not {', '.join(unhealthy)}" if unhealthy else f"all {len(snapshot.balancers)}",
+        limit=f"all, seen within {MAX_AGE_S:g} s",
     )
 
 
-def _host_answers(snapshot: Snapshot, target: str, boot_id: str) -> Check:
+def _check_host(snapshot: Snapshot, target: str, boot_id: str) -> Check:
     node = snapshot.node(target)
-    if node is None or not node.shell:
+    if node is None or not node.has_shell:
         return Check(
-            says=f"host of {target}", ok=True, value="not read: no shell is configured for it", limit="answers"
+            name=f"host of {target}", ok=True, value="not read: no shell is configured for it", limit="answers"
         )
     if node.health is not Health.UP:
         value = f"{node.health}: {node.reason or 'no reason given'}"
-        return Check(says=f"host of {target}", ok=False, value=value, limit="answers")
-    value = f"answers; rebooted: {_rebooted(snapshot, target, boot_id).value}" if boot_id else "answers"
-    return Check(says=f"host of {target}", ok=True, value=value, limit="answers")
+        return Check(name=f"host of {target}", ok=False, value=value, limit="answers")
+    value = f"answers; rebooted: {_check_rebooted(snapshot, target, boot_id).value}" if boot_id else "answers"
+    return Check(name=f"host of {target}", ok=True, value=value, limit="answers")
 
 
-def _rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
+def _check_rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:
     node = snapshot.node(target)
-    now = node.boot_id if node else ""
-    value = "yes" if now != boot_id else "no, its boot ID is unchanged"
-    if not now or not boot_id:
-        value = f"unknown, its boot ID {'cannot be read' if not now else 'was not read before'}"
+    current = node.boot_id if node else ""
+    value = "yes" if current != boot_id else "no, its boot ID is unchanged"
+    if not current or not boot_id:
+        value = f"unknown, its boot ID {'cannot be read' if not current else 'was not read before'}"
     return Check(
-        says=f"host of {target} rebooted", ok=bool(now and boot_id) and now != boot_id, value=value, limit="yes"
+        name=f"host of {target} rebooted", ok=bool(current and boot_id) and current != boot_id, value=value, limit="yes"
     )
 
 
 CONDITIONS: Mapping[str, Condition] = {
-    "every app server serves": _all_servers_serve,
-    "every member replicates": _all_members_replicate,
-    "one primary": _one_primary,
-    "no primary": _no_primary,
-    "one member can fail": _one_member_can_fail,
-    "one app server can fail": _one_server_can_fail,
-    "nothing critical": _nothing_critical,
-    "every balancer answers": _all_balancers_answer,
+    "every app server serves": _check_servers,
+    "every member replicates": _check_members,
+    "one primary": _check_one_primary,
+    "no primary": _check_no_primary,
+    "one member can fail": _check_member_redundancy,
+    "one app server can fail": _check_server_redundancy,
+    "nothing critical": _check_findings,
+    "every balancer answers": _check_balancers,
     "requests succeed": partial(_check_answer, "requests"),
     "writes succeed": partial(_check_answer, "writes"),
-    "a member may be lost": _one_member_can_fail,
-    "an app server may be lost": _one_server_can_fail,
+    "a member may be lost": _check_member_redundancy,
+    "an app server may be lost": _check_server_redundancy,
 }
 """By the name that runbooks use; the last two are the older names of `one … can fail`."""
-REBOOTED = "the host was rebooted"
-TARGET_CONDITIONS: Mapping[str, TargetCondition] = {"the host answers": _host_answers, REBOOTED: _rebooted}
+HOST_REBOOTED = "the host was rebooted"
+TARGET_CONDITIONS: Mapping[str, TargetCondition] = {"the host answers": _check_host, HOST_REBOOTED: _check_rebooted}
 """Conditions of the current target: only within an `each`."""

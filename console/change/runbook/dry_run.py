@@ -6,90 +6,90 @@ from typing import Literal
 from msgspec.structs import replace
 
 from console.change.model.action import Tier, Value
-from console.change.model.plan import Check, Plan, PlanError, refusals
-from console.change.planning.prediction import predicted
-from console.change.planning.registry import action_named
+from console.change.model.plan import Check, Plan, PlanError, describe_refusals
+from console.change.planning.prediction import predict_snapshot
+from console.change.planning.registry import find_action
 from console.change.runbook import target as target_of
-from console.change.runbook.conditions import REBOOTED
-from console.change.runbook.format import Runbook, StageTable, filled
-from console.change.runbook.operator import Task, tasks_for
+from console.change.runbook.conditions import HOST_REBOOTED
+from console.change.runbook.format import Runbook, StageTable, fill_placeholders
+from console.change.runbook.operator import Task, expand_tasks
 from console.change.runbook.progress import Progress
-from console.change.runbook.selectors import SELECTORS, targets
-from console.cluster.analysis.redundancy import Quorum, Standing
+from console.change.runbook.selectors import SELECTORS, select_nodes
+from console.cluster.analysis.redundancy import Quorum, Redundancy
 from console.cluster.analysis.whatif import Grade, Impact
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Snapshot
 
-Planned = Callable[[Snapshot, str, str, Mapping[str, Value]], Plan]
+Planner = Callable[[Snapshot, str, str, Mapping[str, Value]], Plan]
 """Makes a plan from a snapshot, an action, its target and its parameters. Raises PlanError."""
-Word = Literal["ok", "asked", "so already", "left out", "refused", "not reached"]
+DryRunStatus = Literal["ok", "asked", "so already", "left out", "refused", "not reached"]
 
 
-class DryStage(Immutable, kw_only=True):
+class DryRunStage(Immutable, kw_only=True):
     """Predicted result of one stage for one target."""
 
     key: str
     title: str
-    word: Word
-    says: str = ""
+    status: DryRunStatus
+    message: str = ""
     """The change or question, or why the stage would be refused."""
     plan: Plan | None = None
     check: Check | None = None
-    stays: tuple[str, ...] = ()
+    remaining_changes: tuple[str, ...] = ()
     """If it would be refused: the changes of earlier stages that stay in effect when the runbook stops here."""
 
     @property
-    def warned(self) -> bool:
+    def has_warnings(self) -> bool:
         """It would be refused, or one of its checks has failed with a warning."""
-        return self.word == "refused" or (self.plan is not None and self.plan.warned)
+        return self.status == "refused" or (self.plan is not None and self.plan.has_warnings)
 
 
 def dry_run(
     runbook: Runbook,
     values: Mapping[str, Value],
     snapshot: Snapshot,
-    planned: Planned,
-    left: Progress | None = None,
-) -> tuple[DryStage, ...]:
+    planner: Planner,
+    progress: Progress | None = None,
+) -> tuple[DryRunStage, ...]:
     """Every stage in order; none is reached after a refused one.
 
-    With the run to resume in `left`, its completed stages are omitted; a run that is being rolled back has no others.
+    With the run to resume in `progress`, its completed stages are omitted; one that is being rolled back has no others.
     """
-    if left and left.unwinding:
+    if progress and progress.rolling_back:
         return ()
-    return tuple(_stages(runbook, values, snapshot, planned, left))
+    return tuple(_predict_stages(runbook, values, snapshot, planner, progress))
 
 
-def check_plans(runbook: Runbook, values: Mapping[str, Value], snapshot: Snapshot, planned: Planned) -> None:
+def check_plans(runbook: Runbook, values: Mapping[str, Value], snapshot: Snapshot, planner: Planner) -> None:
     """Check the names and parameters in all stages before the first change. Raises RunbookError."""
     for index, stage in enumerate(runbook.table.stages):
-        tasks = _tasks(str(index + 1), stage, values, snapshot, None)
+        tasks = _list_tasks(str(index + 1), stage, values, snapshot, None)
         if not stage.each:
             paths = [f"$.stages[{index}]"]
         else:  # for its first target: the others have the same mistakes
             paths = [f"$.stages[{index}].stages[{inner}]" for inner in range(len(stage.stages))]
-        for at, task in zip(paths, tasks, strict=False):
-            if task.stage.action and (found := _mistake(task, snapshot, planned)):
-                raise runbook.mistake(f"{at}.{found[0]}", found[1])
+        for path, task in zip(paths, tasks, strict=False):
+            if task.stage.action and (error := _find_error(task, snapshot, planner)):
+                raise runbook.make_error(f"{path}.{error[0]}", error[1])
 
 
-def _mistake(task: Task, snapshot: Snapshot, planned: Planned) -> tuple[str, str] | None:
+def _find_error(task: Task, snapshot: Snapshot, planner: Planner) -> tuple[str, str] | None:
     """The field with an invalid name or parameter, and the error; None if an earlier stage may make a plan possible."""
-    on, parameters = task.text(task.stage.on), task.parameters
+    on, parameters = task.fill_placeholders(task.stage.on), task.parameters
     for target in SELECTORS[on](snapshot)[:1] if on in SELECTORS else (on,):
         try:
-            planned(snapshot, task.stage.action, target, parameters)
+            planner(snapshot, task.stage.action, target, parameters)
         except PlanError as error:
             if error.parameter:
                 return f"with.{error.parameter}", error.problem
-            known = _names(snapshot, action_named(task.stage.action).tier)
+            known = _list_names(snapshot, find_action(task.stage.action).tier)
             for field, name in (("on", target), *((f"with.{name}", str(value)) for name, value in parameters.items())):
                 if name not in known and name == error.unknown_name:
                     return field, error.problem
     return None
 
 
-def _names(snapshot: Snapshot, tier: Tier) -> set[str]:
+def _list_names(snapshot: Snapshot, tier: Tier) -> set[str]:
     """The names in a tier, also of what is not in use now."""
     if tier == "app":
         return {server.name for server in (*snapshot.app_servers, *snapshot.spare_servers)}
@@ -99,125 +99,133 @@ def _names(snapshot: Snapshot, tier: Tier) -> set[str]:
     return {node.name for node in snapshot.nodes}
 
 
-def together(stages: Iterable[DryStage]) -> Impact | None:
+def combine_impacts(stages: Iterable[DryRunStage]) -> Impact | None:
     """The impact at the worst moment of each tier; None if fewer than two stages change anything."""
-    impacts = [stage.plan.impact for stage in stages if stage.word == "ok" and stage.plan is not None]
+    impacts = [stage.plan.impact for stage in stages if stage.status == "ok" and stage.plan is not None]
     if len(impacts) < 2:
         return None
-    app = max(impacts, key=lambda one: (-one.after.serving, -one.after_one_more.serving, *_danger(one)))
-    members = max(impacts, key=lambda one: (-one.after.votes_up, -one.after_one_more.votes_up, *_danger(one)))
+    app = max(
+        impacts, key=lambda impact: (-impact.after.servers_up, -impact.after_next_loss.servers_up, *_rank_risk(impact))
+    )
+    members = max(
+        impacts, key=lambda impact: (-impact.after.votes_up, -impact.after_next_loss.votes_up, *_rank_risk(impact))
+    )
     # An impact counts one more loss only in the tiers that its plan changes; it describes these tiers.
     tiers = [
-        *([app] if app.after_one_more.serving < app.after.serving else []),
-        *([members] if members.after_one_more.votes_up < members.after.votes_up else []),
+        *([app] if app.after_next_loss.servers_up < app.after.servers_up else []),
+        *([members] if members.after_next_loss.votes_up < members.after.votes_up else []),
     ]
-    worst = tiers or [max(impacts, key=_danger)]
+    worst = tiers or [max(impacts, key=_rank_risk)]
     return Impact(
-        grade=max((one.grade for one in impacts), key=list(Grade).index),
-        says="; ".join(dict.fromkeys(one.says for one in worst)),
+        grade=max((impact.grade for impact in impacts), key=list(Grade).index),
+        summary="; ".join(dict.fromkeys(impact.summary for impact in worst)),
         before=impacts[0].before,
-        after=_joined(app.after, members.after),
-        after_one_more=_joined(app.after_one_more, members.after_one_more),
-        weighed=tuple(dict.fromkeys(says for one in worst for says in one.weighed)),
+        after=_merge_redundancy(app.after, members.after),
+        after_next_loss=_merge_redundancy(app.after_next_loss, members.after_next_loss),
+        considerations=tuple(dict.fromkeys(message for impact in worst for message in impact.considerations)),
     )
 
 
-def _joined(app: Standing, members: Standing) -> Standing:
+def _merge_redundancy(app: Redundancy, members: Redundancy) -> Redundancy:
     """The application servers of one moment, and the replica set of another."""
     return replace(app, **{name: getattr(members, name) for name in Quorum.__struct_fields__})
 
 
-def _danger(impact: Impact) -> tuple[int, ...]:
-    left = (impact.after_one_more, impact.after)
-    return list(Grade).index(impact.grade), *(-number for one in left for number in (one.serving, one.votes_up))
+def _rank_risk(impact: Impact) -> tuple[int, ...]:
+    states = (impact.after_next_loss, impact.after)
+    return list(Grade).index(impact.grade), *(
+        -number for state in states for number in (state.servers_up, state.votes_up)
+    )
 
 
-def _stages(
-    runbook: Runbook, values: Mapping[str, Value], snapshot: Snapshot, planned: Planned, left: Progress | None
-) -> Iterator[DryStage]:
-    reached, picture, done = True, snapshot, list[Plan]()
+def _predict_stages(
+    runbook: Runbook, values: Mapping[str, Value], snapshot: Snapshot, planner: Planner, progress: Progress | None
+) -> Iterator[DryRunStage]:
+    reached, current, done = True, snapshot, list[Plan]()
     for number, stage in enumerate(runbook.table.stages, 1):
-        tasks = list(_tasks(str(number), stage, values, picture, left))
+        tasks = list(_list_tasks(str(number), stage, values, current, progress))
         if not tasks:
-            yield DryStage(key=str(number), title=stage.name, word="left out", says="no targets")
+            yield DryRunStage(key=str(number), title=stage.name, status="left out", message="no targets")
         for task in tasks:
-            if left and left.passed(task.key):
+            if progress and progress.is_completed(task.key):
                 continue
             if not reached:
-                yield DryStage(key=task.key, title=task.title, word="not reached")
+                yield DryRunStage(key=task.key, title=task.title, status="not reached")
                 continue
-            for found, after in _one(task, picture, planned, left):
-                if found.word == "refused":
-                    yield replace(found, stays=_staying(done, snapshot, picture))
+            for result, after in _predict_task(task, current, planner, progress):
+                if result.status == "refused":
+                    yield replace(result, remaining_changes=_list_remaining(done, snapshot, current))
                     reached = False
                     continue
-                yield found
-                done += [found.plan] if found.word == "ok" and found.plan else []
-                picture = after
+                yield result
+                done += [result.plan] if result.status == "ok" and result.plan else []
+                current = after
 
 
-def _staying(done: Iterable[Plan], before: Snapshot, now: Snapshot) -> tuple[str, ...]:
+def _list_remaining(done: Iterable[Plan], before: Snapshot, now: Snapshot) -> tuple[str, ...]:
     """The titles of the plans whose target is not in the same state as before the first one."""
-    return tuple(plan.title for plan in done if _state(before, plan.target) != _state(now, plan.target))
+    return tuple(
+        plan.title for plan in done if _get_node_state(before, plan.target) != _get_node_state(now, plan.target)
+    )
 
 
-def _state(snapshot: Snapshot, name: str) -> object:
+def _get_node_state(snapshot: Snapshot, name: str) -> object:
     server, member, node = snapshot.app_server(name), snapshot.member(name), snapshot.node(name)
-    places = {(pool.balancer, pool.backend, pool.admin, pool.weight) for pool in server.pools} if server else set()
+    entries = {(pool.balancer, pool.backend, pool.admin, pool.weight) for pool in server.entries} if server else set()
     votes = (member.state, member.health, member.votes, member.priority) if member else None
-    return places, votes, node.size if node else None
+    return entries, votes, node.size if node else None
 
 
-def _tasks(
-    key: str, stage: StageTable, values: Mapping[str, Value], snapshot: Snapshot, left: Progress | None
+def _list_tasks(
+    key: str, stage: StageTable, values: Mapping[str, Value], snapshot: Snapshot, progress: Progress | None
 ) -> Iterator[Task]:
     if not stage.each:
         yield Task(key=key, stage=stage, values=values)
         return
-    found = left.targets.get(key) if left else None
-    if found is None:
-        found = targets(snapshot, stage.each, filled(stage.only, values))
-    yield from tasks_for(key, stage, values, found)
+    targets = progress.targets.get(key) if progress else None
+    if targets is None:
+        targets = select_nodes(snapshot, stage.each, fill_placeholders(stage.only, values))
+    yield from expand_tasks(key, stage, values, targets)
 
 
-def _one(
-    task: Task, snapshot: Snapshot, planned: Planned, left: Progress | None
-) -> Iterator[tuple[DryStage, Snapshot]]:
+def _predict_task(
+    task: Task, snapshot: Snapshot, planner: Planner, progress: Progress | None
+) -> Iterator[tuple[DryRunStage, Snapshot]]:
     """Predicted results of one stage, one per target, each with the snapshot after it."""
     stage = task.stage
-    if stage.unless and (check := target_of.check(stage.unless, snapshot, task, left)).ok:
-        yield DryStage(key=task.key, title=task.title, word="left out", says=check.says, check=check), snapshot
+    if stage.unless and (check := target_of.check_condition(stage.unless, snapshot, task, progress)).ok:
+        yield DryRunStage(key=task.key, title=task.title, status="left out", message=check.name, check=check), snapshot
     elif condition := stage.check or stage.wait:
-        check = target_of.check(condition, snapshot, task, left)
-        word: Word = "ok" if check.ok else "refused"
-        says = f"{check.says}: {check.value}" if check.ok else refusals([check])
-        if condition == REBOOTED and not check.ok:
-            word, says = "asked", f"reboot the host of {task.target}"
-        yield DryStage(key=task.key, title=task.title, word=word, says=says, check=check), snapshot
+        check = target_of.check_condition(condition, snapshot, task, progress)
+        status: DryRunStatus = "ok" if check.ok else "refused"
+        message = f"{check.name}: {check.value}" if check.ok else describe_refusals([check])
+        if condition == HOST_REBOOTED and not check.ok:
+            status, message = "asked", f"reboot the host of {task.target}"
+        yield DryRunStage(key=task.key, title=task.title, status=status, message=message, check=check), snapshot
     elif stage.action:
-        on = task.text(stage.on)
+        on = task.fill_placeholders(stage.on)
         for target in SELECTORS[on](snapshot) if on in SELECTORS else (on,):
-            found, snapshot = _planned(task, target, snapshot, planned)
-            yield found, snapshot
+            result, snapshot = _predict_action(task, target, snapshot, planner)
+            yield result, snapshot
     else:
-        says = task.text(stage.question or stage.manual)
-        yield DryStage(key=task.key, title=task.title, word="asked", says=says), snapshot
+        message = task.fill_placeholders(stage.question or stage.manual)
+        yield DryRunStage(key=task.key, title=task.title, status="asked", message=message), snapshot
 
 
-def _planned(task: Task, target: str, snapshot: Snapshot, planned: Planned) -> tuple[DryStage, Snapshot]:
-    def result(word: Word, says: str, plan: Plan | None = None) -> DryStage:
-        return DryStage(key=task.key, title=task.title, word=word, says=says, plan=plan)
+def _predict_action(task: Task, target: str, snapshot: Snapshot, planner: Planner) -> tuple[DryRunStage, Snapshot]:
+    def make_result(status: DryRunStatus, message: str, plan: Plan | None = None) -> DryRunStage:
+        return DryRunStage(key=task.key, title=task.title, status=status, message=message, plan=plan)
 
     try:
-        plan = planned(snapshot, task.stage.action, target, task.parameters)
-    except PlanError as problem:
-        return result("refused", str(problem)), snapshot
+        plan = planner(snapshot, task.stage.action, target, task.parameters)
+    except PlanError as error:
+        return make_result("refused", str(error)), snapshot
     if plan.refusals:
-        return result("refused", refusals(plan.refusals), plan), snapshot
+        return make_result("refused", describe_refusals(plan.refusals), plan), snapshot
     if not plan.steps:
-        return result("so already", plan.title, plan), snapshot
-    after = predicted(_without_ended_hold(snapshot, plan), plan)
-    return result("ok", f"{plan.title}: {plan.impact.grade}: {plan.impact.says}", plan), after
+        return make_result("so already", plan.title, plan), snapshot
+    after = predict_snapshot(_without_ended_hold(snapshot, plan), plan)
+    return make_result("ok", f"{plan.title}: {plan.impact.grade}: {plan.impact.summary}", plan), after
 
 
 def _without_ended_hold(snapshot: Snapshot, plan: Plan) -> Snapshot:

@@ -7,11 +7,17 @@ from statistics import median
 
 from console.change.journal import Record
 from console.change.model.action import Value
-from console.change.runbook.format import Runbook, StageTable, filled
-from console.change.runbook.progress import ENDED, REACHED, STARTED, TARGETS, progress
-from console.change.runbook.selectors import SELECTORS, targets
-from console.change.runbook.stage_keys import StagePosition, place, places, selector
-from console.cluster.base.duration import span
+from console.change.runbook.format import Runbook, StageTable, fill_placeholders
+from console.change.runbook.progress import (
+    CHANGE_STARTED,
+    STAGE_ENDED,
+    STAGE_REACHED,
+    TARGETS_CHOSEN,
+    list_runbook_runs,
+)
+from console.change.runbook.selectors import SELECTORS, select_nodes
+from console.change.runbook.stage_keys import StagePosition, find_position, get_selector, list_positions
+from console.cluster.base.duration import format_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 
@@ -19,48 +25,47 @@ StageIdentity = tuple[str, str, str, str]
 """Identifies the same stage in earlier runs: selector of its group, name, kind, and value of that kind."""
 
 
-class Duration(Immutable):
+class DurationStats(Immutable):
     """Earlier durations, in seconds."""
 
-    lowest_s: float
+    min_s: float
     median_s: float
-    highest_s: float
-    samples: int
+    max_s: float
+    sample_count: int
 
     @classmethod
-    def of(cls, samples_s: Iterable[float]) -> "Duration | None":
-        """None without samples."""
-        found = sorted(samples_s)
-        return cls(found[0], median(found), found[-1], len(found)) if found else None
+    def from_samples(cls, samples_s: Iterable[float]) -> "DurationStats | None":
+        """Summarize the samples; None if there are none."""
+        ordered = sorted(samples_s)
+        return cls(ordered[0], median(ordered), ordered[-1], len(ordered)) if ordered else None
 
     @property
-    def says(self) -> str:
-        """`14 s (12 s to 20 s, 6 times before)`."""
-        spread = _spread(self.lowest_s, self.highest_s)
-        times = "once before" if self.samples == 1 else f"{self.samples} times before"
-        return f"{_span(self.median_s)} ({', '.join(filter(None, (spread, times)))})"
+    def summary(self) -> str:
+        """For example `14 s (12 s to 20 s, 6 times before)`."""
+        spread = _format_range(self.min_s, self.max_s)
+        times = "once before" if self.sample_count == 1 else f"{self.sample_count} times before"
+        return f"{_format_seconds(self.median_s)} ({', '.join(filter(None, (spread, times)))})"
 
 
 class StageEstimate(Immutable, kw_only=True):
     """One stage, for one target."""
 
     key: str
-    """`2`, or `3.1` for the first one within an `each`."""
+    """`2`, or `3.1` for the first stage within an `each`."""
     stage: StageTable
-    took: Duration | None
-    """None: unknown."""
-    elsewhere: bool
+    duration: DurationStats | None
+    """Duration for one target; None if unknown."""
+    is_from_other_runs: bool
     """The duration is from other runs of its action."""
-    times: int | None
-    """Number of targets; None: unknown."""
+    target_count: int | None
+    """None if the number of targets is unknown."""
 
     @property
-    def says(self) -> str:
-        """The estimate as text."""
-        if self.took is None:
+    def summary(self) -> str:
+        if self.duration is None:
             return "unknown"
-        where = f", from other runs of {self.stage.action}" if self.elsewhere else ""
-        return f"{self.took.says}{where}"
+        source = f", from other runs of {self.stage.action}" if self.is_from_other_runs else ""
+        return f"{self.duration.summary}{source}"
 
 
 class Estimate(Immutable):
@@ -69,40 +74,40 @@ class Estimate(Immutable):
     stages: tuple[StageEstimate, ...]
 
     @property
-    def known(self) -> int:
-        """Number of stages with an estimate."""
-        return len(list(self._whole()))
+    def known_stage_count(self) -> int:
+        return len(list(self._list_known()))
 
     @property
-    def lowest_s(self) -> float:
-        """The sum of the shortest times."""
-        return sum(took.lowest_s * times for took, times in self._whole())
+    def min_s(self) -> float:
+        return sum(duration.min_s * count for duration, count in self._list_known())
 
     @property
     def median_s(self) -> float:
-        """The sum of the medians."""
-        return sum(took.median_s * times for took, times in self._whole())
+        return sum(duration.median_s * count for duration, count in self._list_known())
 
     @property
-    def highest_s(self) -> float:
-        """The sum of the longest times."""
-        return sum(took.highest_s * times for took, times in self._whole())
+    def max_s(self) -> float:
+        return sum(duration.max_s * count for duration, count in self._list_known())
 
     @property
-    def says(self) -> str:
+    def summary(self) -> str:
         """The total as text, with the number of stages that it covers."""
-        if not self.known:
+        if not self.known_stage_count:
             return "unknown: no earlier runs"
-        spread = _spread(self.lowest_s, self.highest_s)
-        rest = "" if self.known == len(self.stages) else "; the others are unknown"
-        of = f"from earlier runs of {self.known} of {len(self.stages)} stages{rest}"
-        return f"{_span(self.median_s)}{f' ({spread})' if spread else ''}, {of}"
+        spread = _format_range(self.min_s, self.max_s)
+        rest = "" if self.known_stage_count == len(self.stages) else "; the others are unknown"
+        basis = f"from earlier runs of {self.known_stage_count} of {len(self.stages)} stages{rest}"
+        return f"{_format_seconds(self.median_s)}{f' ({spread})' if spread else ''}, {basis}"
 
-    def _whole(self) -> Iterator[tuple[Duration, int]]:
-        return ((one.took, one.times) for one in self.stages if one.took and one.times is not None)
+    def _list_known(self) -> Iterator[tuple[DurationStats, int]]:
+        return (
+            (stage.duration, stage.target_count)
+            for stage in self.stages
+            if stage.duration and stage.target_count is not None
+        )
 
 
-def estimate(
+def estimate_duration(
     records: Iterable[Record],
     runbook: Runbook,
     snapshot: Snapshot | None = None,
@@ -110,88 +115,95 @@ def estimate(
     values: Mapping[str, Value] | None = None,
 ) -> Estimate:
     """Estimate from earlier runs on `cluster`, or on any; without a snapshot, targets are those of the newest run."""
-    trusted = [r for r in records if not r.corrupt and (not cluster or r.body.get("cluster") == cluster)]
-    earlier, counts = _earlier(trusted, runbook)
+    trusted = [r for r in records if not r.corruption and (not cluster or r.body.get("cluster") == cluster)]
+    earlier, counts = _read_stage_durations(trusted, runbook)
     if snapshot:
         counts = {name: len(choose(snapshot)) for name, choose in SELECTORS.items()}
         for stage in runbook.table.stages:
             if stage.only and values:
-                counts[stage.each + stage.only] = len(targets(snapshot, stage.each, filled(stage.only, values)))
-    actions = _actions(trusted)
-    return Estimate(tuple(_estimated(at, earlier, actions, counts) for at in places(runbook)))
+                counts[stage.each + stage.only] = len(
+                    select_nodes(snapshot, stage.each, fill_placeholders(stage.only, values))
+                )
+    actions = _read_action_durations(trusted)
+    return Estimate(tuple(_estimate_stage(position, earlier, actions, counts) for position in list_positions(runbook)))
 
 
-def _estimated(
-    at: StagePosition,
+def _estimate_stage(
+    position: StagePosition,
     earlier: Mapping[StageIdentity, list[float]],
     actions: Mapping[str, list[float]],
     counts: Mapping[str, int],
 ) -> StageEstimate:
-    stage, group = at.stage, at.group
-    own, elsewhere = Duration.of(earlier.get(_identity(at), ())), Duration.of(actions.get(stage.action, ()))
-    times = counts.get(group.each + group.only, counts.get(group.each)) if group else 1
+    stage, group = position.stage, position.group
+    own, fallback = (
+        DurationStats.from_samples(earlier.get(_identify_stage(position), ())),
+        DurationStats.from_samples(actions.get(stage.action, ())),
+    )
+    count = counts.get(group.each + group.only, counts.get(group.each)) if group else 1
     if own is None and stage.on in SELECTORS:
         # The duration of a stage covers all targets of its selector; that of a separate action covers one.
-        named = counts.get(stage.on)
-        times = None if times is None or named is None else times * named
+        selected = counts.get(stage.on)
+        count = None if count is None or selected is None else count * selected
     return StageEstimate(
-        key=at.number,
+        key=position.number,
         stage=stage,
-        took=own or elsewhere,
-        elsewhere=own is None and elsewhere is not None,
-        times=times,
+        duration=own or fallback,
+        is_from_other_runs=own is None and fallback is not None,
+        target_count=count,
     )
 
 
-def _identity(at: StagePosition) -> StageIdentity:
-    stage = at.stage
-    return (at.group.each if at.group else "", stage.name, stage.kind, str(getattr(stage, stage.kind)))
+def _identify_stage(position: StagePosition) -> StageIdentity:
+    stage = position.stage
+    return (position.group.each if position.group else "", stage.name, stage.kind, str(getattr(stage, stage.kind)))
 
 
-def _earlier(records: Sequence[Record], runbook: Runbook) -> tuple[dict[StageIdentity, list[float]], dict[str, int]]:
+def _read_stage_durations(
+    records: Sequence[Record], runbook: Runbook
+) -> tuple[dict[StageIdentity, list[float]], dict[str, int]]:
     """Earlier durations of each stage, and the number of targets of each selector in the newest run."""
-    runs = {run.id: run.runbook for run in progress(records) if run.runbook.name == runbook.name}
+    runs = {run.id: run.runbook for run in list_runbook_runs(records) if run.runbook.name == runbook.name}
     reached: dict[tuple[str, str], datetime] = {}
-    took, counts = defaultdict[StageIdentity, list[float]](list), dict[str, int]()
+    durations, counts = defaultdict[StageIdentity, list[float]](list), dict[str, int]()
     for record in records:
         id, key = str(record.detail.get("runbook_run", "")), str(record.detail.get("stage", ""))
         if id not in runs:
             continue
-        if record.kind == REACHED:
+        if record.kind == STAGE_REACHED:
             reached[id, key] = record.at
-        elif record.kind == TARGETS:
-            counts[selector(runs[id], key)] = len(record.detail.get("targets") or ())
-        elif record.kind == ENDED:
-            at, found = reached.pop((id, key), None), place(runs[id], key)
-            if at and found and record.detail.get("outcome") == "done":
-                took[_identity(found)].append((record.at - at).total_seconds())
-        elif record.kind != STARTED:
+        elif record.kind == TARGETS_CHOSEN:
+            counts[get_selector(runs[id], key)] = len(record.detail.get("targets") or ())
+        elif record.kind == STAGE_ENDED:
+            at, position = reached.pop((id, key), None), find_position(runs[id], key)
+            if at and position and record.detail.get("outcome") == "done":
+                durations[_identify_stage(position)].append((record.at - at).total_seconds())
+        elif record.kind != CHANGE_STARTED:
             # A stage that was paused, stopped or resumed gives no useful duration.
-            reached = {where: at for where, at in reached.items() if where[0] != id}
-    return took, counts
+            reached = {stage: at for stage, at in reached.items() if stage[0] != id}
+    return durations, counts
 
 
-def _actions(records: Iterable[Record]) -> dict[str, list[float]]:
+def _read_action_durations(records: Iterable[Record]) -> dict[str, list[float]]:
     """Durations of each action in runs without an interruption."""
-    began: dict[str, datetime] = {}
-    took = defaultdict[str, list[float]](list)
+    started: dict[str, datetime] = {}
+    durations = defaultdict[str, list[float]](list)
     for record in records:
         if not record.run:
             continue
         if record.kind == "plan.confirmed":
-            began[record.run] = record.at
+            started[record.run] = record.at
         elif record.kind in ("plan.resumed", "plan.undoing"):
-            began.pop(record.run, None)
-        elif record.kind == "plan.finished" and record.outcome == "done" and record.run in began:
-            took[record.action or ""].append((record.at - began.pop(record.run)).total_seconds())
-    return took
+            started.pop(record.run, None)
+        elif record.kind == "plan.finished" and record.outcome == "done" and record.run in started:
+            durations[record.action or ""].append((record.at - started.pop(record.run)).total_seconds())
+    return durations
 
 
-def _spread(lowest_s: float, highest_s: float) -> str:
+def _format_range(min_s: float, max_s: float) -> str:
     """Empty if both are shown as the same text."""
-    lowest, highest = _span(lowest_s), _span(highest_s)
+    lowest, highest = _format_seconds(min_s), _format_seconds(max_s)
     return "" if lowest == highest else f"{lowest} to {highest}"
 
 
-def _span(seconds: float) -> str:
-    return span(seconds) if seconds >= 1 else "under 1 s"
+def _format_seconds(seconds: float) -> str:
+    return format_span(seconds) if seconds >= 1 else "under 1 s"

@@ -10,53 +10,62 @@ import time
 from collections.abc import AsyncGenerator, AsyncIterator, Mapping
 from itertools import dropwhile, takewhile
 
-from console.change.journal import completed_runs, confirmed_plan
+from console.change.journal import find_confirmed_plan, list_completed_runs
 from console.change.model.action import Value
-from console.change.model.events import sentences
+from console.change.model.events import join_sentences
 from console.change.model.plan import PlanError
-from console.change.planning.plan_storage import NotStored, decoded
-from console.change.runbook.changes import rollbacks, why_gone
-from console.change.runbook.conditions import REBOOTED, TARGET_CONDITIONS
-from console.change.runbook.context import RunbookContext, writable
-from console.change.runbook.format import Runbook, StageTable, filled
-from console.change.runbook.operator import CONTINUE, Asks, Moment, Operator, Task, Way, World, tasks_for
+from console.change.planning.plan_storage import PlanDecodeError, decode_plan
+from console.change.runbook.conditions import HOST_REBOOTED, TARGET_CONDITIONS
+from console.change.runbook.context import RunbookContext, require_journal
+from console.change.runbook.format import Runbook, StageTable, fill_placeholders
+from console.change.runbook.operator import (
+    CONTINUE,
+    Choice,
+    Operator,
+    RunbookEvent,
+    RunbookSession,
+    StageQuestion,
+    Task,
+    expand_tasks,
+)
 from console.change.runbook.progress import (
-    ANSWERED,
-    BEGAN,
-    CONTINUED,
-    FINISHED,
-    PAUSED,
-    PROBLEM,
-    REPEATED,
-    RESUMED,
-    UNWINDING,
+    PROBLEM_ANSWERED,
+    ROLLBACK_STARTED,
+    RUN_BEGAN,
+    RUN_CONTINUED,
+    RUN_FINISHED,
+    RUN_PAUSED,
+    RUN_RESUMED,
+    STAGE_PROBLEM,
+    STAGE_REPEATED,
     Progress,
-    named,
+    get_runbook_run,
     read_changes,
     read_progress,
 )
-from console.change.runbook.selectors import unavailable
-from console.change.runbook.stage import Problem, RollingBack, StageRun, Stopped
+from console.change.runbook.rollback import describe_lost_effect, list_rollbacks
+from console.change.runbook.selectors import list_unavailable
+from console.change.runbook.stage import RollbackRequested, RunStopped, StageError, StageRunner
 
 
 class RunbookRun:
     """One run of a runbook, new or resumed."""
 
-    def __init__(self, world: World, operator: Operator, progress: Progress) -> None:
+    def __init__(self, session: RunbookSession, operator: Operator, progress: Progress) -> None:
         self.progress = progress
-        self._context = RunbookContext(world, operator, progress)
-        self._stage = StageRun(self._context)
+        self._context = RunbookContext(session, operator, progress)
+        self._stage = StageRunner(self._context)
         self._stopped_by = ""
-        self._unwound_by = ""
-        self._may_go = asyncio.Event()
-        self._may_go.set()
+        self._rollback_by = ""
+        self._unpaused = asyncio.Event()
+        self._unpaused.set()
 
     @classmethod
-    async def begin(
-        cls, world: World, operator: Operator, runbook: Runbook, values: Mapping[str, Value], reason: str
+    async def start(
+        cls, session: RunbookSession, operator: Operator, runbook: Runbook, values: Mapping[str, Value], reason: str
     ) -> "RunbookRun":
         """Start a new run and journal it. Raises JournalError or PlanError."""
-        journal, id, file = writable(world), secrets.token_hex(4), runbook.path.name
+        journal, id, file = require_journal(session), secrets.token_hex(4), runbook.path.name
         detail = {
             "runbook_run": id,
             "runbook": runbook.name,
@@ -64,202 +73,209 @@ class RunbookRun:
             "text": runbook.text,
             "values": dict(values),
         }
-        record = await journal.append(BEGAN, reason=reason, detail=detail)
-        begun = named([record], id)
-        return cls(world, operator, begun)
+        record = await journal.append(RUN_BEGAN, reason=reason, detail=detail)
+        progress = get_runbook_run([record], id)
+        return cls(session, operator, progress)
 
     @classmethod
-    async def resume(cls, world: World, operator: Operator, id: str) -> "RunbookRun":
+    async def resume(cls, session: RunbookSession, operator: Operator, id: str) -> "RunbookRun":
         """Resume a run that has not finished. Raises JournalError or PlanError."""
-        journal = writable(world)
-        left = read_progress(journal, id)
-        if left.cluster != journal.cluster:
-            raise PlanError(f"{left.says}. It cannot be resumed on {journal.cluster}: select its cluster")
-        if left.over:
-            raise PlanError(f"{left.says}. It has ended and cannot be resumed")
-        if left.elsewhere:
-            raise PlanError(f"{left.says}. It is running in another console: process {left.owner.get('process.pid')}")
-        await journal.append(RESUMED, detail={"runbook_run": id})
-        left.outcome = ""
-        return cls(world, operator, left)
+        journal = require_journal(session)
+        progress = read_progress(journal, id)
+        if progress.cluster != journal.cluster:
+            raise PlanError(f"{progress.summary}. It cannot be resumed on {journal.cluster}: select its cluster")
+        if progress.is_finished:
+            raise PlanError(f"{progress.summary}. It has ended and cannot be resumed")
+        if progress.is_running_elsewhere:
+            raise PlanError(
+                f"{progress.summary}. It is running in another console: process {progress.owner.get('process.pid')}"
+            )
+        await journal.append(RUN_RESUMED, detail={"runbook_run": id})
+        progress.outcome = ""
+        return cls(session, operator, progress)
 
-    def stop(self, why: str) -> None:
+    def stop(self, source: str) -> None:
         """Stop after the current step."""
-        self._stopped_by = self._stopped_by or why
-        self._interrupt(why)
+        self._stopped_by = self._stopped_by or source
+        self._interrupt(source)
 
     def pause(self) -> None:
         """Pause after the current stage."""
-        self._may_go.clear()
+        self._unpaused.clear()
 
-    def carry_on(self) -> None:
-        """Continue after a pause."""
-        self._may_go.set()
+    def unpause(self) -> None:
+        self._unpaused.set()
 
     @property
     def paused(self) -> bool:
         """Whether it is paused, or will be after the current stage."""
-        return not self._may_go.is_set()
+        return not self._unpaused.is_set()
 
-    def unwind(self, why: str) -> None:
+    def roll_back(self, source: str) -> None:
         """Stop, and roll back all changes in reverse order, each with its own plan."""
-        self._unwound_by = self._unwound_by or why
-        self._interrupt(why)
+        self._rollback_by = self._rollback_by or source
+        self._interrupt(source)
 
-    def _interrupt(self, why: str) -> None:
-        self._may_go.set()
-        self._stage.given_up = True
-        if self._stage.running:
-            self._stage.running.stop(why)
+    def _interrupt(self, source: str) -> None:
+        self._unpaused.set()
+        self._stage.cancelled = True
+        if self._stage.current_run:
+            self._stage.current_run.stop(source)
 
-    async def go(self) -> AsyncGenerator[Moment]:
-        """Run it; yield every event until it has ended or stopped. Raises JournalError."""
+    async def execute(self) -> AsyncGenerator[RunbookEvent]:
+        """Run the stages, and yield every event until the run has ended or stopped. Raises JournalError."""
         try:
-            if not self.progress.unwinding:
+            if not self.progress.rolling_back:
                 try:
-                    async for moment in self._stages():
-                        yield moment
-                except RollingBack as why:
-                    await self._context.write(UNWINDING, says=str(why))
-                    self.progress.unwinding = True
-                    self._stage.given_up = bool(self._stopped_by)  # a rollback is confirmed like any other change
-            if self.progress.unwinding:
-                yield Moment(kind="unwinding", says="rolling back completed changes, newest first")
-                async for moment in self._roll_back():
-                    yield moment
-        except Stopped as stop:
+                    async for event in self._run_stages():
+                        yield event
+                except RollbackRequested as reason:
+                    await self._context.record(ROLLBACK_STARTED, says=str(reason))
+                    self.progress.rolling_back = True
+                    self._stage.cancelled = bool(self._stopped_by)  # a rollback is confirmed like any other change
+            if self.progress.rolling_back:
+                yield RunbookEvent(kind="unwinding", message="rolling back completed changes, newest first")
+                async for event in self._roll_back():
+                    yield event
+        except RunStopped as stop:
             await self._record_end("stopped", str(stop))
-            yield Moment(
-                kind="stopped", says=sentences(str(stop), f"To resume: `watchkeeper runbook resume {self.progress.id}`")
+            yield RunbookEvent(
+                kind="stopped",
+                message=join_sentences(str(stop), f"To resume: `watchkeeper runbook resume {self.progress.id}`"),
             )
             return
-        outcome = "unwound" if self.progress.unwinding else "done"
+        outcome = "unwound" if self.progress.rolling_back else "done"
         await self._record_end(outcome)
-        yield Moment(
+        yield RunbookEvent(
             kind="finished",
-            says=f"{self.progress.runbook.table.title}: {'rolled back' if outcome == 'unwound' else outcome}",
+            message=f"{self.progress.runbook.table.title}: {'rolled back' if outcome == 'unwound' else outcome}",
         )
 
-    async def _stages(self) -> AsyncIterator[Moment]:
-        if self._unwound_by:
-            raise RollingBack(f"requested by {self._unwound_by}")
-        async for moment in self._recheck_changes():
-            yield moment
+    async def _run_stages(self) -> AsyncIterator[RunbookEvent]:
+        if self._rollback_by:
+            raise RollbackRequested(f"requested by {self._rollback_by}")
+        async for event in self._recheck_changes():
+            yield event
         for number, stage in enumerate(self.progress.runbook.table.stages, 1):
-            async for task in self._tasks(str(number), stage):
-                async for moment in self._run_stage(task):
-                    yield moment
+            async for task in self._list_tasks(str(number), stage):
+                async for event in self._run_stage(task):
+                    yield event
 
-    async def _roll_back(self) -> AsyncIterator[Moment]:
+    async def _roll_back(self) -> AsyncIterator[RunbookEvent]:
         """Roll back in reverse order: an interrupted run as such, a completed one with the reverse action."""
         records = read_changes(self._context.journal, self.progress)
-        for left in rollbacks(self.progress, records):
-            if left.task is None:
-                yield Moment(kind="left out", says=left.says)
+        for rollback in list_rollbacks(self.progress, records):
+            if rollback.task is None:
+                yield RunbookEvent(kind="left out", message=rollback.description)
                 continue
-            async for moment in self._run_stage(left.task, undoes=left.run):
-                yield moment
+            async for event in self._run_stage(rollback.task, undo_id=rollback.run_id):
+                yield event
 
-    async def _recheck_changes(self) -> AsyncIterator[Moment]:
+    async def _recheck_changes(self) -> AsyncIterator[RunbookEvent]:
         """Check the newest completed change of each target; repeat those that are no longer in effect."""
-        begun = {target: (key, id) for (key, target), id in self.progress.runs.items()}
-        if not begun:
+        started = {target: (key, id) for (key, target), id in self.progress.run_ids.items()}
+        if not started:
             return
-        began_s, records = time.monotonic(), read_changes(self._context.journal, self.progress)
-        completed = completed_runs(records)
+        started_s, records = time.monotonic(), read_changes(self._context.journal, self.progress)
+        completed = list_completed_runs(records)
         # An interrupted change is resumed by its own stage.
-        newest = {target: one for target, one in begun.items() if one[1] in completed}
-        snapshot = await self._context.world.look(*newest)
-        since_s = time.monotonic() - began_s
+        newest = {target: change for target, change in started.items() if change[1] in completed}
+        snapshot = await self._context.session.refresh(*newest)
+        since_s = time.monotonic() - started_s
         for target, (key, id) in newest.items():
             try:
-                plan = decoded(confirmed_plan(records, id))
-            except NotStored:
+                plan = decode_plan(find_confirmed_plan(records, id))
+            except PlanDecodeError:
                 continue
             boot_id = self.progress.boot_ids.get(target, "")
-            rebooted = TARGET_CONDITIONS[REBOOTED](snapshot, target, boot_id).ok
-            if gone := why_gone(plan, snapshot, since_s, rebooted=rebooted):
-                stages = self._to_repeat(key)
-                await self._context.write(REPEATED, stage=key, target=target, stages=stages, says=gone)
-                self.progress.repeat((key, target), stages)
-                says = f"{plan.title} (stage {key}) is no longer in effect: {gone}. The stage is repeated"
-                yield Moment(kind="check", says=says)
+            rebooted = TARGET_CONDITIONS[HOST_REBOOTED](snapshot, target, boot_id).ok
+            if reason := describe_lost_effect(plan, snapshot, since_s, rebooted=rebooted):
+                stages = self._list_repeated_stages(key)
+                await self._context.record(STAGE_REPEATED, stage=key, target=target, stages=stages, says=reason)
+                self.progress.reset_stages((key, target), stages)
+                message = f"{plan.title} (stage {key}) is no longer in effect: {reason}. The stage is repeated"
+                yield RunbookEvent(kind="check", message=message)
 
-    def _to_repeat(self, key: str) -> list[str]:
+    def _list_repeated_stages(self, key: str) -> list[str]:
         """A completed stage, and the checks and manual steps after it up to the next change."""
-        changing = {changed for changed, _ in self.progress.runs}
-        later = dropwhile(lambda ended: ended != key, self.progress.ended)
+        changing = {changed for changed, _ in self.progress.run_ids}
+        later = dropwhile(lambda ended: ended != key, self.progress.stage_outcomes)
         return list(takewhile(lambda ended: ended == key or ended not in changing, later))
 
-    async def _tasks(self, key: str, stage: StageTable) -> AsyncIterator[Task]:
+    async def _list_tasks(self, key: str, stage: StageTable) -> AsyncIterator[Task]:
         values = self.progress.values
         if not stage.each:
             yield Task(key=key, stage=stage, values=values)
             return
-        only = filled(stage.only, values)
+        only = fill_placeholders(stage.only, values)
         if only and key not in self.progress.targets:
             await self._check_available(stage, only)
-        for task in tasks_for(key, stage, values, await self._context.chosen(key, stage.each, only)):
+        for task in expand_tasks(key, stage, values, await self._context.select_targets(key, stage.each, only)):
             yield task
 
     async def _check_available(self, stage: StageTable, only: str) -> None:
-        """Raises Stopped if a node that the operator named is missing, so that it is not left out silently."""
-        if gone := unavailable(await self._context.world.look(), only):
-            raise Stopped(f"{stage.name}: {', '.join(gone)} is down, or no longer in the cluster")
+        """Raises RunStopped if a node that the operator named is missing, so that it is not left out silently."""
+        if missing := list_unavailable(await self._context.session.refresh(), only):
+            raise RunStopped(f"{stage.name}: {', '.join(missing)} is down, or no longer in the cluster")
 
-    async def _run_stage(self, task: Task, undoes: str = "") -> AsyncIterator[Moment]:
-        """Run one stage; after a problem, repeat it as the operator decides. Raises Stopped or RollingBack."""
-        while not self.progress.passed(task.key):
-            async for moment in self._before_stage(task):
-                yield moment
+    async def _run_stage(self, task: Task, undo_id: str = "") -> AsyncIterator[RunbookEvent]:
+        """Run one stage; repeat it after a problem if the operator asks. Raises RunStopped or RollbackRequested."""
+        while not self.progress.is_completed(task.key):
+            async for event in self._handle_requests(task):
+                yield event
             try:
-                async for moment in self._stage.go(task, undoes):
-                    yield moment
-            except Problem as problem:
-                says = f"{task.title}: {problem}"
-                detail = {"says": str(problem), "differences": problem.differences, "seen": self._context.seen}
-                await self._context.write(PROBLEM, stage=task.key, **detail)
-                yield Moment(kind="problem", task=task, says=says)
-                async for moment in self._resolve(task, problem, says):
-                    yield moment
+                async for event in self._stage.execute(task, undo_id):
+                    yield event
+            except StageError as problem:
+                message = f"{task.title}: {problem}"
+                detail = {"says": str(problem), "differences": problem.differences, "seen": self._context.cluster_state}
+                await self._context.record(STAGE_PROBLEM, stage=task.key, **detail)
+                yield RunbookEvent(kind="problem", task=task, message=message)
+                async for event in self._resolve(task, problem, message):
+                    yield event
 
-    async def _before_stage(self, task: Task) -> AsyncIterator[Moment]:
-        """Pause, stop or roll back before a stage, if requested. Raises Stopped or RollingBack."""
+    async def _handle_requests(self, task: Task) -> AsyncIterator[RunbookEvent]:
+        """Pause, stop or roll back before a stage, if requested. Raises RunStopped or RollbackRequested."""
         if self.paused:
-            await self._context.write(PAUSED, stage=task.key)
-            yield Moment(kind="paused", task=task, says=f"paused before {task.title}")
-            await self._may_go.wait()
-            await self._context.write(CONTINUED, stage=task.key)
-            yield Moment(kind="continued", task=task)
-        if self._unwound_by and not self.progress.unwinding:
-            raise RollingBack(f"requested by {self._unwound_by} before {task.title}")
+            await self._context.record(RUN_PAUSED, stage=task.key)
+            yield RunbookEvent(kind="paused", task=task, message=f"paused before {task.title}")
+            await self._unpaused.wait()
+            await self._context.record(RUN_CONTINUED, stage=task.key)
+            yield RunbookEvent(kind="continued", task=task)
+        if self._rollback_by and not self.progress.rolling_back:
+            raise RollbackRequested(f"requested by {self._rollback_by} before {task.title}")
         if self._stopped_by:
-            raise Stopped(f"stopped by {self._stopped_by} before {task.title}")
+            raise RunStopped(f"stopped by {self._stopped_by} before {task.title}")
 
-    async def _resolve(self, task: Task, problem: Problem, says: str) -> AsyncIterator[Moment]:
-        """Ask the operator how to handle a problem. Raises Stopped or RollingBack."""
-        ways: tuple[Way, ...] = ("again", "skip", "stop")
-        ways = (CONTINUE, *ways) if problem.differences else ways
-        ways = ways if self.progress.unwinding else (*ways, "unwind")
-        if self._stage.given_up:
+    async def _resolve(self, task: Task, problem: StageError, message: str) -> AsyncIterator[RunbookEvent]:
+        """Ask the operator how to handle a problem. Raises RunStopped or RollbackRequested."""
+        choices: tuple[Choice, ...] = ("again", "skip", "stop")
+        choices = (CONTINUE, *choices) if problem.differences else choices
+        choices = choices if self.progress.rolling_back else (*choices, "unwind")
+        if self._stage.cancelled:
             return
-        asks = Asks(
-            kind="problem", task=task, says=says, problem=problem.summary, differences=problem.differences, ways=ways
+        question = StageQuestion(
+            kind="problem",
+            task=task,
+            message=message,
+            problem=problem.summary,
+            differences=problem.differences,
+            choices=choices,
         )
-        answer = await self._context.operator.answer(asks)
-        detail: dict[str, object] = {"way": answer.way, "reason": answer.reason}
-        if problem.differences and answer.way == "skip":  # the operator has read the differences: show them once
-            self.progress.seen, self.progress.ours = self._context.seen, set()
-            detail |= {"compared": True, "seen": self.progress.seen}
-        await self._context.write(ANSWERED, stage=task.key, **detail)
-        if answer.way == "stop":
-            raise Stopped(says)
-        if answer.way == "unwind":
-            raise RollingBack(says)
-        if answer.way == "skip":
-            yield await self._context.skipped(task, answer)
-        self._stage.accepted = answer.way == CONTINUE
+        answer = await self._context.operator.answer(question)
+        detail: dict[str, object] = {"way": answer.choice, "reason": answer.reason}
+        if problem.differences and answer.choice == "skip":  # the operator has read the differences: show them once
+            self.progress.last_state, self.progress.changed_nodes = self._context.cluster_state, set()
+            detail |= {"compared": True, "seen": self.progress.last_state}
+        await self._context.record(PROBLEM_ANSWERED, stage=task.key, **detail)
+        if answer.choice == "stop":
+            raise RunStopped(message)
+        if answer.choice == "unwind":
+            raise RollbackRequested(message)
+        if answer.choice == "skip":
+            yield await self._context.record_skip(task, answer)
+        self._stage.state_accepted = answer.choice == CONTINUE
 
-    async def _record_end(self, outcome: str, says: str = "") -> None:
-        await self._context.write(FINISHED, outcome=outcome, says=says, seen=self._context.seen)
+    async def _record_end(self, outcome: str, message: str = "") -> None:
+        await self._context.record(RUN_FINISHED, outcome=outcome, says=message, seen=self._context.cluster_state)
         self.progress.outcome = outcome

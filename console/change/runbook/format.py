@@ -18,36 +18,36 @@ import msgspec
 
 from console.change.model.action import Value
 from console.change.model.plan import PlanError
-from console.change.planning.registry import action_named
+from console.change.planning.registry import find_action
 from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS
 from console.change.runbook.error import RunbookError
-from console.change.runbook.markdown import SUFFIX, Words, fill, parted
+from console.change.runbook.markdown import MARKDOWN_SUFFIX, TextSection, add_descriptions, split_front_matter
 from console.change.runbook.parameters import ParameterTable
-from console.change.runbook.selectors import LISTED, SELECTORS
-from console.change.runbook.toml_lines import line_of, place
+from console.change.runbook.selectors import NODE_LIST_TYPES, SELECTORS
+from console.change.runbook.toml_lines import describe_path, find_line
 from console.cluster.snapshot import Snapshot
-from console.cluster.text import meant
-from console.ports.system.files import changeable_by_anyone, read_limited
-from console.ports.toml.decode import Mistake, convert, spell_as_written
-from console.ports.toml.textfile import decode_text, parsed
+from console.cluster.text import suggest_name
+from console.ports.system.files import check_world_writable, read_limited
+from console.ports.toml.decode import InvalidValueError, decode_table, restore_key_alias
+from console.ports.toml.textfile import decode_text, parse_toml
 
-KINDS = ("action", "check", "wait", "question", "manual", "each")
+STAGE_KINDS = ("action", "check", "wait", "question", "manual", "each")
 """Kinds of stages; each stage has exactly one."""
-BELONGS: Mapping[str, tuple[str, ...]] = {
+KINDS_BY_FIELD: Mapping[str, tuple[str, ...]] = {
     "on": ("action",),
     "with": ("action",),
     "without_lease": ("action",),
     "stages": ("each",),
     "only": ("each",),
     "approval": ("action", "question", "manual"),
-    "unless": tuple(kind for kind in KINDS if kind != "each"),
+    "unless": tuple(kind for kind in STAGE_KINDS if kind != "each"),
 }
 """Kinds that each field can be combined with; with others it would have no effect."""
-FIELD = re.compile(r"{([a-z_-]*)}")
-LIMIT_BYTES = 32 * 1024
+PLACEHOLDER = re.compile(r"{([a-z_-]*)}")
+MAX_FILE_BYTES = 32 * 1024
 """Limit of a journal record: a runbook that was cut could not be resumed."""
-TARGET = "target"
-OF_EACH = {("parameter", TARGET), *(("condition", name) for name in TARGET_CONDITIONS)}
+TARGET_PARAMETER = "target"
+EACH_ONLY_NAMES = {("parameter", TARGET_PARAMETER), *(("condition", name) for name in TARGET_CONDITIONS)}
 """What exists only in the stages of an `each`."""
 
 
@@ -85,13 +85,12 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
     @property
     def kind(self) -> str:
-        """The kind of the stage."""
-        return next(kind for kind in KINDS if getattr(self, kind))
+        return next(kind for kind in STAGE_KINDS if getattr(self, kind))
 
     @property
-    def asks(self) -> bool:
-        """Whether it asks the operator something."""
-        return bool(self.question or self.manual) or any(stage.asks for stage in self.stages)
+    def is_interactive(self) -> bool:
+        """Whether the stage, or one within it, has a question or a manual task."""
+        return bool(self.question or self.manual) or any(stage.is_interactive for stage in self.stages)
 
 
 class RehearsalTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
@@ -134,58 +133,60 @@ class Runbook:
     def read(cls, path: Path) -> "Runbook":
         """Read and validate a file. Raises RunbookError."""
         try:
-            if insecure := changeable_by_anyone(path):
+            if insecure := check_world_writable(path):
                 raise RunbookError(f"Runbook {path} changes the cluster, but {insecure}")
-            found = cls.decode(path.stem, decode_text(read_limited(path, LIMIT_BYTES)), path)
+            runbook = cls.decode(path.stem, decode_text(read_limited(path, MAX_FILE_BYTES)), path)
         except OSError as error:
             raise RunbookError(f"Cannot read runbook {path}: {error.strerror}") from None
         except ValueError as error:
             raise RunbookError(f"{path}: {error}") from None
-        for at, read, value in _fixed_values(found.table):
+        for field, read, value in _list_literals(runbook.table):
             try:
                 read(value)
             except (ValueError, PlanError) as error:
-                raise found.mistake(at, error.problem if isinstance(error, PlanError) else str(error)) from None
-        return found
+                raise runbook.make_error(field, error.problem if isinstance(error, PlanError) else str(error)) from None
+        return runbook
 
     @classmethod
     def decode(cls, name: str, text: str, path: Path) -> "Runbook":
         """Validate a text. Raises RunbookError with the line, the number of the stage, and the field."""
-        words: tuple[Words, ...] = ()
-        places: dict[str, int] = {}
+        sections: tuple[TextSection, ...] = ()
+        lines: dict[str, int] = {}
         tables = text
         raw: object = None
         try:
-            if path.suffix == SUFFIX:
-                tables, words = parted(text)
-            places = {one.path: one.line for one in words}
-            raw = parsed(tables)
-            table = convert(raw, RunbookTable, "$")
-            places |= fill(table, words)
+            if path.suffix == MARKDOWN_SUFFIX:
+                tables, sections = split_front_matter(text)
+            lines = {section.path: section.line for section in sections}
+            raw = parse_toml(tables)
+            table = decode_table(raw, RunbookTable, "$")
+            lines |= add_descriptions(table, sections)
             _validate(table)
         except ValueError as error:
             raise RunbookError(f"{path}: {error}") from None
-        except Mistake as mistake:
-            at = spell_as_written(mistake.path, raw)
-            raise _located(path, places.get(at) or line_of(tables, at), Mistake(at, mistake.says)) from None
+        except InvalidValueError as invalid:
+            field = restore_key_alias(invalid.path, raw)
+            raise _locate_error(
+                path, lines.get(field) or find_line(tables, field), InvalidValueError(field, invalid.message)
+            ) from None
         return cls(name, table, path, text)
 
-    def mistake(self, at: str, says: str) -> RunbookError:
+    def make_error(self, field: str, message: str) -> RunbookError:
         """An error in the field at a path such as `$.stages[1].on`, with its line."""
-        return _located(self.path, line_of(self.text, at), Mistake(at, says))
+        return _locate_error(self.path, find_line(self.text, field), InvalidValueError(field, message))
 
     def check_names(self, values: Mapping[str, Value], snapshot: Snapshot) -> None:
         """Check node names in parameters. Raises RunbookError with the nearest name."""
         for parameter in self.table.parameters:
             parameter.check_name(values[parameter.name], snapshot)
 
-    def rehearsed(self, given: Mapping[str, Value], snapshot: Snapshot) -> dict[str, Value]:
+    def resolve_rehearsal_values(self, given: Mapping[str, Value], snapshot: Snapshot) -> dict[str, Value]:
         """Parameter values for a rehearsal: given, from the runbook, or the first suitable node."""
         values = {**self.table.rehearsal.parameters, **given}
-        fitting = {p.name: p.fitting(snapshot) for p in self.table.parameters if p.name not in values}
-        return self.values(values | {name: value for name, value in fitting.items() if value is not None})
+        suggested = {p.name: p.suggest_node(snapshot) for p in self.table.parameters if p.name not in values}
+        return self.resolve_values(values | {name: value for name, value in suggested.items() if value is not None})
 
-    def values(self, given: Mapping[str, Value]) -> dict[str, Value]:
+    def resolve_values(self, given: Mapping[str, Value]) -> dict[str, Value]:
         """Values of all parameters. Raises RunbookError."""
         known = {parameter.name: parameter for parameter in self.table.parameters}
         # Earlier versions wrote `at_deadline` for several targets.
@@ -193,100 +194,101 @@ class Runbook:
         given = {name if name in known else older.get(name, name): value for name, value in given.items()}
         for name in given:
             if name not in known:
-                hint = meant(name, known)
+                hint = suggest_name(name, known)
                 raise RunbookError(f"{self.name} has no parameter '{name}'; {hint}it has: {', '.join(known) or 'none'}")
-        return {name: parameter.value(given) for name, parameter in known.items()}
+        return {name: parameter.resolve_value(given) for name, parameter in known.items()}
 
 
-def filled(text: str, values: Mapping[str, Value]) -> str:
+def fill_placeholders(text: str, values: Mapping[str, Value]) -> str:
     """The text with `{name}` replaced."""
-    return FIELD.sub(lambda found: str(values.get(found[1], found[0])), text)
+    return PLACEHOLDER.sub(lambda match: str(values.get(match[1], match[0])), text)
 
 
-def _located(path: Path, line: int | None, mistake: Mistake) -> RunbookError:
+def _locate_error(path: Path, line: int | None, invalid: InvalidValueError) -> RunbookError:
     return RunbookError(
-        ": ".join(filter(None, (f"{path}:{line}" if line else f"{path}", place(mistake.path), mistake.says)))
+        ": ".join(filter(None, (f"{path}:{line}" if line else f"{path}", describe_path(invalid.path), invalid.message)))
     )
 
 
-def _fixed_values(table: RunbookTable) -> Iterator[tuple[str, Callable[[Value], Value], Value]]:
-    """The path of each value that is in the file itself, and what reads it. Raises ValueError or PlanError."""
+def _list_literals(table: RunbookTable) -> Iterator[tuple[str, Callable[[Value], Value], Value]]:
+    """Each literal value of the file, with its path and its parser. Raises ValueError or PlanError."""
     known = {parameter.name: parameter for parameter in table.parameters}
     for index, parameter in enumerate(table.parameters):
         if parameter.default is not None:
-            yield f"$.parameters[{index}].default", parameter.read, parameter.default
+            yield f"$.parameters[{index}].default", parameter.parse, parameter.default
     for name, value in table.rehearsal.parameters.items():
-        yield f"$.rehearsal.with.{name}", known[name].read, value
-    for at, stage in stages_in("$", table.stages):
-        for one in action_named(stage.action).parameters if stage.action else ():
-            if one.name in stage.parameters and not FIELD.search(str(stage.parameters[one.name])):
-                yield f"{at}.with.{one.name}", one.read, stage.parameters[one.name]
+        yield f"$.rehearsal.with.{name}", known[name].parse, value
+    for path, stage in walk_stages("$", table.stages):
+        for option in find_action(stage.action).parameters if stage.action else ():
+            if option.name in stage.parameters and not PLACEHOLDER.search(str(stage.parameters[option.name])):
+                yield f"{path}.with.{option.name}", option.parse, stage.parameters[option.name]
 
 
-def stages_in(at: str, stages: Iterable[StageTable]) -> Iterator[tuple[str, StageTable]]:
+def walk_stages(path: str, stages: Iterable[StageTable]) -> Iterator[tuple[str, StageTable]]:
     """All stages with their paths."""
     for index, stage in enumerate(stages):
-        yield f"{at}.stages[{index}]", stage
-        yield from stages_in(f"{at}.stages[{index}]", stage.stages)
+        yield f"{path}.stages[{index}]", stage
+        yield from walk_stages(f"{path}.stages[{index}]", stage.stages)
 
 
 def _validate(table: RunbookTable) -> None:
-    """Raises Mistake."""
     names = [parameter.name for parameter in table.parameters]
     for index, name in enumerate(names):
-        at = f"$.parameters[{index}].name"
-        if name in names[:index] or name == TARGET:
-            raise Mistake(at, f"the name '{name}' is already in use")
+        path = f"$.parameters[{index}].name"
+        if name in names[:index] or name == TARGET_PARAMETER:
+            raise InvalidValueError(path, f"the name '{name}' is already in use")
     if not table.stages:
-        raise Mistake("$.stages", "at least one stage is required")
+        raise InvalidValueError("$.stages", "at least one stage is required")
     if table.rehearsal.until:
-        _known("$.rehearsal.until", table.rehearsal.until, CONDITIONS, "condition")
+        _check_known("$.rehearsal.until", table.rehearsal.until, CONDITIONS, "condition")
     for name in table.rehearsal.parameters:
-        _known("$.rehearsal.with", name, names, "parameter")
-    lists = [f"{{{parameter.name}}}" for parameter in table.parameters if parameter.type in LISTED]
+        _check_known("$.rehearsal.with", name, names, "parameter")
+    lists = [f"{{{parameter.name}}}" for parameter in table.parameters if parameter.type in NODE_LIST_TYPES]
     for index, stage in enumerate(table.stages):
-        _stage(stage, f"$.stages[{index}]", set(names))
+        _check_stage(stage, f"$.stages[{index}]", set(names))
         if stage.only:
-            _known(f"$.stages[{index}].only", stage.only, lists, "parameter for several nodes")
+            _check_known(f"$.stages[{index}].only", stage.only, lists, "parameter for several nodes")
 
 
-def _stage(stage: StageTable, at: str, names: set[str]) -> None:
-    given = [kind for kind in KINDS if getattr(stage, kind)]
+def _check_stage(stage: StageTable, path: str, names: set[str]) -> None:
+    given = [kind for kind in STAGE_KINDS if getattr(stage, kind)]
     if len(given) != 1:
-        said = " and ".join(given) or "none"
-        raise Mistake(at, f"expected one of {', '.join(KINDS)}; found {said}")
-    for field, text in _texts(stage):
-        for name in _in_braces(text, names):
-            _known(f"{at}.{field}", name, names, "parameter")
-    allowed = {*CONDITIONS, *(TARGET_CONDITIONS if TARGET in names else ())}
+        found = " and ".join(given) or "none"
+        raise InvalidValueError(path, f"expected one of {', '.join(STAGE_KINDS)}; found {found}")
+    for field, text in _list_templates(stage):
+        for name in _list_placeholders(text, names):
+            _check_known(f"{path}.{field}", name, names, "parameter")
+    allowed = {*CONDITIONS, *(TARGET_CONDITIONS if TARGET_PARAMETER in names else ())}
     for field in ("check", "wait", "unless"):
         if condition := getattr(stage, field):
-            _known(f"{at}.{field}", condition, allowed, "condition")
-    for field, kinds in BELONGS.items():
+            _check_known(f"{path}.{field}", condition, allowed, "condition")
+    for field, kinds in KINDS_BY_FIELD.items():
         if getattr(stage, "parameters" if field == "with" else field) and stage.kind not in kinds:
-            raise Mistake(f"{at}.{field}", f"allowed only with {' or '.join(kinds)}; this stage has {stage.kind}")
+            raise InvalidValueError(
+                f"{path}.{field}", f"allowed only with {' or '.join(kinds)}; this stage has {stage.kind}"
+            )
     if stage.action:
-        _action(stage, at)
+        _check_action(stage, path)
     if stage.each:
-        _group(stage, at, names)
+        _check_group(stage, path, names)
 
 
-def _group(stage: StageTable, at: str, names: set[str]) -> None:
-    _known(f"{at}.each", stage.each, SELECTORS, "selector")
+def _check_group(stage: StageTable, path: str, names: set[str]) -> None:
+    _check_known(f"{path}.each", stage.each, SELECTORS, "selector")
     if not stage.stages:
-        raise Mistake(f"{at}.stages", "`each` needs at least one stage")
+        raise InvalidValueError(f"{path}.stages", "`each` needs at least one stage")
     for index, inner in enumerate(stage.stages):
         if inner.each:
-            raise Mistake(f"{at}.stages[{index}].each", "`each` cannot be nested")
-        _stage(inner, f"{at}.stages[{index}]", names | {TARGET})
+            raise InvalidValueError(f"{path}.stages[{index}].each", "`each` cannot be nested")
+        _check_stage(inner, f"{path}.stages[{index}]", names | {TARGET_PARAMETER})
 
 
-def _in_braces(text: str, names: Collection[str]) -> list[str]:
+def _list_placeholders(text: str, names: Collection[str]) -> list[str]:
     """Names in braces; an unknown one with a dash is plain text, such as `{a-z}` in a command."""
-    return [name for name in FIELD.findall(text) if "-" not in name or name in names]
+    return [name for name in PLACEHOLDER.findall(text) if "-" not in name or name in names]
 
 
-def _texts(stage: StageTable) -> Iterator[tuple[str, str]]:
+def _list_templates(stage: StageTable) -> Iterator[tuple[str, str]]:
     """Fields that can contain names in braces."""
     for field in ("says", "on", "question", "manual"):
         yield field, getattr(stage, field)
@@ -294,23 +296,25 @@ def _texts(stage: StageTable) -> Iterator[tuple[str, str]]:
         yield f"with.{name}", str(value)
 
 
-def _action(stage: StageTable, at: str) -> None:
+def _check_action(stage: StageTable, path: str) -> None:
     try:
-        action = action_named(stage.action)
-    except PlanError as problem:
-        raise Mistake(f"{at}.action", str(problem)) from None
+        action = find_action(stage.action)
+    except PlanError as error:
+        raise InvalidValueError(f"{path}.action", str(error)) from None
     if not stage.on:
-        raise Mistake(f"{at}.on", "missing: the target of the action, as a selector, a parameter in braces, or a name")
+        raise InvalidValueError(
+            f"{path}.on", "missing: the target of the action, as a selector, a parameter in braces, or a name"
+        )
     known = {parameter.name for parameter in action.parameters}
     for name in stage.parameters:
-        _known(f"{at}.with", name, known, f"parameter of {action.name}")
+        _check_known(f"{path}.with", name, known, f"parameter of {action.name}")
 
 
-def _known(at: str, name: str, names: Any, what: str) -> None:
+def _check_known(path: str, name: str, names: Any, kind: str) -> None:
     if name in names:
         return
-    if (what, name) in OF_EACH and at.startswith("$.stages"):
+    if (kind, name) in EACH_ONLY_NAMES and path.startswith("$.stages"):
         fix = "write [[stages.stages]] above this stage if it is one of them"
-        raise Mistake(at, f"the {what} '{name}' exists only in the stages of an `each`; {fix}")
-    hint = meant(name, names).rstrip() or f"there are: {', '.join(sorted(names)) or 'none'}"
-    raise Mistake(at, f"no {what} '{name}'; {hint}")
+        raise InvalidValueError(path, f"the {kind} '{name}' exists only in the stages of an `each`; {fix}")
+    hint = suggest_name(name, names).rstrip() or f"there are: {', '.join(sorted(names)) or 'none'}"
+    raise InvalidValueError(path, f"no {kind} '{name}'; {hint}")

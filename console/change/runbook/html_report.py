@@ -7,14 +7,19 @@ from pathlib import Path
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from markupsafe import Markup
 
-from console.change.runbook.evidence import Evidence, Moment
-from console.change.runbook.report import ended, facts, integrity, measured
+from console.change.runbook.markdown_report import (
+    describe_effects,
+    describe_integrity,
+    describe_outcome,
+    list_run_facts,
+)
+from console.change.runbook.report_model import ReportFigure, RunReport
 from console.cluster.base.times import format_time
 
-TEMPLATE = "report.html"
+TEMPLATE_FILE = "report.html"
 
 
-def page(evidence: Evidence, drawings: Sequence[tuple[Moment, str]] = ()) -> str:
+def render_html(report: RunReport, drawings: Sequence[tuple[ReportFigure, str]] = ()) -> str:
     """Render the document; `drawings` are trusted SVG. The same input gives the same text."""
     environment = Environment(
         loader=FileSystemLoader(Path(__file__).parent),
@@ -24,12 +29,12 @@ def page(evidence: Evidence, drawings: Sequence[tuple[Moment, str]] = ()) -> str
         lstrip_blocks=True,
         keep_trailing_newline=True,
     )
-    return environment.get_template(TEMPLATE).render(
-        run=evidence,
-        facts=list(facts(evidence)),
-        drawings=[(moment, Markup(drawing)) for moment, drawing in drawings],
-        ended=ended,
-        measured=measured,
-        integrity=integrity(evidence),
+    return environment.get_template(TEMPLATE_FILE).render(
+        run=report,
+        facts=list(list_run_facts(report)),
+        drawings=[(figure, Markup(drawing)) for figure, drawing in drawings],
+        describe_outcome=describe_outcome,
+        describe_effects=describe_effects,
+        integrity=describe_integrity(report),
         time=partial(format_time, zone=False),
     )

@@ -10,35 +10,35 @@ from typing import Protocol
 
 from markdown_it import MarkdownIt
 
-from console.change.runbook.toml_lines import place
+from console.change.runbook.toml_lines import describe_path
 from console.cluster.base.immutable import Immutable
-from console.cluster.text import meant
-from console.ports.toml.decode import Mistake
+from console.cluster.text import suggest_name
+from console.ports.toml.decode import InvalidValueError
 
-FENCE = "+++"
-SUFFIX = ".md"
+TOML_FENCE = "+++"
+MARKDOWN_SUFFIX = ".md"
 
 
-class Stage(Protocol):
+class StageLike(Protocol):
     """A stage that can get a description."""
 
     name: str
     says: str
 
     @property
-    def stages(self) -> Sequence["Stage"]: ...  # noqa: D102 - a StageTable's own
+    def stages(self) -> Sequence["StageLike"]: ...
 
 
-class Table(Protocol):
+class RunbookLike(Protocol):
     """The decoded runbook."""
 
     about: str
 
     @property
-    def stages(self) -> Sequence[Stage]: ...  # noqa: D102 - a RunbookTable's own
+    def stages(self) -> Sequence[StageLike]: ...
 
 
-class Words(Immutable):
+class TextSection(Immutable):
     """The text under one heading."""
 
     heading: str
@@ -49,46 +49,48 @@ class Words(Immutable):
 
     @property
     def path(self) -> str:
-        """Place in the file, for errors."""
+        """Identifies the section in error messages."""
         return f"## {self.heading}" if self.heading else "$.about"
 
 
-def parted(text: str) -> tuple[str, tuple[Words, ...]]:
-    """Split a file into TOML, with unchanged line numbers, and texts. Raises Mistake."""
+def split_front_matter(text: str) -> tuple[str, tuple[TextSection, ...]]:
+    """Split a file into TOML, with unchanged line numbers, and texts. Raises InvalidValueError."""
     lines = [line.rstrip("\r") for line in text.split("\n")]
-    fences = [index for index, line in enumerate(lines) if line.rstrip() == FENCE]
+    fences = [index for index, line in enumerate(lines) if line.rstrip() == TOML_FENCE]
     if not fences or fences[0] != 0:
-        raise Mistake("$", f"expected a first line {FENCE}, then TOML, then another line {FENCE}")
+        raise InvalidValueError("$", f"expected a first line {TOML_FENCE}, then TOML, then another line {TOML_FENCE}")
     if len(fences) < 2:
-        raise Mistake("$", f"expected another line {FENCE} after the TOML")
-    return "\n".join(["", *lines[1 : fences[1]]]), tuple(_words(lines, fences[1] + 1))
+        raise InvalidValueError("$", f"expected another line {TOML_FENCE} after the TOML")
+    return "\n".join(["", *lines[1 : fences[1]]]), tuple(_split_sections(lines, fences[1] + 1))
 
 
-def fill(table: Table, words: Iterable[Words]) -> dict[str, int]:
-    """Add the texts to the runbook; return the line of each by its path. Raises Mistake."""
-    places, named = {}, list(_named("$", table.stages))
-    for one in words:
-        if not one.heading:
+def add_descriptions(table: RunbookLike, sections: Iterable[TextSection]) -> dict[str, int]:
+    """Copy the texts into the runbook; return their line numbers by field path."""
+    lines, stages = {}, list(_walk_stages("$", table.stages))
+    for section in sections:
+        if not section.heading:
             if table.about:
-                raise Mistake(one.path, "is both in the TOML and below it; delete one")
-            table.about = one.text
+                raise InvalidValueError(section.path, "is both in the TOML and below it; delete one")
+            table.about = section.text
             continue
-        found = [(at, stage) for at, stage in named if stage.name == one.heading]
-        if not found:
-            names = [stage.name for _, stage in named]
-            hint = meant(one.heading, names).rstrip() or "use ### for headings within a text"
-            raise Mistake(one.path, f"no stage has that name; {hint}")
-        if len(found) > 1:
-            raise Mistake(one.path, f"{len(found)} stages have that name; use unique names")
-        [(at, stage)] = found
+        matches = [(at, stage) for at, stage in stages if stage.name == section.heading]
+        if not matches:
+            names = [stage.name for _, stage in stages]
+            hint = suggest_name(section.heading, names).rstrip() or "use ### for headings within a text"
+            raise InvalidValueError(section.path, f"no stage has that name; {hint}")
+        if len(matches) > 1:
+            raise InvalidValueError(section.path, f"{len(matches)} stages have that name; use unique names")
+        [(at, stage)] = matches
         if stage.says:
-            raise Mistake(one.path, f"duplicate text: here and in {place(f'{at}.says')}, or twice here; delete one")
-        stage.says = one.text
-        places[f"{at}.says"] = one.line
-    return places
+            raise InvalidValueError(
+                section.path, f"duplicate text: here and in {describe_path(f'{at}.says')}, or twice here; delete one"
+            )
+        stage.says = section.text
+        lines[f"{at}.says"] = section.line
+    return lines
 
 
-def _words(lines: Sequence[str], first: int) -> Iterator[Words]:
+def _split_sections(lines: Sequence[str], first: int) -> Iterator[TextSection]:
     """Split at second-level headings, except those in code blocks."""
     body = lines[first:]
     tokens = MarkdownIt("commonmark").parse("\n".join(body))
@@ -99,13 +101,13 @@ def _words(lines: Sequence[str], first: int) -> Iterator[Words]:
     ]
     starts = [*(start for start, _, _ in headings), len(body)]
     if before := "\n".join(body[: starts[0]]).strip():
-        yield Words("", before, first + 1)
+        yield TextSection("", before, first + 1)
     for (start, after, heading), end in zip(headings, starts[1:], strict=True):
-        yield Words(heading, "\n".join(body[after:end]).strip(), first + start + 1)
+        yield TextSection(heading, "\n".join(body[after:end]).strip(), first + start + 1)
 
 
-def _named(at: str, stages: Sequence[Stage]) -> Iterator[tuple[str, Stage]]:
+def _walk_stages(at: str, stages: Sequence[StageLike]) -> Iterator[tuple[str, StageLike]]:
     for index, stage in enumerate(stages):
-        here = f"{at}.stages[{index}]"
-        yield here, stage
-        yield from _named(here, stage.stages)
+        path = f"{at}.stages[{index}]"
+        yield path, stage
+        yield from _walk_stages(path, stage.stages)

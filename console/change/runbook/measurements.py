@@ -9,7 +9,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
 
 
-class Counters(msgspec.Struct, kw_only=True):
+class BalancerCounters(msgspec.Struct, kw_only=True):
     """Counters of one load balancer since its start."""
 
     process: int | None = None
@@ -18,7 +18,7 @@ class Counters(msgspec.Struct, kw_only=True):
     """(requests, errors) by `backend/server`, each None if not counted; None: no answer."""
 
 
-class Picture(msgspec.Struct, kw_only=True):
+class ClusterState(msgspec.Struct, kw_only=True):
     """State of the cluster at one moment, as stored in the journal (observation.py)."""
 
     servers: dict[str, str] = msgspec.field(default_factory=dict)
@@ -29,45 +29,43 @@ class Picture(msgspec.Struct, kw_only=True):
     gap_s: float | None = None
     pools: dict[str, dict[str, str]] = msgspec.field(default_factory=dict)
     lag_s: dict[str, float | None] = msgspec.field(default_factory=dict)
-    counters: dict[str, Counters] | None = None
+    counters: dict[str, BalancerCounters] | None = None
 
 
-class Counted(Immutable):
+class RequestCounts(Immutable):
     """Requests and failed requests between two moments, as the load balancers counted them."""
 
     requests: int | None = None
-    """None: not measured."""
+    """None if the requests were not measured."""
     failed: int | None = None
-    gaps: tuple[str, ...] = ()
+    omissions: tuple[str, ...] = ()
     """What the figures do not include, and why."""
 
     @property
-    def says(self) -> str:
-        """As text."""
-        missing = f"not measured: {', '.join(self.gaps)}" if self.gaps else ""
+    def summary(self) -> str:
+        missing = f"not measured: {', '.join(self.omissions)}" if self.omissions else ""
         if self.failed is None or self.requests is None:
             return missing or "not measured"
         figures = f"{self.failed} of {self.requests} requests failed" if self.requests else "no requests"
         return f"{figures}; {missing}" if missing else figures
 
 
-class Handover(Immutable, kw_only=True):
+class PrimaryChange(Immutable, kw_only=True):
     """A new Primary, or the same one in a new term."""
 
-    before: str
-    after: str
+    old_primary: str
+    new_primary: str
     term: int
     gap_s: float | None
     """Time without a Primary, as measured by the console; None: not measured."""
 
     @property
-    def says(self) -> str:
-        """As text."""
-        who = f"Primary is {self.after or 'none'} in term {self.term}, was {self.before or 'none'}"
-        return f"{who}; no Primary for {'an unknown time' if self.gap_s is None else gap(self.gap_s)}"
+    def summary(self) -> str:
+        change = f"Primary is {self.new_primary or 'none'} in term {self.term}, was {self.old_primary or 'none'}"
+        return f"{change}; no Primary for {'an unknown time' if self.gap_s is None else format_gap(self.gap_s)}"
 
 
-class Measure(msgspec.Struct):
+class RequestCounter(msgspec.Struct):
     """Sums the counters of successive states."""
 
     requests: int = 0
@@ -76,29 +74,30 @@ class Measure(msgspec.Struct):
     gaps: dict[str, None] = msgspec.field(default_factory=dict)
     """In the order in which they occurred."""
 
-    def add(self, before: Picture | None, after: Picture | None) -> None:
+    def add(self, before: ClusterState | None, after: ClusterState | None) -> None:
         """Add the requests between two states."""
         if before is None or after is None or before.counters is None or after.counters is None:
             self.gaps["load balancer counters were not recorded"] = None
             return
         for name in before.counters.keys() | after.counters.keys():
-            self._add(name, before.counters.get(name), after.counters.get(name))
+            self._add_balancer(name, before.counters.get(name), after.counters.get(name))
 
     @property
-    def counted(self) -> Counted:
-        """The sum."""
-        gaps = tuple(sorted(self.gaps))
-        return Counted(self.requests, self.failed, gaps) if self.known else Counted(gaps=gaps)
+    def total(self) -> RequestCounts:
+        omissions = tuple(sorted(self.gaps))
+        return (
+            RequestCounts(self.requests, self.failed, omissions) if self.known else RequestCounts(omissions=omissions)
+        )
 
-    def _add(self, name: str, before: Counters | None, after: Counters | None) -> None:
+    def _add_balancer(self, name: str, before: BalancerCounters | None, after: BalancerCounters | None) -> None:
         if not before or not after or before.entries is None or after.entries is None:
             self.gaps[f"{name} did not answer"] = None
         elif before.process != after.process:
             self.gaps[f"{name} was restarted"] = None
         else:
-            self._entries(name, before.entries, after.entries)
+            self._add_entries(name, before.entries, after.entries)
 
-    def _entries(
+    def _add_entries(
         self,
         name: str,
         before: Mapping[str, tuple[int | None, int | None]],
@@ -107,40 +106,40 @@ class Measure(msgspec.Struct):
         for entry in sorted(before.keys() - after.keys()):
             self.gaps[f"{entry} was removed from {name}"] = None
         for entry, (requests, errors) in after.items():
-            was_requests, was_errors = before.get(entry, (0, 0))
-            if None in (requests, errors, was_requests, was_errors):
+            old_requests, old_errors = before.get(entry, (0, 0))
+            if None in (requests, errors, old_requests, old_errors):
                 self.gaps[f"{name} has no counters"] = None
                 continue
-            more, failed = (requests or 0) - (was_requests or 0), (errors or 0) - (was_errors or 0)
-            if min(more, failed) < 0:
+            added, failed = (requests or 0) - (old_requests or 0), (errors or 0) - (old_errors or 0)
+            if min(added, failed) < 0:
                 self.gaps[f"{name} reset the counters of {entry}"] = None
                 continue
-            self.known, self.requests, self.failed = True, self.requests + more, self.failed + failed
+            self.known, self.requests, self.failed = True, self.requests + added, self.failed + failed
 
 
-def picture(detail: Mapping[str, Any]) -> Picture | None:
+def read_state(detail: Mapping[str, Any]) -> ClusterState | None:
     """The state of the cluster in a record, safe to show; None if there is none."""
     try:
-        return msgspec.convert(_clean(detail["seen"]), Picture)
+        return msgspec.convert(_clean(detail["seen"]), ClusterState)
     except (KeyError, msgspec.ValidationError):
         return None
 
 
-def counted(pictures: Iterable[Picture | None]) -> Counted:
+def count_requests(states: Iterable[ClusterState | None]) -> RequestCounts:
     """Requests over successive states."""
-    measure, before = Measure(), None
-    for number, after in enumerate(pictures):
+    counter, before = RequestCounter(), None
+    for number, after in enumerate(states):
         if number:
-            measure.add(before, after)
+            counter.add(before, after)
         before = after
-    return measure.counted
+    return counter.total
 
 
-def handover(before: Picture | None, after: Picture | None) -> Handover | None:
+def find_primary_change(before: ClusterState | None, after: ClusterState | None) -> PrimaryChange | None:
     """The newest change of the Primary between two states; None if there was none."""
     if before is None or after is None or before.term is None or after.term is None or after.term <= before.term:
         return None
-    return Handover(before=before.primary, after=after.primary, term=after.term, gap_s=after.gap_s)
+    return PrimaryChange(old_primary=before.primary, new_primary=after.primary, term=after.term, gap_s=after.gap_s)
 
 
 def _clean(value: Any) -> Any:
@@ -151,6 +150,6 @@ def _clean(value: Any) -> Any:
     return value
 
 
-def gap(seconds: float) -> str:
+def format_gap(seconds: float) -> str:
     """A time without a Primary, as text."""
     return f"{seconds * 1000:.0f} ms" if seconds < 10 else f"{seconds:.0f} s"

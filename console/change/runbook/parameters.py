@@ -5,33 +5,33 @@ from typing import Literal
 
 import msgspec
 
-from console.change.model.action import EXPECTED, Value
+from console.change.model.action import EXPECTED_INPUT, Value
 from console.change.runbook.error import RunbookError
-from console.change.runbook.selectors import LISTED, NAMED, names_in
+from console.change.runbook.selectors import NODE_LIST_TYPES, NODE_TYPES, split_names
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Snapshot
-from console.cluster.text import meant
+from console.cluster.text import suggest_name
 
 
-def _listed(said: Value) -> Value:
+def _parse_names(raw: Value) -> Value:
     """Several names, without spaces and duplicates. Raises ValueError if there is none."""
-    if names := names_in(str(said)):
+    if names := split_names(str(raw)):
         return ",".join(names)
-    raise ValueError(said)
+    raise ValueError(raw)
 
 
-TYPES: Mapping[str, Callable[[Value], Value]] = {
+VALUE_PARSERS: Mapping[str, Callable[[Value], Value]] = {
     "text": str,
     "integer": int,
     "number": float,
-    "size": lambda said: int(ByteSize(said)),
-    "duration": lambda said: float(Duration(said)),
-    **dict.fromkeys(NAMED, str),
-    **dict.fromkeys(LISTED, _listed),
+    "size": lambda raw: int(ByteSize(raw)),
+    "duration": lambda raw: float(Duration(raw)),
+    **dict.fromkeys(NODE_TYPES, str),
+    **dict.fromkeys(NODE_LIST_TYPES, _parse_names),
 }
 
-KINDS: Mapping[str, type] = {"integer": int, "number": float, "size": ByteSize, "duration": Duration}
+NUMERIC_TYPES: Mapping[str, type] = {"integer": int, "number": float, "size": ByteSize, "duration": Duration}
 
 
 class ParameterError(RunbookError):
@@ -67,44 +67,44 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """None: a value is required; an empty text: the value can be left out, also a number."""
     choices: list[str] = msgspec.field(default_factory=list)
 
-    def value(self, given: Mapping[str, Value]) -> Value:
+    def resolve_value(self, given: Mapping[str, Value]) -> Value:
         """The given value or the default. Raises RunbookError."""
-        said = given.get(self.name, self.default)
-        if said is None:
+        raw = given.get(self.name, self.default)
+        if raw is None:
             raise ParameterError(f"--param {self.name}=VALUE is required", self.says or self.type)
         try:
-            return self.read(said)
+            return self.parse(raw)
         except ValueError as error:
             raise ParameterError(f"--param {self.name}", str(error)) from None
 
-    def read(self, said: Value) -> Value:
+    def parse(self, raw: Value) -> Value:
         """The value in the type of this parameter. Raises ValueError with what was expected."""
-        if self.default == "" and not str(said).strip():
+        if self.default == "" and not str(raw).strip():
             return ""
         try:
-            value = TYPES[self.type](said)
+            value = VALUE_PARSERS[self.type](raw)
         except (ValueError, OverflowError):  # an infinite number
-            expected = EXPECTED[KINDS[self.type]] if self.type in KINDS else self.type
-            raise ValueError(f"expected {expected}, got '{said}'") from None
+            expected = EXPECTED_INPUT[NUMERIC_TYPES[self.type]] if self.type in NUMERIC_TYPES else self.type
+            raise ValueError(f"expected {expected}, got '{raw}'") from None
         if self.choices and str(value) not in self.choices:
-            raise ValueError(f"expected one of {', '.join(self.choices)}, got '{said}'")
+            raise ValueError(f"expected one of {', '.join(self.choices)}, got '{raw}'")
         return value
 
-    def check_name(self, said: Value, snapshot: Snapshot) -> None:
+    def check_name(self, raw: Value, snapshot: Snapshot) -> None:
         """Check that each named node exists. Raises RunbookError with the nearest name."""
-        there = self.names(snapshot)
-        named = names_in(str(said)) if self.type in LISTED else (said,) if self.type in NAMED else ()
-        what = f"available {self.type.removesuffix('s')}" if self.type in LISTED else self.type
+        known = self.list_nodes(snapshot)
+        named = split_names(str(raw)) if self.type in NODE_LIST_TYPES else (raw,) if self.type in NODE_TYPES else ()
+        kind = f"available {self.type.removesuffix('s')}" if self.type in NODE_LIST_TYPES else self.type
         for name in named:
-            if name not in there:
-                hint, names = meant(str(name), there), ", ".join(there) or "none"
-                raise ParameterError(f"--param {self.name}", f"no {what} '{name}'; {hint}there are: {names}")
+            if name not in known:
+                hint, names = suggest_name(str(name), known), ", ".join(known) or "none"
+                raise ParameterError(f"--param {self.name}", f"no {kind} '{name}'; {hint}there are: {names}")
 
-    def fitting(self, snapshot: Snapshot) -> Value | None:
+    def suggest_node(self, snapshot: Snapshot) -> Value | None:
         """The first possible node; None if there is none, or if the value can be left out."""
-        return None if self.default == "" else next(iter(self.names(snapshot)), None)
+        return None if self.default == "" else next(iter(self.list_nodes(snapshot)), None)
 
-    def names(self, snapshot: Snapshot) -> tuple[str, ...]:
+    def list_nodes(self, snapshot: Snapshot) -> tuple[str, ...]:
         """Possible nodes; empty for other types."""
-        found = NAMED.get(self.type) or LISTED.get(self.type)
-        return found(snapshot) if found else ()
+        selector = NODE_TYPES.get(self.type) or NODE_LIST_TYPES.get(self.type)
+        return selector(snapshot) if selector else ()

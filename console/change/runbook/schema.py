@@ -8,15 +8,15 @@ import msgspec
 from console.change.model.action import Action
 from console.change.planning.registry import ACTIONS
 from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS
-from console.change.runbook.format import BELONGS, KINDS, RunbookTable
+from console.change.runbook.format import KINDS_BY_FIELD, STAGE_KINDS, RunbookTable
 from console.change.runbook.selectors import SELECTORS
-from console.ports.toml.typed import ALIASES
+from console.ports.toml.coercion import KEY_ALIASES
 
 Schema = dict[str, Any]
-DIALECT = "https://json-schema.org/draft/2020-12/schema"
-FILE = "runbook.schema.json"
+SCHEMA_DIALECT = "https://json-schema.org/draft/2020-12/schema"
+SCHEMA_FILE = "runbook.schema.json"
 """In the folder of the bundled runbooks."""
-SAYS: Mapping[str, Mapping[str, str]] = {
+FIELD_DESCRIPTIONS: Mapping[str, Mapping[str, str]] = {
     "RunbookTable": {
         "title": "Short title of the runbook.",
         "purpose": "Purpose, in one or two sentences.",
@@ -60,37 +60,36 @@ SAYS: Mapping[str, Mapping[str, str]] = {
         "approval": "Another user must approve the stage in their own console.",
     },
 }
-"""Descriptions of the fields."""
 
 
-def schema() -> Schema:
+def make_schema() -> Schema:
     """The schema in draft 2020-12, without `const` and `if`, which older editors do not support."""
     tables: dict[str, Schema] = msgspec.json.schema(RunbookTable)["$defs"]
     for name, table in tables.items():
-        for field, says in SAYS.get(name, {}).items():
+        for field, description in FIELD_DESCRIPTIONS.get(name, {}).items():
             if field in table["properties"]:
-                table["properties"][field]["description"] = says
+                table["properties"][field]["description"] = description
         for property in table["properties"].values():
             if property.get("default") in ("", None, [], {}):
                 property.pop("default", None)  # editors should not offer an empty default
         fields = table["properties"]
-        fields |= {alias: fields[field] for field in fields for alias in ALIASES.get(field, ())}
+        fields |= {alias: fields[field] for field in fields for alias in KEY_ALIASES.get(field, ())}
     tables["RunbookTable"]["properties"]["stages"]["minItems"] = 1
     until = tables["RehearsalTable"]["properties"]["until"]
     until["enum"] = sorted(CONDITIONS)
     outer = tables["StageTable"]
-    tables["StageTable"] = _stage(outer, KINDS)
-    tables["Parameters"] = {"allOf": [_parameters(action) for action in ACTIONS]}
-    tables["StageWithinEach"] = _stage(outer, [kind for kind in KINDS if kind != "each"])
-    return {"$schema": DIALECT, "title": "A runbook", "$ref": "#/$defs/RunbookTable", "$defs": tables}
+    tables["StageTable"] = _make_stage_schema(outer, STAGE_KINDS)
+    tables["Parameters"] = {"allOf": [_make_with_schema(action) for action in ACTIONS]}
+    tables["StageWithinEach"] = _make_stage_schema(outer, [kind for kind in STAGE_KINDS if kind != "each"])
+    return {"$schema": SCHEMA_DIALECT, "title": "A runbook", "$ref": "#/$defs/RunbookTable", "$defs": tables}
 
 
-def encoded() -> bytes:
+def encode_schema() -> bytes:
     """Content of the schema file."""
-    return msgspec.json.format(msgspec.json.encode(schema(), order="sorted"), indent=2) + b"\n"
+    return msgspec.json.format(msgspec.json.encode(make_schema(), order="sorted"), indent=2) + b"\n"
 
 
-def _stage(table: Schema, kinds: Iterable[str]) -> Schema:
+def _make_stage_schema(table: Schema, kinds: Iterable[str]) -> Schema:
     """Schema of a stage with exactly one of these kinds."""
     kinds, fields = tuple(kinds), dict(table["properties"])
     within_each = () if "each" in kinds else TARGET_CONDITIONS
@@ -109,24 +108,24 @@ def _stage(table: Schema, kinds: Iterable[str]) -> Schema:
         "properties": fields,
         "oneOf": [{"required": [kind]} for kind in kinds],
         "allOf": [
-            {"anyOf": [_without("action"), {"required": ["on"]}]},
-            *([{"anyOf": [_without("each"), {"required": ["stages"]}]}] if "each" in kinds else []),
-            *({"anyOf": [_without(field), *_any(kinds, of)]} for field, of in BELONGS.items()),
+            {"anyOf": [_forbid("action"), {"required": ["on"]}]},
+            *([{"anyOf": [_forbid("each"), {"required": ["stages"]}]}] if "each" in kinds else []),
+            *({"anyOf": [_forbid(field), *_require_any(kinds, allowed)]} for field, allowed in KINDS_BY_FIELD.items()),
             {"$ref": "#/$defs/Parameters"},
         ],
     }
 
 
-def _without(field: str) -> Schema:
+def _forbid(field: str) -> Schema:
     """The field is missing or false."""
     return {"not": {"required": [field], "properties": {field: {"not": {"enum": [False]}}}}}
 
 
-def _any(kinds: Iterable[str], of: Iterable[str]) -> list[Schema]:
-    return [{"required": [kind]} for kind in of if kind in kinds]
+def _require_any(kinds: Iterable[str], allowed: Iterable[str]) -> list[Schema]:
+    return [{"required": [kind]} for kind in allowed if kind in kinds]
 
 
-def _parameters(action: Action) -> Schema:
+def _make_with_schema(action: Action) -> Schema:
     """Schema of `with` for stages with this action."""
     known = {parameter.name: {"description": parameter.help} for parameter in action.parameters}
     given = {"properties": known, "additionalProperties": False}

@@ -5,70 +5,70 @@ from collections.abc import Callable, Mapping
 from console.cluster.snapshot import MemberState, Snapshot
 
 
-def _primary(snapshot: Snapshot) -> tuple[str, ...]:
+def _list_primary(snapshot: Snapshot) -> tuple[str, ...]:
     primary = snapshot.replica_set.primary
     return (primary.name,) if primary else ()
 
 
-def _secondaries(snapshot: Snapshot) -> tuple[str, ...]:
+def _list_secondaries(snapshot: Snapshot) -> tuple[str, ...]:
     members = snapshot.replica_set.members
     return tuple(member.name for member in members if member.state is MemberState.SECONDARY)
 
 
-def _servers(snapshot: Snapshot) -> tuple[str, ...]:
-    return tuple(server.name for server in snapshot.app_servers if server.pools)
+def _list_servers(snapshot: Snapshot) -> tuple[str, ...]:
+    return tuple(server.name for server in snapshot.app_servers if server.entries)
 
 
-def _spare_servers(snapshot: Snapshot) -> tuple[str, ...]:
+def _list_spare_servers(snapshot: Snapshot) -> tuple[str, ...]:
     return tuple(server.name for server in snapshot.spare_servers)
 
 
-def _spare_members(snapshot: Snapshot) -> tuple[str, ...]:
+def _list_spare_members(snapshot: Snapshot) -> tuple[str, ...]:
     return tuple(member.name for member in snapshot.spare_members)
 
 
-Names = Callable[[Snapshot], tuple[str, ...]]
+Selector = Callable[[Snapshot], tuple[str, ...]]
 
-SELECTORS: Mapping[str, Names] = {
-    "primary": _primary,
-    "each secondary": _secondaries,
-    "each member": lambda snapshot: (*_secondaries(snapshot), *_primary(snapshot)),
-    "each app server": _servers,
-    "each spare app server": _spare_servers,
-    "each spare member": _spare_members,
+SELECTORS: Mapping[str, Selector] = {
+    "primary": _list_primary,
+    "each secondary": _list_secondaries,
+    "each member": lambda snapshot: (*_list_secondaries(snapshot), *_list_primary(snapshot)),
+    "each app server": _list_servers,
+    "each spare app server": _list_spare_servers,
+    "each spare member": _list_spare_members,
 }
 """Secondaries first, the Primary last."""
 
-NAMED: Mapping[str, Names] = {
-    "app server": _servers,
-    "spare app server": _spare_servers,
+NODE_TYPES: Mapping[str, Selector] = {
+    "app server": _list_servers,
+    "spare app server": _list_spare_servers,
     "member": lambda snapshot: tuple(m.name for m in snapshot.replica_set.members if m.configured),
-    "secondary": _secondaries,
-    "spare member": _spare_members,
+    "secondary": _list_secondaries,
+    "spare member": _list_spare_members,
     "balancer": lambda snapshot: tuple(balancer.name for balancer in snapshot.balancers),
 }
 """Possible nodes by type of parameter."""
 
-LISTED: Mapping[str, Names] = {
-    "app servers": _servers,
+NODE_LIST_TYPES: Mapping[str, Selector] = {
+    "app servers": _list_servers,
     "members": SELECTORS["each member"],
-    "nodes": lambda snapshot: (*_servers(snapshot), *SELECTORS["each member"](snapshot)),
+    "nodes": lambda snapshot: (*_list_servers(snapshot), *SELECTORS["each member"](snapshot)),
 }
 """Possible nodes by type of parameter, for several names separated by commas."""
 
 
-def names_in(text: str) -> tuple[str, ...]:
-    """The names in a text that separates them by commas."""
+def split_names(text: str) -> tuple[str, ...]:
+    """Split at commas, and remove spaces and duplicates."""
     return tuple(dict.fromkeys(name.strip() for name in text.split(",") if name.strip()))
 
 
-def targets(snapshot: Snapshot, selector: str, only: str) -> tuple[str, ...]:
-    """The nodes of a selector; with names in `only`, no others."""
-    named = names_in(only)
+def select_nodes(snapshot: Snapshot, selector: str, only: str) -> tuple[str, ...]:
+    """The nodes of a selector, limited to the names in `only` if it has any."""
+    named = split_names(only)
     return tuple(name for name in SELECTORS[selector](snapshot) if not named or name in named)
 
 
-def unavailable(snapshot: Snapshot, only: str) -> tuple[str, ...]:
+def list_unavailable(snapshot: Snapshot, only: str) -> tuple[str, ...]:
     """The names in `only` that no selector finds now, for example of a member that is down."""
-    there = LISTED["nodes"](snapshot)
-    return tuple(name for name in names_in(only) if name not in there)
+    available = NODE_LIST_TYPES["nodes"](snapshot)
+    return tuple(name for name in split_names(only) if name not in available)

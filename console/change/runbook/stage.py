@@ -8,241 +8,260 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation, Run
-from console.change.journal import run_named
+from console.change.journal import find_run
 from console.change.model.events import Outcome
-from console.change.model.plan import Check, Plan, PlanError, refusals
-from console.change.planning.planner import way_back
+from console.change.model.plan import Check, Plan, PlanError, describe_refusals
+from console.change.planning.planner import find_reversal
 from console.change.runbook import target as target_of
-from console.change.runbook.approval import approved
-from console.change.runbook.changes import touched
+from console.change.runbook.approval import request_approval
+from console.change.runbook.cluster_state import capture_state, list_regressions
 from console.change.runbook.context import RunbookContext
-from console.change.runbook.format import FIELD
-from console.change.runbook.observation import differences, seen
-from console.change.runbook.operator import YES, Answer, AskKind, Asks, Moment, Task, Way
-from console.change.runbook.progress import APPROVED, ASKED, REACHED, STARTED, read_changes
+from console.change.runbook.format import PLACEHOLDER
+from console.change.runbook.operator import (
+    DEFAULT_CHOICES,
+    Answer,
+    Choice,
+    QuestionKind,
+    RunbookEvent,
+    StageQuestion,
+    Task,
+)
+from console.change.runbook.progress import APPROVAL_ASKED, CHANGE_STARTED, STAGE_APPROVED, STAGE_REACHED, read_changes
+from console.change.runbook.rollback import list_changed_nodes
 from console.change.runbook.selectors import SELECTORS
 from console.cluster.snapshot import Snapshot
 
-LOOK_EVERY_S = 0.5
-SETTLES_WITHIN_S = 10.0
+POLL_INTERVAL_S = 0.5
+RECOVERY_TIMEOUT_S = 10.0
 """Time to wait for a recovery before the operator is asked."""
 
 
-class Problem(Exception):
+class StageError(Exception):
     """The stage cannot continue; the message gives the reason."""
 
-    def __init__(self, says: str, differs: tuple[str, ...] = ()) -> None:
-        super().__init__(says + "; ".join(differs))
-        self.summary, self.differences = says, differs
+    def __init__(self, summary: str, differences: tuple[str, ...] = ()) -> None:
+        super().__init__(summary + "; ".join(differences))
+        self.summary, self.differences = summary, differences
 
 
-class Stopped(Exception):
+class RunStopped(Exception):
     """The runbook stops; the message gives the reason."""
 
 
-class RollingBack(Exception):
+class RollbackRequested(Exception):
     """The completed changes must be rolled back."""
 
 
-class StageRun:
+class StageRunner:
     """Runs one stage after the other."""
 
     def __init__(self, context: RunbookContext) -> None:
         self._context = context
-        self._world = context.world
+        self._session = context.session
         self._operator = context.operator
-        self.running: Run | None = None
-        self.given_up = False
+        self.current_run: Run | None = None
+        self.cancelled = False
         """The operator has stopped the run: do not wait any more."""
-        self.accepted = False
+        self.state_accepted = False
         """The operator accepts the present state, once."""
 
-    async def go(self, task: Task, undoes: str) -> AsyncIterator[Moment]:
-        """Run one stage. Raises Problem, Stopped or RollingBack."""
+    async def execute(self, task: Task, undo_id: str) -> AsyncIterator[RunbookEvent]:
+        """Run one stage. Raises StageError, RunStopped or RollbackRequested."""
         stage, progress = task.stage, self._context.progress
-        compares = bool(stage.action) or not progress.seen
-        snapshot = await (self._compare(task) if stage.action else self._world.look())
-        picture = seen(snapshot)
+        compares = bool(stage.action) or not progress.last_state
+        snapshot = await (self._compare(task) if stage.action else self._session.refresh())
+        state = capture_state(snapshot)
         boot: dict[str, object] = {}
-        if task.first:
+        if task.is_first_for_target:
             node = snapshot.node(task.target)
             boot["boot_id"] = progress.boot_ids[task.target] = node.boot_id if node else ""
-        await self._context.write(REACHED, stage=task.key, compared=compares, seen=picture, **boot)
+        await self._context.record(STAGE_REACHED, stage=task.key, compared=compares, seen=state, **boot)
         if compares:
-            progress.seen, progress.ours = picture, set()
-        yield Moment(kind="stage", task=task, says=task.text(stage.says))
-        if stage.unless and (check := target_of.check(stage.unless, snapshot, task, progress)).ok:
-            await self._context.ended(task, "left out", f"{check.says}: {check.value}")
-            yield Moment(kind="left out", task=task, says=f"left out: {check.says}: {check.value}")
+            progress.last_state, progress.changed_nodes = state, set()
+        yield RunbookEvent(kind="stage", task=task, message=task.fill_placeholders(stage.says))
+        if stage.unless and (check := target_of.check_condition(stage.unless, snapshot, task, progress)).ok:
+            await self._context.record_end(task, "left out", f"{check.name}: {check.value}")
+            yield RunbookEvent(kind="left out", task=task, message=f"left out: {check.name}: {check.value}")
             return
-        says, ours = "", frozenset[str]()
+        message, changed = "", frozenset[str]()
         if stage.action:
-            async for moment in self._run_action(task, undoes):
-                yield moment
-                if moment.kind == "skipped":
+            async for event in self._run_action(task, undo_id):
+                yield event
+                if event.kind == "skipped":
                     return
         elif stage.check or stage.wait:
             check = await self._check(task)
-            says = f"{check.says}: {check.value}"
-            yield Moment(kind="check", task=task, check=check)
+            message = f"{check.name}: {check.value}"
+            yield RunbookEvent(kind="check", task=task, check=check)
         else:
             answer = await self._ask(task)
-            if answer.way == "skip":
-                yield await self._context.skipped(task, answer)
+            if answer.choice == "skip":
+                yield await self._context.record_skip(task, answer)
                 return
-            ours = frozenset((task.target, *(str(task.values.get(name, "")) for name in FIELD.findall(stage.manual))))
-            async for moment in self._get_approval(task, task.text(stage.question or stage.manual)):
-                yield moment
-        await self._context.ended(task, "done", says, ours)
-        yield Moment(kind="done", task=task, says=task.title)
+            changed = frozenset(
+                (task.target, *(str(task.values.get(name, "")) for name in PLACEHOLDER.findall(stage.manual)))
+            )
+            async for event in self._get_approval(task, task.fill_placeholders(stage.question or stage.manual)):
+                yield event
+        await self._context.record_end(task, "done", message, changed)
+        yield RunbookEvent(kind="done", task=task, message=task.title)
 
     async def _compare(self, task: Task) -> Snapshot:
-        """Read the cluster and compare it with its last state. Raises Problem if it is worse and not accepted."""
-        ends_s, progress = time.monotonic() + SETTLES_WITHIN_S, self._context.progress
+        """Read the cluster and compare it with its last state. Raises StageError if it is worse and not accepted."""
+        deadline_s, progress = time.monotonic() + RECOVERY_TIMEOUT_S, self._context.progress
         while True:
-            snapshot = await self._world.look()
-            worse = differences(progress.seen, seen(snapshot), progress.ours)  # empty for the first stage
-            if not worse or self.accepted:
-                self.accepted = False
+            snapshot = await self._session.refresh()
+            worse = list_regressions(
+                progress.last_state, capture_state(snapshot), progress.changed_nodes
+            )  # empty for the first stage
+            if not worse or self.state_accepted:
+                self.state_accepted = False
                 return snapshot
-            if time.monotonic() >= ends_s:
-                raise Problem("the cluster has changed since the previous stage: ", worse)
-            await asyncio.sleep(LOOK_EVERY_S)
+            if time.monotonic() >= deadline_s:
+                raise StageError("the cluster has changed since the previous stage: ", worse)
+            await asyncio.sleep(POLL_INTERVAL_S)
 
     async def _check(self, task: Task) -> Check:
-        """Check or wait for the condition. Raises Problem if it does not hold, or not in time."""
+        """Check or wait for the condition. Raises StageError if it does not hold, or not in time."""
         stage, progress = task.stage, self._context.progress
-        ends_s, since_s = time.monotonic() + (stage.patience_s if stage.wait else 0.0), None
+        deadline_s, since_s = time.monotonic() + (stage.patience_s if stage.wait else 0.0), None
         while True:
-            snapshot, now_s = await self._world.look(), time.monotonic()
-            check = target_of.check(stage.check or stage.wait, snapshot, task, progress)
+            snapshot, now_s = await self._session.refresh(), time.monotonic()
+            check = target_of.check_condition(stage.check or stage.wait, snapshot, task, progress)
             since_s = (since_s if since_s is not None else now_s) if check.ok else None
             if since_s is not None and now_s - since_s >= stage.steady_s:
                 return check
-            if self.given_up or (now_s >= ends_s and not (stage.check and check.ok)):
-                raise Problem(refusals([check]))
-            await asyncio.sleep(LOOK_EVERY_S)
+            if self.cancelled or (now_s >= deadline_s and not (stage.check and check.ok)):
+                raise StageError(describe_refusals([check]))
+            await asyncio.sleep(POLL_INTERVAL_S)
 
     async def _ask(self, task: Task) -> Answer:
-        """Ask the operator. Raises Stopped or RollingBack."""
-        words = task.text(task.stage.question or task.stage.manual)
-        kind: AskKind = "question" if task.stage.question else "manual"
-        facts = target_of.facts(self._world.snapshot, task, self._context.progress)
-        asks = Asks(kind=kind, task=task, says=words, ways=self._ways, facts=facts)
-        return _unless_ended(task, await self._operator.answer(asks))
+        """Ask the operator. Raises RunStopped or RollbackRequested."""
+        text = task.fill_placeholders(task.stage.question or task.stage.manual)
+        kind: QuestionKind = "question" if task.stage.question else "manual"
+        facts = target_of.describe_target(self._session.snapshot, task, self._context.progress)
+        question = StageQuestion(kind=kind, task=task, message=text, choices=self._choices, target_facts=facts)
+        return _raise_if_ended(task, await self._operator.answer(question))
 
     @property
-    def _ways(self) -> tuple[Way, ...]:
-        return YES if self._context.progress.unwinding else (*YES, "unwind")
+    def _choices(self) -> tuple[Choice, ...]:
+        return DEFAULT_CHOICES if self._context.progress.rolling_back else (*DEFAULT_CHOICES, "unwind")
 
-    async def _run_action(self, task: Task, undoes: str) -> AsyncIterator[Moment]:
-        """Run the action for each target. Raises Problem, Stopped or RollingBack."""
-        for target in await self._targets(task):
+    async def _run_action(self, task: Task, undo_id: str) -> AsyncIterator[RunbookEvent]:
+        """Run the action for each target. Raises StageError, RunStopped or RollbackRequested."""
+        for target in await self._select_targets(task):
             if self._has_run(task, target):
                 continue
-            if self.given_up:
-                raise Problem(f"not started for {target}")
-            async for moment in self._run_change(task, target, undoes):
-                yield moment
-                if moment.kind == "skipped":
+            if self.cancelled:
+                raise StageError(f"not started for {target}")
+            async for event in self._run_change(task, target, undo_id):
+                yield event
+                if event.kind == "skipped":
                     return
 
-    async def _run_change(self, task: Task, target: str, undoes: str) -> AsyncIterator[Moment]:
-        """Plan, confirm and run one change. Raises Problem if any of it fails, Stopped or RollingBack."""
-        answer = Answer(way="again")
-        while answer.way == "again":
-            await self._world.look(target)
-            plan, left = self._plan(task, target, undoes)
-            if not left and not plan.steps and not plan.refusals:
+    async def _run_change(self, task: Task, target: str, undo_id: str) -> AsyncIterator[RunbookEvent]:
+        """Plan, confirm and run one change. Raises StageError, RunStopped or RollbackRequested."""
+        answer = Answer(choice="again")
+        while answer.choice == "again":
+            await self._session.refresh(target)
+            plan, resume_id = self._make_plan(task, target, undo_id)
+            if not resume_id and not plan.steps and not plan.refusals:
                 return  # no change needed
-            yield Moment(kind="plan", task=task, plan=plan, says=f"resume run {left}" if left else plan.title)
-            if plan.refusals and not left:
-                raise Problem(refusals(plan.refusals))
-            asks = Asks(kind="plan", task=task, says=plan.title, plan=plan, ways=("again", *self._ways))
-            answer = _unless_ended(task, await self._operator.answer(asks))
-        if answer.way == "skip" or answer.confirmation is None:
-            yield await self._context.skipped(task, answer)
+            yield RunbookEvent(
+                kind="plan", task=task, plan=plan, message=f"resume run {resume_id}" if resume_id else plan.title
+            )
+            if plan.refusals and not resume_id:
+                raise StageError(describe_refusals(plan.refusals))
+            question = StageQuestion(
+                kind="plan", task=task, message=plan.title, plan=plan, choices=("again", *self._choices)
+            )
+            answer = _raise_if_ended(task, await self._operator.answer(question))
+        if answer.choice == "skip" or answer.confirmation is None:
+            yield await self._context.record_skip(task, answer)
             return
-        async for moment in self._get_approval(task, plan.title):
-            yield moment
+        async for event in self._get_approval(task, plan.title):
+            yield event
         confirmation = replace(answer.confirmation, without_lease=task.stage.without_lease)
-        run = self._start(plan, left, undoes, confirmation)
+        run = self._start(plan, resume_id, undo_id, confirmation)
         await self._record_start(task, target, plan, run)
-        self.running = run
-        async for event in run.follow():
-            yield Moment(kind="event", task=task, event=event)
-        outcome = await run.finished()
-        self.running = None
+        self.current_run = run
+        async for run_event in run.follow():
+            yield RunbookEvent(kind="event", task=task, run_event=run_event)
+        outcome = await run.wait()
+        self.current_run = None
         if outcome is not Outcome.DONE:
-            raise Problem(run.events[-1].says)
+            raise StageError(run.events[-1].message)
 
-    def _start(self, plan: Plan, left: str, undoes: str, confirmation: Confirmation) -> Run:
-        if undoes:
-            return self._world.undo(undoes, confirmation)
-        return self._world.resume(left, confirmation) if left else self._world.start(plan, confirmation)
+    def _start(self, plan: Plan, resume_id: str, undo_id: str, confirmation: Confirmation) -> Run:
+        if undo_id:
+            return self._session.undo(undo_id, confirmation)
+        return self._session.resume(resume_id, confirmation) if resume_id else self._session.start(plan, confirmation)
 
     async def _record_start(self, task: Task, target: str, plan: Plan, run: Run) -> None:
-        snapshot = self._world.snapshot
-        back, ours = way_back(plan, snapshot), touched(plan, target, snapshot)
-        detail = {"action": back.action, "target": back.target, "parameters": dict(back.parameters)} if back else None
-        await self._context.write(
-            STARTED, stage=task.key, target=target, run=run.id, way_back=detail, ours=sorted(ours)
+        snapshot = self._session.snapshot
+        reversal, changed = find_reversal(plan, snapshot), list_changed_nodes(plan, target, snapshot)
+        detail = (
+            {"action": reversal.action, "target": reversal.target, "parameters": dict(reversal.parameters)}
+            if reversal
+            else None
         )
-        self._context.progress.runs.pop((task.key, target), None)
-        self._context.progress.runs[task.key, target] = run.id
-        self._context.progress.reversals.setdefault((task.key, target), back)
+        await self._context.record(
+            CHANGE_STARTED, stage=task.key, target=target, run=run.id, way_back=detail, ours=sorted(changed)
+        )
+        self._context.progress.run_ids.pop((task.key, target), None)
+        self._context.progress.run_ids[task.key, target] = run.id
+        self._context.progress.reversals.setdefault((task.key, target), reversal)
         self._context.progress.changed_at[target] = datetime.now(UTC)
-        self._context.progress.ours |= ours
+        self._context.progress.changed_nodes |= changed
 
     def _has_run(self, task: Task, target: str) -> bool:
         """Whether the change was done before an interruption. Raises JournalError."""
-        id = self._context.progress.runs.get((task.key, target), "")
-        run = run_named(read_changes(self._context.journal, self._context.progress), id) if id else None
-        return run is not None and run.ended == "done"
+        id = self._context.progress.run_ids.get((task.key, target), "")
+        run = find_run(read_changes(self._context.journal, self._context.progress), id) if id else None
+        return run is not None and run.outcome == "done"
 
-    async def _targets(self, task: Task) -> tuple[str, ...]:
-        on = task.text(task.stage.on)
-        return await self._context.chosen(f"{task.key}/on", on) if on in SELECTORS else (on,)
+    async def _select_targets(self, task: Task) -> tuple[str, ...]:
+        on = task.fill_placeholders(task.stage.on)
+        return await self._context.select_targets(f"{task.key}/on", on) if on in SELECTORS else (on,)
 
-    def _plan(self, task: Task, target: str, undoes: str) -> tuple[Plan, str]:
-        """A new plan, or that of an interrupted run and the id of that run. Raises Problem."""
+    def _make_plan(self, task: Task, target: str, undo_id: str) -> tuple[Plan, str]:
+        """A new plan, or that of an interrupted run and the id of that run. Raises StageError."""
         try:
-            if undoes:
-                return self._world.interrupted_plan(undoes), undoes
-            for left in self._world.unfinished():
-                if left.blocks and (left.action, left.target) == (task.stage.action, target):
-                    return self._world.interrupted_plan(left.run), left.run
-            return self._world.plan(task.stage.action, target, task.parameters), ""
-        except PlanError as problem:
-            raise Problem(str(problem)) from None
+            if undo_id:
+                return self._session.load_interrupted_plan(undo_id), undo_id
+            for run in self._session.list_unfinished_runs():
+                if run.blocks_target and (run.action, run.target) == (task.stage.action, target):
+                    return self._session.load_interrupted_plan(run.run), run.run
+            return self._session.make_plan(task.stage.action, target, task.parameters), ""
+        except PlanError as error:
+            raise StageError(str(error)) from None
 
-    async def _get_approval(self, task: Task, says: str) -> AsyncIterator[Moment]:
-        """Get the approval of a second operator, if required. Raises Problem or Stopped."""
+    async def _get_approval(self, task: Task, title: str) -> AsyncIterator[RunbookEvent]:
+        """Get the approval of a second operator, if required. Raises StageError or RunStopped."""
         if not task.stage.approval:
             return
-        yield Moment(
+        yield RunbookEvent(
             kind="approval",
             task=task,
-            says=f"waiting for another operator to run `watchkeeper runbook approve {self._context.progress.id}`",
+            message=f"waiting for another operator to run `watchkeeper runbook approve {self._context.progress.id}`",
         )
-        await self._context.write(ASKED, stage=task.key, says=says)
-        answer = await approved(
-            self._world.lease_store,
+        await self._context.record(APPROVAL_ASKED, stage=task.key, says=title)
+        answer = await request_approval(
+            self._session.lease_store,
             f"{self._context.progress.id}/{task.key}",
-            says,
+            title,
             self._context.progress.reason,
-            lambda: self.given_up,
+            lambda: self.cancelled,
         )
-        if not answer.agreed:
-            raise Problem(answer.refusal)
-        await self._context.write(APPROVED, stage=task.key, by=answer.by)
-        yield Moment(kind="approval", task=task, says=f"approved by {answer.by}")
+        if not answer.approved:
+            raise StageError(answer.refusal)
+        await self._context.record(STAGE_APPROVED, stage=task.key, by=answer.approver)
+        yield RunbookEvent(kind="approval", task=task, message=f"approved by {answer.approver}")
 
 
-def _unless_ended(task: Task, answer: Answer) -> Answer:
-    """Return the answer. Raises Stopped or RollingBack."""
-    if answer.way == "stop":
-        raise Stopped(f"{task.title}: stopped by the operator")
-    if answer.way == "unwind":
-        raise RollingBack(f"{task.title}: rollback requested by the operator")
+def _raise_if_ended(task: Task, answer: Answer) -> Answer:
+    if answer.choice == "stop":
+        raise RunStopped(f"{task.title}: stopped by the operator")
+    if answer.choice == "unwind":
+        raise RollbackRequested(f"{task.title}: rollback requested by the operator")
     return answer

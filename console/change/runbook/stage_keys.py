@@ -17,34 +17,34 @@ class StagePosition(NamedTuple):
     stage: StageTable
 
 
-def places(runbook: Runbook) -> Iterator[StagePosition]:
+def list_positions(runbook: Runbook) -> Iterator[StagePosition]:
     """All stages except `each`, in order."""
     for number, stage in enumerate(runbook.table.stages, 1):
         if stage.each:
-            yield from (StagePosition(f"{number}.{inner}", stage, one) for inner, one in enumerate(stage.stages, 1))
+            yield from (StagePosition(f"{number}.{inner}", stage, child) for inner, child in enumerate(stage.stages, 1))
         else:
             yield StagePosition(str(number), None, stage)
 
 
-def place(runbook: Runbook, key: str) -> StagePosition | None:
+def find_position(runbook: Runbook, key: str) -> StagePosition | None:
     """The stage with this key; None if there is none."""
     number, *inner = key.split("/")
     wanted = f"{number}.{inner[-1]}" if inner else number
-    return next((one for one in places(runbook) if one.number == wanted), None)
+    return next((position for position in list_positions(runbook) if position.number == wanted), None)
 
 
-def title(runbook: Runbook, key: str) -> str:
+def get_stage_title(runbook: Runbook, key: str) -> str:
     """Name and target of the stage with this key; empty if there is none."""
-    found, (_, *inner) = place(runbook, key), key.split("/")
-    return "" if found is None else ": ".join([found.stage.name, *inner[:1]])
+    position, (_, *inner) = find_position(runbook, key), key.split("/")
+    return "" if position is None else ": ".join([position.stage.name, *inner[:1]])
 
 
-def selector(runbook: Runbook, key: str) -> str:
+def get_selector(runbook: Runbook, key: str) -> str:
     """The selector of an `each` or of an action's `on`; empty if there is none."""
-    number, within = key.removesuffix("/on"), key.endswith("/on")
-    if within:
-        found = place(runbook, number)
-        return found.stage.on if found else ""
+    number, is_action = key.removesuffix("/on"), key.endswith("/on")
+    if is_action:
+        position = find_position(runbook, number)
+        return position.stage.on if position else ""
     index = (parse_digits(number) or 0) - 1
     stages = runbook.table.stages
     return stages[index].each if 0 <= index < len(stages) else ""

@@ -3,17 +3,17 @@
 from collections.abc import Iterator
 
 from console.change.model.plan import Check
-from console.change.runbook.conditions import CONDITIONS, REBOOTED, TARGET_CONDITIONS
-from console.change.runbook.observation import WELL, seen
+from console.change.runbook.cluster_state import HEALTHY_STATES, capture_state
+from console.change.runbook.conditions import CONDITIONS, HOST_REBOOTED, TARGET_CONDITIONS
 from console.change.runbook.operator import Task
 from console.change.runbook.progress import Progress
 from console.cluster.analysis import oplog
-from console.cluster.base.duration import span
+from console.cluster.base.duration import format_span
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import Snapshot
 
 
-def check(condition: str, snapshot: Snapshot, task: Task, progress: Progress | None = None) -> Check:
+def check_condition(condition: str, snapshot: Snapshot, task: Task, progress: Progress | None = None) -> Check:
     """The result of a condition, for the target of this stage."""
     if condition in CONDITIONS:
         return CONDITIONS[condition](snapshot)
@@ -22,22 +22,24 @@ def check(condition: str, snapshot: Snapshot, task: Task, progress: Progress | N
     )
 
 
-def facts(snapshot: Snapshot, task: Task, progress: Progress) -> tuple[str, ...]:
+def describe_target(snapshot: Snapshot, task: Task, progress: Progress) -> tuple[str, ...]:
     """What the operator needs to know about the target during a manual task."""
-    return tuple(_facts(snapshot, task, progress)) if task.target else ()
+    return tuple(_list_facts(snapshot, task, progress)) if task.target else ()
 
 
-def _facts(snapshot: Snapshot, task: Task, progress: Progress) -> Iterator[str]:
+def _list_facts(snapshot: Snapshot, task: Task, progress: Progress) -> Iterator[str]:
     target, since = task.target, progress.changed_at.get(task.target)
-    picture = seen(snapshot)
-    state = picture["members"].get(target) or picture["servers"].get(target)
-    if since and state and state not in WELL:
-        away_s = max(0.0, (snapshot.at - since).total_seconds())
-        yield f"{target} has been out of service for {span(away_s)}, since {format_time(since, 'minutes')}"
+    cluster = capture_state(snapshot)
+    state = cluster["members"].get(target) or cluster["servers"].get(target)
+    if since and state and state not in HEALTHY_STATES:
+        absence_s = max(0.0, (snapshot.at - since).total_seconds())
+        yield f"{target} has been out of service for {format_span(absence_s)}, since {format_time(since, 'minutes')}"
         member = snapshot.member(target)
-        others = [one for one in snapshot.replica_set.members if one is not member]
-        if member and member.data_bearing and (window_s := oplog.longest_s(others)) is not None:
-            yield f"the oplog covers {span(window_s)}: if {target} is down for longer, it must copy all data again"
-    rebooted = check(REBOOTED, snapshot, task, progress)
-    if rebooted.ok or task.stage.unless == REBOOTED:
-        yield f"{rebooted.says}: {rebooted.value}"
+        others = [other for other in snapshot.replica_set.members if other is not member]
+        if member and member.data_bearing and (window_s := oplog.find_max_window_s(others)) is not None:
+            yield (
+                f"the oplog covers {format_span(window_s)}: if {target} is down for longer, it must copy all data again"
+            )
+    rebooted = check_condition(HOST_REBOOTED, snapshot, task, progress)
+    if rebooted.ok or task.stage.unless == HOST_REBOOTED:
+        yield f"{rebooted.name}: {rebooted.value}"

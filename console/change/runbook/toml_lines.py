@@ -3,34 +3,34 @@
 import re
 
 
-def line_of(text: str, path: str) -> int | None:
+def find_line(text: str, path: str) -> int | None:
     """Line number of a path such as `$.stages[1].name`; None if unknown."""
-    lines, at, header = text.splitlines(), -1, r"\s*\[\["
+    lines, start, header = text.splitlines(), -1, r"\s*\[\["
     parts = re.findall(r"(\w+)\[(\d+)\]", path)
     for name, number in parts:
         header = rf"{header}\s*{name}\s*"
-        places = [index for index in range(at + 1, len(lines)) if re.match(rf"{header}\]\]", lines[index])]
-        if int(number) >= len(places):
+        headers = [index for index in range(start + 1, len(lines)) if re.match(rf"{header}\]\]", lines[index])]
+        if int(number) >= len(headers):
             return None
-        at, header = places[int(number)], rf"{header}\."
+        start, header = headers[int(number)], rf"{header}\."
     if table := re.match(r"\$\.(\w+)(?:\.|$)", path):
-        at = next((index for index, line in enumerate(lines) if re.match(rf"\s*\[\s*{table[1]}\s*\]", line)), at)
+        start = next((index for index, line in enumerate(lines) if re.match(rf"\s*\[\s*{table[1]}\s*\]", line)), start)
     for name in reversed(re.findall(r"\.([\w-]+)(?![\w-]*\[\d)", path)):  # `with.weight` may be within `with = {…}`
         key = re.compile(rf"\s*\"?{re.escape(name)}\"?\s*=")
-        for index in range(at + 1, len(lines)):
+        for index in range(start + 1, len(lines)):
             if key.match(lines[index]):
                 return index + 1
             if lines[index].lstrip().startswith("[["):
                 break
-    return at + 1 if at >= 0 else None
+    return start + 1 if start >= 0 else None
 
 
-def place(path: str) -> str:
+def describe_path(path: str) -> str:
     """`stage 2.3, manual` for `$.stages[1].stages[2].manual`."""
-    number, found = "", re.match(r"\$\.stages\[(\d+)\](?:\.stages\[(\d+)\])?", path)
-    if found:
-        number = "stage " + ".".join(str(int(index) + 1) for index in found.groups() if index)
-    elif found := re.match(r"\$\.parameters\[(\d+)\]", path):
-        number = f"parameter {int(found[1]) + 1}"
-    field = path[found.end() if found else 0 :].removeprefix("$").removeprefix(".").replace("[...]", "")
+    number, match = "", re.match(r"\$\.stages\[(\d+)\](?:\.stages\[(\d+)\])?", path)
+    if match:
+        number = "stage " + ".".join(str(int(index) + 1) for index in match.groups() if index)
+    elif match := re.match(r"\$\.parameters\[(\d+)\]", path):
+        number = f"parameter {int(match[1]) + 1}"
+    field = path[match.end() if match else 0 :].removeprefix("$").removeprefix(".").replace("[...]", "")
     return ", ".join(filter(None, (number, field)))

@@ -7,20 +7,20 @@ from typing import Any
 import click
 from rich.text import Text
 
-from console.cli.commands.status import open_session, waited
+from console.cli.commands.status import open_session, run_blocking
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_DOCUMENT, DurationRange, settings, shared
-from console.cli.output.tables import print_rows, say, text
+from console.cli.common.settings import JSON_OPTION, DurationRange, get_settings, with_common_options
+from console.cli.output.tables import make_text, print_line, print_rows
 from console.cluster import advice
 from console.cluster.advice import Advice
-from console.cluster.advice.headroom import Headroom, headroom
+from console.cluster.advice.headroom import Headroom, measure_headroom
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
 
 
 @click.command(name="advise")
-@JSON_DOCUMENT
+@JSON_OPTION
 @click.option(
     "--users",
     type=click.IntRange(min=1),
@@ -36,62 +36,70 @@ from console.ports.config.clusterfile import ClusterFile
     metavar="DURATION",
     help="Watch for this long first: the peak is the highest load seen in that time.",
 )
-@shared
+@with_common_options
 def advise(as_json: bool, users: int | None, seconds: float) -> None:
     """Show the headroom with one node lost; advise on scaling out or up."""
-    snapshot, sizing = waited(_watched(settings().file(), seconds))
-    found, measures = advice.advise(snapshot, sizing, users), headroom(snapshot)
+    snapshot, sizing = run_blocking(_watch(get_settings().read_cluster_file(), seconds))
+    proposals, measures = advice.advise(snapshot, sizing, users), measure_headroom(snapshot)
     if as_json:
-        echo_json(advice_document(snapshot, measures, found))
+        echo_json(make_advice_document(snapshot, measures, proposals))
     else:
-        print_advice(measures, found)
+        print_advice(measures, proposals)
 
 
-def advice_document(snapshot: Snapshot, measures: tuple[Headroom, ...], found: tuple[Advice, ...]) -> dict[str, Any]:
-    """`advise --json`."""
+def make_advice_document(
+    snapshot: Snapshot, measures: tuple[Headroom, ...], proposals: tuple[Advice, ...]
+) -> dict[str, Any]:
+    """The output of `advise --json`."""
     load = snapshot.load
     return {
         "cluster": snapshot.cluster,
         "at": snapshot.at.isoformat(),
-        "watched_s": round(load.over_s, 1),
+        "watched_s": round(load.window_s, 1),
         "peak": {
-            "requests_s": None if load.peak_requests_s is None else round(load.peak_requests_s, 3),
-            "sessions": load.peak_sessions if load.over_s else None,
+            "requests_s": None if load.peak_requests_per_s is None else round(load.peak_requests_per_s, 3),
+            "sessions": load.peak_sessions if load.window_s else None,
         },
         "headroom": [
-            {"what": one.what, "now": one.now, "one_less": one.one_less, "holds": one.holds} for one in measures
+            {"what": row.label, "now": row.current, "one_less": row.after_loss, "holds": row.sufficient}
+            for row in measures
         ],
         "advice": [
-            {"subject": one.subject, "says": one.says, "because": list(one.because), "action": one.action or None}
-            for one in found
+            {
+                "subject": item.subject,
+                "says": item.message,
+                "because": list(item.reasons),
+                "action": item.action or None,
+            }
+            for item in proposals
         ],
     }
 
 
-def print_advice(measures: Sequence[Headroom], found: Sequence[Advice]) -> None:
+def print_advice(measures: Sequence[Headroom], proposals: Sequence[Advice]) -> None:
     """Print the headroom with one node lost, then each recommendation with its reasons."""
-    print_rows("headroom", ["now", "one lost", "enough"], map(_headroom, measures))
-    for one in found:
-        say(text(f"{one.subject}: {one.says}", "bold"))
-        for reason in one.because:
-            say(text(f"  because {reason}"))
-        if one.action:
-            say(text(f"  watchkeeper plan {one.action}", "dim"))
+    print_rows("headroom", ["now", "one lost", "enough"], map(_format_headroom, measures))
+    for item in proposals:
+        print_line(make_text(f"{item.subject}: {item.message}", "bold"))
+        for reason in item.reasons:
+            print_line(make_text(f"  because {reason}"))
+        if item.action:
+            print_line(make_text(f"  watchkeeper plan {item.action}", "dim"))
 
 
-def _headroom(one: Headroom) -> list[Text]:
-    enough, style = {True: ("yes", "up"), False: ("no", "down"), None: ("unknown", "unknown")}[one.holds]
-    return [text(one.what), text(one.now), text(one.one_less), text(enough, style)]
+def _format_headroom(row: Headroom) -> list[Text]:
+    enough, style = {True: ("yes", "up"), False: ("no", "down"), None: ("unknown", "unknown")}[row.sufficient]
+    return [make_text(row.label), make_text(row.current), make_text(row.after_loss), make_text(enough, style)]
 
 
-async def _watched(file: ClusterFile, seconds: float) -> tuple[Snapshot, Sizing | None]:
+async def _watch(file: ClusterFile, seconds: float) -> tuple[Snapshot, Sizing | None]:
     async with open_session(file) as session:
         sized = [node.name for node in file.table.nodes if node.size]
-        await session.look(*sized)
+        await session.refresh(*sized)
         if seconds:
             echo(f"watching {session.cluster} for {seconds:g} s", err=True)
             await asyncio.sleep(seconds)
-            await session.look(*sized)  # CPU use is measured between two looks
+            await session.refresh(*sized)  # CPU use is measured between two reads
             # Again, without the commands that read sizes: they may delay health checks on a busy host.
-            await session.look()
+            await session.refresh()
         return session.snapshot, session.sizing

@@ -16,43 +16,50 @@ from msgspec.structs import replace
 from console.change.engine.run import Confirmation, Run
 from console.change.model.action import Action, Parameter, Value
 from console.change.model.events import Event, Outcome
-from console.change.model.plan import Plan, refusals
-from console.change.planning.registry import ACTIONS, action_named
-from console.cli.commands.status import asked, open_session, waited
+from console.change.model.plan import Plan, describe_refusals
+from console.change.planning.registry import ACTIONS, find_action
+from console.cli.commands.status import ask_operator, open_session, run_blocking
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_DOCUMENT, JSON_LINES, DurationRange, Mistake, settings, shared
+from console.cli.common.settings import (
+    JSON_LINES_OPTION,
+    JSON_OPTION,
+    DurationRange,
+    UsageError,
+    get_settings,
+    with_common_options,
+)
 from console.cli.output.plan_text import print_aftercare, print_event, print_plan
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
-from console.presentation.plan_json import aftercare_document, event_document, plan_document
+from console.presentation.plan_json import event_to_json, plan_to_json, report_to_json
 from console.session import Session
 
-WATCHED_BEFORE_S = 21.0
+BASELINE_PERIOD_S = 21.0
 """How long the cluster is watched before a change, to compare with the time after it."""
-CHECK_CLUSTER = 5
+EXIT_CHECK_CLUSTER = 5
 EXIT_CODES = {
     Outcome.DONE: 0,
     Outcome.REFUSED: 3,
     Outcome.FAILED: 4,
-    Outcome.UNKNOWN: CHECK_CLUSTER,
+    Outcome.UNKNOWN: EXIT_CHECK_CLUSTER,
     Outcome.PARTIAL: 130,
 }
 
 
-CHOICES = {
+DEADLINE_CHOICES = {
     "wait": "wait for the remaining sessions, without a time limit",
     "extend": "wait for the same time again",
     "end-sessions": "end the remaining sessions",
     "undo": "roll back",
 }
 """The choices when a step is still waiting at its deadline."""
-Word = TypeVar("Word", bound=str)
+ChoiceT = TypeVar("ChoiceT", bound=str)
 
 METAVARS = {str: "TEXT", int: "NUMBER", float: "NUMBER", ByteSize: "SIZE", Duration: "DURATION"}
 
-CONFIRMING = (
+CONFIRM_OPTIONS = (
     click.option(
         "--reason", default="", metavar="TEXT", help="Reason for the change (recorded in the journal). Required."
     ),
@@ -64,24 +71,24 @@ CONFIRMING = (
     ),
 )
 """The options of every command that changes something."""
-OVERRIDING = (
+OVERRIDE_OPTIONS = (
     click.option("--without-lease", is_flag=True, help="Run even if the lease cannot be acquired."),
     click.option("--again", is_flag=True, help="Run even if the replica set was changed a short time ago."),
 )
 """The options that continue where a change would be refused because of other changes."""
 
 
-class Verbs(click.Group):
+class ActionGroup(click.Group):
     """A group with one command per action."""
 
     def resolve_command(self, context: click.Context, args: list[str]) -> Any:
         """The action's command. Raises PlanError with the nearest name."""
         if args and not args[0].startswith("-"):
-            action_named(args[0])
+            find_action(args[0])
         return super().resolve_command(context, args)
 
 
-@click.group(cls=Verbs)
+@click.group(cls=ActionGroup)
 def plan() -> None:
     """Show what an action would do, without changing anything.
 
@@ -90,7 +97,7 @@ def plan() -> None:
     """
 
 
-@click.group(cls=Verbs)
+@click.group(cls=ActionGroup)
 def run() -> None:
     """Run an action.
 
@@ -99,62 +106,64 @@ def run() -> None:
     """
 
 
-def confirmed(plan: Plan, reason: str, yes: bool, confirm: str | None) -> Confirmation:
-    """The confirmation from the options. Raises Mistake with the missing options, or Exit if the plan is refused."""
+def confirm_from_options(plan: Plan, reason: str, yes: bool, confirm: str | None) -> Confirmation:
+    """The confirmation from the options. Raises UsageError with the missing options, or Exit if the plan is refused."""
     if not yes and confirm is None:
         if plan.refusals:
-            echo(f"{plan.title}: refused: {clean(refusals(plan.refusals), limit=4000)}", err=True)
+            echo(f"{plan.title}: refused: {clean(describe_refusals(plan.refusals), limit=4000)}", err=True)
             raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
         options = plan.confirm_option if reason.strip() else f"{plan.confirm_option} and --reason TEXT"
-        raise Mistake(f"Not confirmed: give {options}. This plan is {plan.impact.grade}: {plan.impact.says}")
-    return Confirmation(a_reason(reason), confirm)
+        raise UsageError(f"Not confirmed: give {options}. This plan is {plan.impact.grade}: {plan.impact.summary}")
+    return Confirmation(require_reason(reason), confirm)
 
 
-def a_reason(reason: str) -> str:
-    """The reason from the option, or from the prompt. Raises Mistake if there is none."""
-    if not reason.strip() and settings().asks:
+def require_reason(reason: str) -> str:
+    """The reason from the option, or from the prompt. Raises UsageError if there is none."""
+    if not reason.strip() and get_settings().interactive:
         reason = click.prompt("reason", default="", show_default=False, err=True)
     if not reason.strip():
-        raise Mistake("--reason is required; it is recorded in the journal")
+        raise UsageError("--reason is required; it is recorded in the journal")
     return reason
 
 
-async def agreed(plan: Plan, reason: str, yes: bool, confirm: str | None) -> Confirmation:
-    """The confirmation of a plan; a prompt shows the plan and asks for missing values. Raises Mistake or Exit."""
-    if yes or confirm is not None or not settings().asks:
-        confirmation = confirmed(plan, reason, yes, confirm)
+async def confirm_plan(plan: Plan, reason: str, yes: bool, confirm: str | None) -> Confirmation:
+    """The confirmation of a plan; a prompt shows the plan and asks for missing values. Raises UsageError or Exit."""
+    if yes or confirm is not None or not get_settings().interactive:
+        confirmation = confirm_from_options(plan, reason, yes, confirm)
         for check in plan.checks:  # the plan itself is not shown
-            if check.warns and not check.ok:
-                echo(f"warning: {clean(refusals([check]), limit=1000)}", err=True)
+            if check.only_warns and not check.ok:
+                echo(f"warning: {clean(describe_refusals([check]), limit=1000)}", err=True)
         return confirmation
     print_plan(plan)
     if plan.refusals:
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
-    reason = await asked(partial(a_reason, reason))
-    wanted = plan.confirm_words or "yes"
-    question = partial(click.prompt, f"Type {wanted} to confirm", default="", show_default=False, err=True)
-    if await asked(question) != wanted:
+    reason = await ask_operator(partial(require_reason, reason))
+    expected = plan.confirm_text or "yes"
+    question = partial(click.prompt, f"Type {expected} to confirm", default="", show_default=False, err=True)
+    if await ask_operator(question) != expected:
         echo("Not confirmed: nothing was changed", err=True)
         raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
-    return Confirmation(reason, plan.confirm_words, plan_hash=plan.hash, interactive=True)
+    return Confirmation(reason, plan.confirm_text, plan_hash=plan.hash, interactive=True)
 
 
-def _planned(action: Action) -> click.Command:
+def _make_plan_command(action: Action) -> click.Command:
     def command(target: str, as_json: bool, **parameters: Value) -> None:
-        made = waited(_plan(settings().file(), action, target, _given(parameters)))
+        new_plan = run_blocking(
+            _make_plan(get_settings().read_cluster_file(), action, target, _collect_values(parameters))
+        )
         if as_json:
-            echo_json(plan_document(made))
+            echo_json(plan_to_json(new_plan))
         else:
-            print_plan(made)
-            if not made.refusals:
-                echo(f"options for `run`: {made.confirm_option} --reason TEXT")
-        if made.refusals:
+            print_plan(new_plan)
+            if not new_plan.refusals:
+                echo(f"options for `run`: {new_plan.confirm_option} --reason TEXT")
+        if new_plan.refusals:
             raise click.exceptions.Exit(3)
 
-    return _command(action, command, [JSON_DOCUMENT])
+    return _make_command(action, command, [JSON_OPTION])
 
 
-def _executed(action: Action) -> click.Command:
+def _make_run_command(action: Action) -> click.Command:
     def command(
         target: str,
         plan_hash: str | None,
@@ -167,66 +176,68 @@ def _executed(action: Action) -> click.Command:
         confirm: str | None,
         **rest: Value,
     ) -> None:
-        async def said(plan: Plan) -> Confirmation:
-            answer = await agreed(plan, reason, yes, confirm)
-            only = plan_hash or answer.plan_hash
-            return replace(answer, plan_hash=only, without_lease=without_lease, again=again)
+        async def ask(plan: Plan) -> Confirmation:
+            answer = await confirm_plan(plan, reason, yes, confirm)
+            expected = plan_hash or answer.plan_hash
+            return replace(answer, plan_hash=expected, without_lease=without_lease, skip_cooldown=again)
 
-        file, parameters = settings().file(), _given(rest)
-        raise click.exceptions.Exit(waited(_run(file, action, target, parameters, said, as_json, watch_after)))
+        file, parameters = get_settings().read_cluster_file(), _collect_values(rest)
+        raise click.exceptions.Exit(run_blocking(_run(file, action, target, parameters, ask, as_json, watch_after)))
 
     options = [
-        *CONFIRMING,
+        *CONFIRM_OPTIONS,
         click.option("--plan", "plan_hash", metavar="HASH", help="Run only the plan with this hash."),
-        *OVERRIDING,
+        *OVERRIDE_OPTIONS,
         click.option(
             "--watch-after",
             type=DurationRange(max=900),
             default=0.0,
             metavar="SECONDS",
-            help=f"Watch for {WATCHED_BEFORE_S:g} s before and SECONDS after the change, and report whether errors or "
+            help=f"Watch for {BASELINE_PERIOD_S:g} s before and SECONDS after the change, and report whether errors or "
             "latency got worse.",
         ),
-        JSON_LINES,
+        JSON_LINES_OPTION,
     ]
-    return _command(action, command, options)
+    return _make_command(action, command, options)
 
 
-def _command(action: Action, body: Callable[..., None], options: list[Any]) -> click.Command:
+def _make_command(action: Action, body: Callable[..., None], options: list[Any]) -> click.Command:
     whole_set = action.tier == "replica_set"
     target = click.argument("target", required=False, default="") if whole_set else click.argument("target")
-    shown: list[Any] = [target]
+    arguments: list[Any] = [target]
     for parameter in action.parameters:
         # `--persist` means `--persist yes`.
         flag: dict[str, Any] = {"is_flag": False, "flag_value": "yes"} if parameter.choices == ("no", "yes") else {}
-        shown.append(
+        arguments.append(
             click.option(
                 f"--{parameter.name}",
                 parameter.name.replace("-", "_"),
-                metavar="|".join(parameter.choices) or METAVARS[parameter.kind],
-                help=_help(parameter),
+                metavar="|".join(parameter.choices) or METAVARS[parameter.value_type],
+                help=_format_help(parameter),
                 **flag,
             )
         )
-    for option in reversed((*shown, *options, shared)):  # as with decorators, the last one is listed first
+    for option in reversed(
+        (*arguments, *options, with_common_options)
+    ):  # as with decorators, the last one is listed first
         body = option(body)
-    return click.command(action.name, help=action.does + ".")(body)
+    return click.command(action.name, help=action.description + ".")(body)
 
 
-def _help(parameter: Parameter) -> str:
-    default = parameter.written(parameter.default)
+def _format_help(parameter: Parameter) -> str:
+    default = parameter.format_value(parameter.default)
     text = parameter.help[:1].upper() + parameter.help[1:]
     return f"{text} (default: {default})." if default else f"{text}."
 
 
-def _given(parameters: dict[str, Value]) -> dict[str, Value]:
+def _collect_values(parameters: dict[str, Value]) -> dict[str, Value]:
     return {name.replace("_", "-"): value for name, value in parameters.items() if value is not None}
 
 
-async def _plan(file: ClusterFile, action: Action, target: str, parameters: dict[str, Value]) -> Plan:
+async def _make_plan(file: ClusterFile, action: Action, target: str, parameters: dict[str, Value]) -> Plan:
     async with open_session(file) as session:
-        await session.look(target)
-        return session.plan(action.name, target, parameters)
+        await session.refresh(target)
+        return session.make_plan(action.name, target, parameters)
 
 
 async def _run(
@@ -234,92 +245,94 @@ async def _run(
     action: Action,
     target: str,
     parameters: dict[str, Value],
-    said: Callable[[Plan], Awaitable[Confirmation]],
+    ask: Callable[[Plan], Awaitable[Confirmation]],
     as_json: bool,
     watch_after_s: float,
 ) -> int:
-    async with open_session(file, read_only=settings().read_only) as session:
-        await session.look(target)
-        for left in session.unfinished():
-            echo(f"interrupted: {clean(left.says, limit=1000)}", err=True)
-        plan = session.plan(action.name, target, parameters)
-        confirmation = await said(plan)
+    async with open_session(file, read_only=get_settings().read_only) as session:
+        await session.refresh(target)
+        for interrupted in session.list_unfinished_runs():
+            echo(f"interrupted: {clean(interrupted.summary, limit=1000)}", err=True)
+        plan = session.make_plan(action.name, target, parameters)
+        confirmation = await ask(plan)
         if watch_after_s:
-            echo(f"watching {session.cluster} for {WATCHED_BEFORE_S:g} s before the change", err=True)
-            await asyncio.sleep(WATCHED_BEFORE_S)
+            echo(f"watching {session.cluster} for {BASELINE_PERIOD_S:g} s before the change", err=True)
+            await asyncio.sleep(BASELINE_PERIOD_S)
         started = session.start(plan, confirmation)
-        exit_code = await followed(started, as_json)
-        if watch_after_s and session.aftercare() is not None:
-            await _compared(session, started, as_json, watch_after_s)
-        for copy in await session.copy_now():
-            if copy.behind or copy.forked:
-                echo(clean(copy.says, limit=1000), err=True)
+        exit_code = await follow_run(started, as_json)
+        if watch_after_s and session.assess_last_change() is not None:
+            await _watch_aftercare(session, started, as_json, watch_after_s)
+        for copy in await session.sync_journal_copies():
+            if copy.missing_count or copy.diverged:
+                echo(clean(copy.summary, limit=1000), err=True)
         return exit_code
 
 
-async def _compared(session: Session, started: Run, as_json: bool, watch_after_s: float) -> None:
+async def _watch_aftercare(session: Session, started: Run, as_json: bool, watch_after_s: float) -> None:
     """Watch the cluster after a change and print the comparison; a signal ends the watching early."""
     echo(f"watching {session.cluster} for {watch_after_s:g} s", err=True)
-    ends_s = time.monotonic() + watch_after_s
-    with stopped_by_signals(started.stop):
+    deadline_s = time.monotonic() + watch_after_s
+    with stop_on_signals(started.stop):
         while True:
             await asyncio.sleep(0.2)
-            if time.monotonic() >= ends_s or started.stopped_by:
+            if time.monotonic() >= deadline_s or started.stopped_by:
                 break
-    found = session.aftercare()
+    aftercare = session.assess_last_change()
     with contextlib.suppress(OSError):
-        if found and as_json:
-            echo_json(aftercare_document(found, started.id, datetime.now(UTC)))
-        elif found:
-            print_aftercare(found)
+        if aftercare and as_json:
+            echo_json(report_to_json(aftercare, started.id, datetime.now(UTC)))
+        elif aftercare:
+            print_aftercare(aftercare)
 
 
-async def followed(started: Run, as_json: bool) -> int:
+async def follow_run(started: Run, as_json: bool) -> int:
     """Print every event of a run, and return its exit code; a signal stops it after the current step."""
-    with stopped_by_signals(started.stop):
+    with stop_on_signals(started.stop):
         async for event in started.follow():
-            await _tell(event, started, as_json)
-    return CHECK_CLUSTER if started.stopped_for_harm else EXIT_CODES[await started.finished()]
+            await _handle_event(event, started, as_json)
+    return EXIT_CHECK_CLUSTER if started.stopped_by_guard else EXIT_CODES[await started.wait()]
 
 
-async def _tell(event: Event, started: Run, as_json: bool) -> None:
+async def _handle_event(event: Event, started: Run, as_json: bool) -> None:
     with contextlib.suppress(OSError):  # a closed terminal must not end the run
         if as_json:
-            echo_json(event_document(event))
+            echo_json(event_to_json(event))
         else:
             print_event(event)
     if event.choices:
-        started.decide(await _choose(event, as_json))
+        started.answer(await _choose(event, as_json))
 
 
 async def _choose(event: Event, as_json: bool) -> str:
     """The operator's choice; without a terminal, roll back."""
     if as_json or not sys.stdin.isatty():
         return "undo"
-    return await asked(
-        partial(numbered, "choose", {choice: CHOICES.get(choice, choice) for choice in event.choices}, "wait")
+    return await ask_operator(
+        partial(
+            ask_choice, "choose", {choice: DEADLINE_CHOICES.get(choice, choice) for choice in event.choices}, "wait"
+        )
     )
 
 
-def numbered(asks: str, choices: Mapping[Word, str], default: Word) -> Word:
+def ask_choice(prompt: str, choices: Mapping[ChoiceT, str], default: ChoiceT) -> ChoiceT:
     """Ask for one of several choices, by number or word. Raises click.Abort."""
-    for number, (word, does) in enumerate(choices.items(), 1):
-        echo(f"  {number}  {word}: {does}", err=True)
-    words = {word: word for word in choices} | {str(number): word for number, word in enumerate(choices, 1)}
-    kind = click.Choice(list(words))
-    said = click.prompt(f"{asks} (1 to {len(choices)})", type=kind, default=default, show_choices=False, err=True)
-    return words[said]
+    for number, (choice, description) in enumerate(choices.items(), 1):
+        echo(f"  {number}  {choice}: {description}", err=True)
+    answers = {choice: choice for choice in choices} | {str(number): choice for number, choice in enumerate(choices, 1)}
+    kind = click.Choice(list(answers))
+    answer = click.prompt(f"{prompt} (1 to {len(choices)})", type=kind, default=default, show_choices=False, err=True)
+    return answers[answer]
 
 
 @contextlib.contextmanager
-def stopped_by_signals(stop: Callable[[str], None]) -> Any:
+def stop_on_signals(stop: Callable[[str], None]) -> Any:
     """On SIGHUP, SIGTERM and SIGINT, finish the current step and start no other."""
-    if (background := settings().background) is not None:  # the prompt handles signals and asks what to do
-        background.stops.append(stop)
+    if (background := get_settings().background_loop) is not None:  # the prompt handles signals and asks what to do
+        background.stop_callbacks.append(stop)
         try:
             yield
         finally:
-            background.stops.remove(stop)
+            background.stop_callbacks.remove(stop)
         return
     loop = asyncio.get_running_loop()
     signals = (signal.SIGHUP, signal.SIGTERM, signal.SIGINT)
@@ -332,6 +345,6 @@ def stopped_by_signals(stop: Callable[[str], None]) -> Any:
             loop.remove_signal_handler(number)
 
 
-for each in ACTIONS:
-    plan.add_command(_planned(each))
-    run.add_command(_executed(each))
+for _action in ACTIONS:
+    plan.add_command(_make_plan_command(_action))
+    run.add_command(_make_run_command(_action))

@@ -8,18 +8,18 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from console.cli.common.settings import Mistake, settings
+from console.cli.common.settings import UsageError, get_settings
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
 from console.ports.config.files import LocalFiles, RemoteFiles
-from console.ports.config.init_template import Host
+from console.ports.config.init_template import BalancerHost
 from console.ports.plugins import Context
 from console.ports.protocols import ShellError, Shells, TrustsHosts
 from console.ports.protocols.written import Files, ReadsBalancer, ReadsFiles, Unread, WrittenBalancer
 
-SHELL = "ssh"
+SHELL_PLUGIN = "ssh"
 """The plugin for remote hosts, and the URL scheme that selects it."""
-ADDRESS = re.compile(r"((?:[\w.+-]+@)?(?:\[[\w.:%]+\]|[\w.-]+)(?::\d{1,5})?)(/.+)")
+ADDRESS_PATTERN = re.compile(r"((?:[\w.+-]+@)?(?:\[[\w.:%]+\]|[\w.-]+)(?::\d{1,5})?)(/.+)")
 
 
 class ConfigurationSource(Immutable, kw_only=True):
@@ -28,116 +28,119 @@ class ConfigurationSource(Immutable, kw_only=True):
     name: str
     plugin: str
     path: str
-    more: tuple[str, ...] = ()
+    extra_paths: tuple[str, ...] = ()
     """Further files of the same load balancer."""
     host: str = ""
     """`[user@]host[:port]`; empty: this machine."""
 
     @classmethod
-    def of(cls, said: str, plugin: str, number: int) -> "ConfigurationSource":
-        """`[NAME=]FILE` or `[NAME=]ssh://[user@]host[:port]/FILE`. Raises Mistake."""
-        name, remote, rest = said.partition(f"{SHELL}://")
+    def parse(cls, text: str, plugin: str, number: int) -> "ConfigurationSource":
+        """`[NAME=]FILE` or `[NAME=]ssh://[user@]host[:port]/FILE`. Raises UsageError."""
+        name, remote, rest = text.partition(f"{SHELL_PLUGIN}://")
         if not remote:
-            name, equals, path = said.partition("=")
+            name, equals, path = text.partition("=")
             if not equals or "/" in name:  # the path itself contains it
-                name, path = "", said
+                name, path = "", text
             return cls(name=name or f"lb{number}", plugin=plugin, path=str(Path(path).expanduser()))
         if ":" in rest.partition("/")[0].rpartition("@")[0]:
-            raise Mistake(f"--{plugin}: passwords are not allowed in the address; use a key in ~/.ssh or the SSH agent")
-        parts = ADDRESS.fullmatch(rest)
+            raise UsageError(
+                f"--{plugin}: passwords are not allowed in the address; use a key in ~/.ssh or the SSH agent"
+            )
+        parts = ADDRESS_PATTERN.fullmatch(rest)
         if parts is None:
-            raise Mistake(f"--{plugin} {said}: expected [NAME=]{SHELL}://[user@]host[:port]/path/of/the/file")
+            raise UsageError(f"--{plugin} {text}: expected [NAME=]{SHELL_PLUGIN}://[user@]host[:port]/path/of/the/file")
         name = name.removesuffix("=") or f"lb{number}"
         return cls(name=name, plugin=plugin, host=parts[1], path=parts[2])
 
 
-def joined_sources(sources: Iterable[ConfigurationSource]) -> list[ConfigurationSource]:
-    """One source for each load balancer: a repeated name adds a file. Raises Mistake for files on two hosts."""
-    found: dict[str, ConfigurationSource] = {}
+def merge_sources(sources: Iterable[ConfigurationSource]) -> list[ConfigurationSource]:
+    """One source for each load balancer: a repeated name adds a file. Raises UsageError for files on two hosts."""
+    by_name: dict[str, ConfigurationSource] = {}
     for source in sources:
-        first = found.setdefault(source.name, source)
+        first = by_name.setdefault(source.name, source)
         if first is source:
             continue
         if first.host != source.host:
-            raise Mistake(
+            raise UsageError(
                 f"--{source.plugin}: the files of {source.name} are on different hosts: give each host a name"
             )
-        found[source.name] = replace(first, more=(*first.more, source.path))
-    return list(found.values())
+        by_name[source.name] = replace(first, extra_paths=(*first.extra_paths, source.path))
+    return list(by_name.values())
 
 
-Read = tuple[ConfigurationSource, WrittenBalancer, Host | None]
+ParsedSource = tuple[ConfigurationSource, WrittenBalancer, BalancerHost | None]
 """A source, its content, and its host unless that is this machine."""
 
 
-async def read_sources(sources: Sequence[ConfigurationSource]) -> list[Read]:
-    """Read them in order, over one connection per host. Raises Mistake for the first that cannot be read."""
-    found: list[Read] = []
+async def read_sources(sources: Sequence[ConfigurationSource]) -> list[ParsedSource]:
+    """Read them in order, over one connection per host. Raises UsageError for the first that cannot be read."""
+    results: list[ParsedSource] = []
     async with AsyncExitStack() as stack:
         shells: Shells | None = None
         for source in sources:
             files: Files = LocalFiles()
             if source.host:
                 if shells is None:
-                    shells = _shells()
+                    shells = _open_shells()
                     stack.push_async_callback(shells.close)
-                files = await _there(source, shells)
-            written = await _written(source, files)
-            found.append((source, written, Host(address=files.address, shell=files.host) if files.host else None))
-    return found
+                files = await _connect(source, shells)
+            config = await _read_config(source, files)
+            results.append(
+                (source, config, BalancerHost(address=files.address, shell_name=files.host) if files.host else None)
+            )
+    return results
 
 
-async def _written(source: ConfigurationSource, files: Files) -> WrittenBalancer:
-    """Raises Mistake."""
-    reads: type[ReadsBalancer] = settings().plugins.load(source.plugin, "config")
+async def _read_config(source: ConfigurationSource, files: Files) -> WrittenBalancer:
+    reader: type[ReadsBalancer] = get_settings().plugins.load(source.plugin, "config")
     try:
-        if not source.more:
-            return await reads.read(source.path, files)
-        if isinstance(reads, ReadsFiles):
-            return await reads.read_all((source.path, *source.more), files)
-        raise Mistake(f"--{source.plugin}: {source.name} is given twice: give the main file only")
+        if not source.extra_paths:
+            return await reader.read(source.path, files)
+        if isinstance(reader, ReadsFiles):
+            return await reader.read_all((source.path, *source.extra_paths), files)
+        raise UsageError(f"--{source.plugin}: {source.name} is given twice: give the main file only")
     except Unread as problem:
-        raise Mistake(f"--{source.plugin} {clean(str(problem), limit=1000)}") from None
-    except ValueError as mistake:
-        raise Mistake(f"--{source.plugin}: {clean(str(mistake), limit=1000)}") from None
+        raise UsageError(f"--{source.plugin} {clean(str(problem), limit=1000)}") from None
+    except ValueError as error:
+        raise UsageError(f"--{source.plugin}: {clean(str(error), limit=1000)}") from None
 
 
-def _shells() -> Shells:
+def _open_shells() -> Shells:
     """SSH with the user's own configuration, because there is no cluster file yet."""
-    provider = settings().plugins.load(SHELL, "shell")
-    made: Shells = provider(provider.Settings(), Context(name="shell"))
-    return made
+    provider = get_settings().plugins.load(SHELL_PLUGIN, "shell")
+    shells: Shells = provider(provider.Settings(), Context(name="shell"))
+    return shells
 
 
-async def _there(source: ConfigurationSource, shells: Shells) -> RemoteFiles:
-    """The files of a host. Raises Mistake if its key, or that of a jump host, is unknown, or the login fails."""
+async def _connect(source: ConfigurationSource, shells: Shells) -> RemoteFiles:
+    """The files of a host. Raises UsageError if its key, or that of a jump host, is unknown, or the login fails."""
     address = source.host
     try:
         if isinstance(shells, TrustsHosts):
             route = await shells.route(source.host)
             address = route.address
             for host in (*route.jumps, source.host):
-                await _known(source, host, shells)
+                await _check_host_key(source, host, shells)
         await shells.on(source.host).run(["true"])
     except ShellError as problem:
-        raise Mistake(f"--{source.plugin} {clean(str(problem), limit=1000)}") from None
+        raise UsageError(f"--{source.plugin} {clean(str(problem), limit=1000)}") from None
     return RemoteFiles(source.host, address, shells.on(source.host))
 
 
-async def _known(source: ConfigurationSource, host: str, shells: TrustsHosts) -> None:
-    """Raises Mistake for an unknown key: `hosts trust` cannot be used before there is a cluster file."""
+async def _check_host_key(source: ConfigurationSource, host: str, shells: TrustsHosts) -> None:
+    """Raises UsageError for an unknown key: `hosts trust` cannot be used before there is a cluster file."""
     key = await shells.shown(host)
     if key.trust == "changed":
-        raise Mistake(f"--{source.plugin} {key.says}")
+        raise UsageError(f"--{source.plugin} {key.says}")
     if key.trust == "unknown":
-        raise Mistake(
+        raise UsageError(
             f"--{source.plugin} {clean(host)}: unknown host key {key.kind} {key.fingerprint}. "
-            f"Compare it with the key on the host, then connect once with: {_ssh_command(host)}"
+            f"Compare it with the key on the host, then connect once with: {_format_ssh_command(host)}"
         )
 
 
-def _ssh_command(host: str) -> str:
+def _format_ssh_command(host: str) -> str:
     """The ssh command for a host and its jump hosts."""
-    before, _, last = host.rpartition(",")
-    ported = re.search(r":\d+$", last) and (last.count(":") == 1 or "]" in last)
-    return shlex.join(["ssh", *(["-J", before] if before else []), f"ssh://{last}" if ported else last])
+    jumps, _, last = host.rpartition(",")
+    has_port = re.search(r":\d+$", last) and (last.count(":") == 1 or "]" in last)
+    return shlex.join(["ssh", *(["-J", jumps] if jumps else []), f"ssh://{last}" if has_port else last])

@@ -5,66 +5,70 @@ from contextlib import suppress
 import click
 
 from console import lab
-from console.cli.commands.status import waited
+from console.cli.commands.status import run_blocking
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import settings, shared
+from console.cli.common.settings import get_settings, with_common_options
 from console.cluster.text import clean
-from console.fleet import Fleet, Look
+from console.fleet import ClusterStatus, Fleet
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.system.error import OperatorError
-from console.presentation.status_json import service_document, tolerates_document
+from console.presentation.status_json import service_to_json, tolerance_to_json
 
 
-def known() -> Fleet:
+def load_fleet() -> Fleet:
     """Every cluster file in the configuration directory, and the lab while it runs."""
-    here = settings()
-    paths = here.clusters()
+    current = get_settings()
+    paths = current.find_clusters()
     with suppress(OperatorError):  # the lab is not running
-        paths["lab"] = lab.status("lab", here.state_dir).cluster_file
-    return Fleet(paths, lambda path: ClusterFile.read(path, here.plugins), here.state_dir)
+        paths["lab"] = lab.status("lab", current.state_dir).cluster_file
+    return Fleet(paths, lambda path: ClusterFile.read(path, current.plugins), current.state_dir)
 
 
 @click.command()
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON object per cluster.")
-@shared
+@with_common_options
 def fleet(as_json: bool) -> None:
     """Show all clusters, the worst first.
 
     These are the cluster files in the configuration directory, and the lab while it runs. Exit code 3 if a cluster
     fails requests or writes, has a critical finding, or cannot be read.
     """
-    looks = waited(known().once())
-    for look in looks:
+    clusters = run_blocking(load_fleet().read_all())
+    for cluster in clusters:
         if as_json:
-            echo_json(fleet_document(look))
+            echo_json(make_fleet_document(cluster))
         else:
-            echo(clean(_line(look), limit=1000))
-    if not looks:
-        echo(f"no cluster file in {settings().config_dir / 'clusters'}; `watchkeeper init` writes one", err=True)
-    if any(look.rank[0] == 0 for look in looks):
+            echo(clean(_format_line(cluster), limit=1000))
+    if not clusters:
+        echo(f"no cluster file in {get_settings().config_dir / 'clusters'}; `watchkeeper init` writes one", err=True)
+    if any(cluster.sort_key[0] == 0 for cluster in clusters):
         raise click.exceptions.Exit(3)
 
 
-def fleet_document(look: Look) -> dict[str, object]:
+def make_fleet_document(cluster: ClusterStatus) -> dict[str, object]:
     """One cluster of `fleet --json`."""
-    snapshot = look.snapshot
+    snapshot = cluster.snapshot
     return {
-        "name": look.name,
-        "file": str(look.path),
-        "at": look.at.isoformat() if look.at else None,
-        "problem": look.problem or None,
+        "name": cluster.name,
+        "file": str(cluster.path),
+        "at": cluster.at.isoformat() if cluster.at else None,
+        "problem": cluster.problem or None,
         "environment": snapshot.environment if snapshot else None,
-        "tolerates": tolerates_document(snapshot.tolerates) if snapshot else None,
-        **(service_document(snapshot) if snapshot else {"verdict": None, "service": None}),
+        "tolerates": tolerance_to_json(snapshot.tolerance) if snapshot else None,
+        **(service_to_json(snapshot) if snapshot else {"verdict": None, "service": None}),
         "primary": snapshot.replica_set.primary.name if snapshot and snapshot.replica_set.primary else None,
-        "worst": {"severity": str(look.worst.severity), "says": look.worst.says} if look.worst else None,
+        "worst": {"severity": str(cluster.worst_finding.severity), "says": cluster.worst_finding.message}
+        if cluster.worst_finding
+        else None,
     }
 
 
-def _line(look: Look) -> str:
-    if look.snapshot is None:
-        return f"{look.name}: cannot be read: {look.problem}"
-    may = f"tolerates the loss of: {look.snapshot.tolerates.says}"
-    answers = "; ".join(f"{name} succeed: {answer.result}" for name, answer in look.snapshot.service.answers.items())
-    worst = f"{look.worst.severity}: {look.worst.says}" if look.worst else "no findings"
-    return f"{look.name} ({look.snapshot.environment or 'no environment'}): {may}; {answers}; {worst}"
+def _format_line(cluster: ClusterStatus) -> str:
+    if cluster.snapshot is None:
+        return f"{cluster.name}: cannot be read: {cluster.problem}"
+    tolerance = f"tolerates the loss of: {cluster.snapshot.tolerance.description}"
+    answers = "; ".join(f"{name} succeed: {answer.result}" for name, answer in cluster.snapshot.service.answers.items())
+    worst = (
+        f"{cluster.worst_finding.severity}: {cluster.worst_finding.message}" if cluster.worst_finding else "no findings"
+    )
+    return f"{cluster.name} ({cluster.snapshot.environment or 'no environment'}): {tolerance}; {answers}; {worst}"

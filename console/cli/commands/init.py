@@ -13,22 +13,28 @@ from urllib.parse import urlsplit
 
 import click
 
-from console.cli.commands.configuration_sources import SHELL, ConfigurationSource, Read, joined_sources, read_sources
-from console.cli.commands.status import waited
+from console.cli.commands.configuration_sources import (
+    SHELL_PLUGIN,
+    ConfigurationSource,
+    ParsedSource,
+    merge_sources,
+    read_sources,
+)
+from console.cli.commands.status import run_blocking
 from console.cli.common.echo import echo
-from console.cli.common.settings import Mistake, settings, shared
-from console.cli.output.connections import tested
-from console.cluster.text import clean, count
-from console.ports.config.clusterfile import SIZE_LIMIT_BYTES, ClusterFile
-from console.ports.config.init_template import InitTemplate, text_of
+from console.cli.common.settings import UsageError, get_settings, with_common_options
+from console.cli.output.connections import print_connection_test
+from console.cluster.text import clean, pluralize
+from console.ports.config.clusterfile import MAX_FILE_BYTES, ClusterFile
+from console.ports.config.init_template import InitTemplate, render_template
 from console.ports.protocols.written import ReadsSet, WrittenSet
 from console.ports.system.query_secrets import mask_query
 
 T = TypeVar("T")
-FILE = "[NAME=]FILE|[NAME=]ssh://[USER@]HOST[:PORT]/FILE"
+SOURCE_METAVAR = "[NAME=]FILE|[NAME=]ssh://[USER@]HOST[:PORT]/FILE"
 WRITE_PROBE_QUESTION = "Test writes regularly, with one small document in the database `watchkeeper`"
 TOKEN_PLUGINS = {"/api/v1/app/health-check": "passwork"}
-VARIABLE = re.compile(r"\$\{?(\w+)\}?")
+ENV_VAR_PATTERN = re.compile(r"\$\{?(\w+)\}?")
 
 
 @click.command()
@@ -40,7 +46,7 @@ VARIABLE = re.compile(r"\$\{?(\w+)\}?")
     "--haproxy",
     "haproxies",
     multiple=True,
-    metavar=FILE,
+    metavar=SOURCE_METAVAR,
     help="A haproxy.cfg or a directory, local or over SSH. Repeat for each load balancer; "
     "repeat with the same NAME for its further files.",
 )
@@ -48,7 +54,7 @@ VARIABLE = re.compile(r"\$\{?(\w+)\}?")
     "--nginx",
     "nginxes",
     multiple=True,
-    metavar=FILE,
+    metavar=SOURCE_METAVAR,
     help="An nginx.conf, local or over SSH. Repeat for each load balancer.",
 )
 @click.option(
@@ -78,7 +84,7 @@ VARIABLE = re.compile(r"\$\{?(\w+)\}?")
     default=None,
     help="Test all connections afterwards, as `config test` does (default: ask; without a terminal: no).",
 )
-@shared
+@with_common_options
 def init(
     name: str | None,
     environment: str | None,
@@ -100,147 +106,148 @@ def init(
     has_sources = bool(haproxies or nginxes or uri)
     if not has_sources:
         if not sys.stdin.isatty():
-            raise Mistake("Give --haproxy FILE, --nginx FILE or --mongodb URI (there is no terminal to ask on)")
-        found, replica_set = _interview()
+            raise UsageError("Give --haproxy FILE, --nginx FILE or --mongodb URI (there is no terminal to ask on)")
+        balancers, replica_set = _ask_for_sources()
     else:
-        found = _balancers("haproxy", haproxies, 0)
-        found += _balancers("nginx", nginxes, len(found))
-        replica_set = _set(uri) if uri else None
-    name = name or _asked("name of the cluster", "--name", "cluster")
-    environment = environment or _asked("environment (production, test, …)", "--environment", "test")
+        balancers = _read_balancers("haproxy", haproxies, 0)
+        balancers += _read_balancers("nginx", nginxes, len(balancers))
+        replica_set = _parse_uri(uri) if uri else None
+    name = name or _ask("name of the cluster", "--name", "cluster")
+    environment = environment or _ask("environment (production, test, …)", "--environment", "test")
     if write_probe and not replica_set:
-        raise Mistake("--write-probe needs a replica set: give --mongodb URI")
+        raise UsageError("--write-probe needs a replica set: give --mongodb URI")
     if sys.stdin.isatty() and (test is None or not has_sources):  # a command with all options asks nothing
-        probes = probes or (_ask_for_probes() if found else [])
+        probes = probes or (_ask_for_probes() if balancers else [])
         write_probe = write_probe or bool(replica_set and click.confirm(WRITE_PROBE_QUESTION, err=True))
-    begun = InitTemplate(
+    template = InitTemplate(
         name=name,
         environment=environment,
-        balancers=[(source.name, source.plugin, written) for source, written, _ in found],
+        balancers=[(source.name, source.plugin, config) for source, config, _ in balancers],
         replica_set=("mongodb", replica_set) if replica_set else None,
-        hosts={source.name: host for source, _, host in found if host},
-        shell=SHELL,
+        balancer_hosts={source.name: host for source, _, host in balancers if host},
+        shell_plugin=SHELL_PLUGIN,
         health_path=health_path,
         token_plugins=TOKEN_PLUGINS,
-        probes=probes,
+        probe_urls=probes,
         write_probe=write_probe,
     )
-    path = out or settings().config_dir / "clusters" / f"{name.replace('/', '-')}.toml"
-    _write(path, begun, force)
+    path = out or get_settings().config_dir / "clusters" / f"{name.replace('/', '-')}.toml"
+    _write(path, template, force)
     counts = (
-        count(len(found), "load balancer"),
-        count(len(begun.machines), "application server"),
-        count(len(replica_set.members) if replica_set else 0, "member"),
+        pluralize(len(balancers), "load balancer"),
+        pluralize(len(template.machines), "application server"),
+        pluralize(len(replica_set.members) if replica_set else 0, "member"),
     )
     echo(f"wrote {path}: {', '.join(counts)}", err=True)
-    for note in begun.notes:
+    for note in template.notes:
         echo(f"to do: {clean(note, limit=1000)}", err=True)
     if test is None:
         test = sys.stdin.isatty() and click.confirm("Test all connections now", default=True, err=True)
-    if test and waited(tested(path, as_json=False)):
-        echo(f"{path} was kept; to test again: {_line(path, 'config', 'test')}", err=True)
+    if test and run_blocking(print_connection_test(path, as_json=False)):
+        echo(f"{path} was kept; to test again: {_format_command(path, 'config', 'test')}", err=True)
         raise click.exceptions.Exit(3)
-    echo(f"next: {_line(path) if test else _line(path, 'config', 'test')}", err=True)
+    echo(f"next: {_format_command(path) if test else _format_command(path, 'config', 'test')}", err=True)
 
 
-def _line(path: Path, *words: str) -> str:
-    known = settings().clusters().get(path.stem) == path
-    return shlex.join(["watchkeeper", "--cluster", path.stem if known else str(path), *words])
+def _format_command(path: Path, *args: str) -> str:
+    known = get_settings().find_clusters().get(path.stem) == path
+    return shlex.join(["watchkeeper", "--cluster", path.stem if known else str(path), *args])
 
 
-def _interview() -> tuple[list[Read], WrittenSet | None]:
-    """Ask for the files and the URI. Raises Mistake if none is given."""
+def _ask_for_sources() -> tuple[list[ParsedSource], WrittenSet | None]:
+    """Ask for the files and the URI. Raises UsageError if none is given."""
     echo("Files to read. Press Enter to skip a question.", err=True)
     echo("For a file on another host: ssh://HOST/PATH, with HOST as in your ~/.ssh/config.", err=True)
-    asks = "path of haproxy.cfg (several: separate with spaces)"
-    found = _answered(asks, lambda said: _balancers("haproxy", said.split(), 0)) or []
-    found += _answered("path of nginx.conf", lambda said: _balancers("nginx", said.split(), len(found))) or []
-    replica_set = _answered("MongoDB URI", _set)
-    if not (found or replica_set):
-        raise Mistake("Nothing to read: give a haproxy.cfg, an nginx.conf or a MongoDB URI")
-    return found, replica_set
+    prompt = "path of haproxy.cfg (several: separate with spaces)"
+    balancers = _ask_until_valid(prompt, lambda answer: _read_balancers("haproxy", answer.split(), 0)) or []
+    balancers += (
+        _ask_until_valid("path of nginx.conf", lambda answer: _read_balancers("nginx", answer.split(), len(balancers)))
+        or []
+    )
+    replica_set = _ask_until_valid("MongoDB URI", _parse_uri)
+    if not (balancers or replica_set):
+        raise UsageError("Nothing to read: give a haproxy.cfg, an nginx.conf or a MongoDB URI")
+    return balancers, replica_set
 
 
 def _ask_for_probes() -> list[str]:
-    url = _answered("public URL that clients use (Enter: none)", _check_url)
+    url = _ask_until_valid("public URL that clients use (Enter: none)", _check_url)
     return [url] if url else []
 
 
 def _check_url(url: str) -> str:
-    """Raises Mistake; its message does not repeat the URL, which may contain a password."""
+    """Validate the URL. Error messages do not repeat it, because it may contain a password."""
     try:
         parts = urlsplit(url)
         valid = parts.scheme in ("http", "https") and parts.hostname and parts.port != 0 and " " not in url
     except ValueError:
         valid = False
     if not valid:
-        raise Mistake("--probe: expected a URL such as https://shop.example.com/")
+        raise UsageError("--probe: expected a URL such as https://shop.example.com/")
     if "@" in parts.netloc or mask_query(url) != url:
-        raise Mistake("--probe: remove the password or token from the URL; a refused login counts as an answer")
+        raise UsageError("--probe: remove the password or token from the URL; a refused login counts as an answer")
     return url
 
 
-def _answered(asks: str, reads: Callable[[str], T]) -> T | None:
+def _ask_until_valid(prompt: str, parse: Callable[[str], T]) -> T | None:
     """Ask until the answer can be read; None for an empty answer."""
-    while said := click.prompt(asks, default="", show_default=False, err=True):
+    while answer := click.prompt(prompt, default="", show_default=False, err=True):
         try:
-            return reads(said)
-        except Mistake as mistake:
-            echo(f"Error: {mistake.message}", err=True)
+            return parse(answer)
+        except UsageError as error:
+            echo(f"Error: {error.message}", err=True)
     return None
 
 
-def _balancers(plugin: str, said: Sequence[str], before: int) -> list[Read]:
-    """Raises Mistake for the first that cannot be read."""
-    sources = (ConfigurationSource.of(one, plugin, number) for number, one in enumerate(said, before + 1))
-    return waited(read_sources(joined_sources(sources)))
+def _read_balancers(plugin: str, paths: Sequence[str], offset: int) -> list[ParsedSource]:
+    sources = (ConfigurationSource.parse(path, plugin, number) for number, path in enumerate(paths, offset + 1))
+    return run_blocking(read_sources(merge_sources(sources)))
 
 
-def _asked(asks: str, option: str, default: str) -> str:
-    """Raises Mistake if there is no terminal to ask on."""
+def _ask(prompt: str, option: str, default: str) -> str:
     if not sys.stdin.isatty():
-        raise Mistake(f"{option} is required (there is no terminal to ask on)")
-    said: str = click.prompt(asks, default=default, err=True)
-    return said
+        raise UsageError(f"{option} is required (there is no terminal to ask on)")
+    answer: str = click.prompt(prompt, default=default, err=True)
+    return answer
 
 
-def _set(uri: str) -> WrittenSet:
-    """Raises Mistake; its message does not repeat the URI, which may contain a password."""
-    reads: type[ReadsSet] = settings().plugins.load("mongodb", "address")
+def _parse_uri(uri: str) -> WrittenSet:
+    """Error messages do not repeat the URI, because it may contain a password."""
+    reader: type[ReadsSet] = get_settings().plugins.load("mongodb", "address")
     try:
-        return reads.read(uri)
-    except ValueError as mistake:
-        raise Mistake(f"--mongodb: {clean(str(mistake).replace(uri, '…'), limit=1000)}") from None
+        return reader.read(uri)
+    except ValueError as error:
+        raise UsageError(f"--mongodb: {clean(str(error).replace(uri, '…'), limit=1000)}") from None
 
 
 def _write(path: Path, template: InitTemplate, force: bool) -> None:
-    """Write a file that only its owner can read. Raises Mistake or ClusterFileError."""
-    text = text_of(template)
-    if len(text.encode()) > SIZE_LIMIT_BYTES:
-        limit = f"{SIZE_LIMIT_BYTES // 1024} KiB, the limit of a cluster file"
-        raise Mistake(f"The servers need more than {limit}: write one for each part of the load balancers")
-    ClusterFile.decode(text, path, settings().plugins)
+    """Write a file that only its owner can read. Raises UsageError or ClusterFileError."""
+    text = render_template(template)
+    if len(text.encode()) > MAX_FILE_BYTES:
+        limit = f"{MAX_FILE_BYTES // 1024} KiB, the limit of a cluster file"
+        raise UsageError(f"The servers need more than {limit}: write one for each part of the load balancers")
+    ClusterFile.decode(text, path, get_settings().plugins)
     if (
         path.exists()
         and not force
         and not (sys.stdin.isatty() and click.confirm(f"{path} exists; replace it", default=False, err=True))
     ):
-        raise Mistake(f"{path} exists; give --force to replace it, or --out with another file")
+        raise UsageError(f"{path} exists; give --force to replace it, or --out with another file")
     if tokens := template.tokens:
-        folder = settings().config_dir / "secrets"
+        folder = get_settings().config_dir / "secrets"
         references = {token: store_token(token, number, folder, path.stem) for number, token in enumerate(tokens, 1)}
-        text = text_of(replace(template, references=references))
+        text = render_template(replace(template, token_references=references))
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
             file.write(text)
     except OSError as error:
-        raise Mistake(f"Cannot write {path}: {error.strerror}") from None
+        raise UsageError(f"Cannot write {path}: {error.strerror}") from None
 
 
 def store_token(token: str, number: int, folder: Path, cluster: str) -> dict[str, str]:
     """The reference to a token: a file that only its owner can read, or else an environment variable."""
-    if variable := VARIABLE.fullmatch(token):
+    if variable := ENV_VAR_PATTERN.fullmatch(token):
         name, reason = variable[1], "the load balancer reads it from its environment"
     else:
         try:

@@ -9,16 +9,16 @@ from typing import Any
 import click
 
 from console import lab as cluster_lab
-from console.cli.commands.status import open_session, waited
+from console.cli.commands.status import open_session, run_blocking
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_DOCUMENT, drawable, settings, shared
+from console.cli.common.settings import JSON_OPTION, can_show_tui, get_settings, with_common_options
 from console.cli.output.tables import print_snapshot
-from console.cli.output.traffic import details, summary
+from console.cli.output.traffic import describe_failures, summarize_traffic
 from console.cluster.snapshot import Health, Snapshot
 from console.ports.config.clusterfile import ClusterFile
 
-WHOLE_WITHIN_S = 60.0
-NAME = click.option(
+READY_TIMEOUT_S = 60.0
+NAME_OPTION = click.option(
     "--name", default="lab", metavar="NAME", show_default=True, help="Name of the lab, if you run several."
 )
 
@@ -33,57 +33,57 @@ def lab() -> None:
 
 @lab.command()
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON document when the lab is ready.")
-@NAME
-@shared
+@NAME_OPTION
+@with_common_options
 def up(as_json: bool, name: str) -> None:
     """Start the lab, and wait until all of it is in service."""
-    started = cluster_lab.up(name, settings().state_dir, _narrate)
-    _print(started, as_json)
+    started = cluster_lab.up(name, get_settings().state_dir, _print_progress)
+    _print_status(started, as_json)
 
 
 @lab.command()
-@NAME
-@shared
+@NAME_OPTION
+@with_common_options
 def down(name: str) -> None:
     """Stop the lab and delete its files."""
-    if not cluster_lab.down(name, settings().state_dir):
+    if not cluster_lab.down(name, get_settings().state_dir):
         echo(f"lab '{name}' is not running", err=True)
 
 
 @lab.command()
-@JSON_DOCUMENT
-@NAME
-@shared
+@JSON_OPTION
+@NAME_OPTION
+@with_common_options
 def status(as_json: bool, name: str) -> None:
     """Show the nodes of the lab and their states."""
-    _print(cluster_lab.status(name, settings().state_dir), as_json)
+    _print_status(cluster_lab.status(name, get_settings().state_dir), as_json)
 
 
 @lab.command()
-@JSON_DOCUMENT
-@NAME
-@shared
+@JSON_OPTION
+@NAME_OPTION
+@with_common_options
 def traffic(as_json: bool, name: str) -> None:
     """Show results of the test traffic: failed requests, lost writes, longest write gap."""
-    report = cluster_lab.traffic_report(name, settings().state_dir)
+    report = cluster_lab.read_traffic_report(name, get_settings().state_dir)
     if as_json:
         echo_json(report)
     else:
-        for line in (summary(report), *details(report)):
+        for line in (summarize_traffic(report), *describe_failures(report)):
             echo(line)
 
 
-def _fault(verb: str, does: str) -> click.Command:
+def _make_fault_command(verb: str, description: str) -> click.Command:
     @click.argument("node")
-    @NAME
-    @shared
+    @NAME_OPTION
+    @with_common_options
     def command(node: str, name: str) -> None:
-        getattr(cluster_lab, verb)(name, settings().state_dir, node)
+        getattr(cluster_lab, verb)(name, get_settings().state_dir, node)
 
-    return click.command(verb, help=does)(command)
+    return click.command(verb, help=description)(command)
 
 
-FAULTS = {
+FAULT_HELP = {
     "kill": "Kill the process of a node (SIGKILL).",
     "pause": "Pause the process of a node (SIGSTOP).",
     "resume": "Resume a paused node (SIGCONT).",
@@ -93,67 +93,67 @@ FAULTS = {
     "close": "Disable the frontends of a load balancer.",
     "heal": "Repair a node: start or resume its process, and end its other faults.",
 }
-for fault, words in FAULTS.items():
-    lab.add_command(_fault(fault, words))
+for _fault, _help in FAULT_HELP.items():
+    lab.add_command(_make_fault_command(_fault, _help))
 
 
 @click.command()
 @click.option("--plain", "in_words", is_flag=True, help="Line-based prompt instead of the full-screen UI.")
 @click.option("--keep-going", is_flag=True, help="With --plain: continue a script after a command that fails.")
-@shared
+@with_common_options
 @click.pass_context
 def demo(context: click.Context, in_words: bool, keep_going: bool) -> None:
     """Start a lab and open the console on it.
 
     When the console closes, the lab stops and its files are deleted. Without a terminal, the status is printed once.
     """
-    state_dir = settings().state_dir
-    drawn = not in_words and drawable()
-    started = cluster_lab.up("lab", state_dir, _narrate, owned=True)
+    state_dir = get_settings().state_dir
+    full_screen = not in_words and can_show_tui()
+    started = cluster_lab.up("lab", state_dir, _print_progress, owned=True)
     try:
-        file = ClusterFile.read(Path(started.cluster_file), settings().plugins)
+        file = ClusterFile.read(Path(started.cluster_file), get_settings().plugins)
         if in_words:
-            from console.cli.commands.plain import plain
+            from console.cli.commands.plain import run_plain_mode
 
-            code = plain(file, settings(), context.find_root().command, keep_going=keep_going)
-        elif drawn:
+            code = run_plain_mode(file, get_settings(), context.find_root().command, keep_going=keep_going)
+        elif full_screen:
             from console.tui import run_console  # here, because other commands start faster without textual
 
-            faults = {word: partial(getattr(cluster_lab, word), "lab", state_dir) for word in FAULTS}
+            faults = {name: partial(getattr(cluster_lab, name), "lab", state_dir) for name in FAULT_HELP}
             code = run_console(
-                file, state_dir, read_only=False, theme=None, config_dir=settings().config_dir, faults=faults
+                file, state_dir, read_only=False, theme=None, config_dir=get_settings().config_dir, faults=faults
             )
         else:
             code = 0
-            print_snapshot(waited(_whole(file)))
+            print_snapshot(run_blocking(_wait_until_ready(file)))
     finally:
         cluster_lab.down("lab", state_dir)
     raise click.exceptions.Exit(code)
 
 
-async def _whole(file: ClusterFile) -> Snapshot:
+async def _wait_until_ready(file: ClusterFile) -> Snapshot:
     """The first snapshot in which the whole lab is in service; a slow machine needs a while after the start.
 
     Raises:
         LabError: not everything was in service in time.
     """
     async with open_session(file) as session:
-        snapshot = await session.look()
+        snapshot = await session.refresh()
         with suppress(TimeoutError):
-            async with asyncio.timeout(WHOLE_WITHIN_S), aclosing(session.follow()) as snapshots:
+            async with asyncio.timeout(READY_TIMEOUT_S), aclosing(session.follow()) as snapshots:
                 async for snapshot in snapshots:
-                    if _in_service(snapshot) and all(node.health is Health.UP for node in snapshot.nodes):
+                    if _is_in_service(snapshot) and all(node.health is Health.UP for node in snapshot.nodes):
                         break
-    if _in_service(snapshot):
+    if _is_in_service(snapshot):
         return snapshot
     print_snapshot(snapshot)
     raise cluster_lab.LabError(
-        f"The lab is running, but not all of it was in service within {WHOLE_WITHIN_S:.0f} s. "
+        f"The lab is running, but not all of it was in service within {READY_TIMEOUT_S:.0f} s. "
         "Try again when the machine is less busy"
     )
 
 
-def _in_service(snapshot: Snapshot) -> bool:
+def _is_in_service(snapshot: Snapshot) -> bool:
     return (
         all(server.serving for server in snapshot.app_servers)
         and all(balancer.health is Health.UP for balancer in snapshot.balancers)
@@ -162,11 +162,11 @@ def _in_service(snapshot: Snapshot) -> bool:
     )
 
 
-def _narrate(words: str) -> None:
-    echo(words, err=True)
+def _print_progress(message: str) -> None:
+    echo(message, err=True)
 
 
-def _print(status: Any, as_json: bool) -> None:
+def _print_status(status: Any, as_json: bool) -> None:
     if as_json:
         echo_json(status.to_json())
         return

@@ -6,109 +6,121 @@ from itertools import zip_longest
 
 import click
 
-from console.cli.commands.status import open_session, waited
+from console.cli.commands.status import open_session, run_blocking
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_DOCUMENT, settings, shared
+from console.cli.common.settings import JSON_OPTION, get_settings, with_common_options
 from console.cluster.base.times import format_time
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.inspection.logs import FOLLOW_EVERY_S, LINES, LINES_LIMIT, Log, added, described
-from console.ports.inspection.raw import Raw
+from console.ports.inspection.logs import (
+    DEFAULT_LINES,
+    FOLLOW_INTERVAL_S,
+    MAX_LINES,
+    LogTail,
+    find_new_lines,
+    format_record,
+)
+from console.ports.inspection.raw import RawOutput
 from console.ports.protocols import LogRecord
 
-LINE = 4000
-"""Maximum length of a printed line, in characters."""
-NOT_READ = 5
+MAX_LINE_LENGTH = 4000
+EXIT_UNREADABLE = 5
 
 
 @click.command()
 @click.argument("node")
-@JSON_DOCUMENT
-@shared
+@JSON_OPTION
+@with_common_options
 def raw(node: str, as_json: bool) -> None:
     """Show the raw output of HAProxy, nginx or MongoDB for a node.
 
     Exit code 5 if nothing could be read.
     """
-    found = waited(_raw(settings().file(), node))
+    output = run_blocking(_read_raw(get_settings().read_cluster_file(), node))
     if as_json:
-        documents = [{"title": one.title, "text": one.text, "problem": one.problem} for one in found.documents]
-        echo_json({"node": found.node, "at": found.at, "took_s": round(found.took_s, 3), "documents": documents})
+        documents = [{"title": doc.title, "text": doc.text, "problem": doc.problem} for doc in output.documents]
+        echo_json(
+            {"node": output.node, "at": output.read_at, "took_s": round(output.duration_s, 3), "documents": documents}
+        )
     else:
-        for one in found.documents:
-            _print(f"── {one.title}  ({format_time(found.at)})")
-            _print(one.text)
-            if one.problem:
-                echo(clean(f"{one.title}: {one.problem}", LINE), err=True)
+        for doc in output.documents:
+            _print(f"── {doc.title}  ({format_time(output.read_at)})")
+            _print(doc.text)
+            if doc.problem:
+                echo(clean(f"{doc.title}: {doc.problem}", MAX_LINE_LENGTH), err=True)
             echo()
-    if not any(one.text for one in found.documents):
-        raise click.exceptions.Exit(NOT_READ)
+    if not any(doc.text for doc in output.documents):
+        raise click.exceptions.Exit(EXIT_UNREADABLE)
 
 
 @click.command()
 @click.argument("node")
 @click.option(
-    "--lines", type=click.IntRange(1, LINES_LIMIT), default=LINES, show_default=True, help="Number of lines to show."
+    "--lines",
+    type=click.IntRange(1, MAX_LINES),
+    default=DEFAULT_LINES,
+    show_default=True,
+    help="Number of lines to show.",
 )
 @click.option("--follow", is_flag=True, help="Print new lines as they are added, until Ctrl-C.")
 @click.option("--short", is_flag=True, help="Print time, severity, component and message of records, if possible.")
-@JSON_DOCUMENT
-@shared
+@JSON_OPTION
+@with_common_options
 def logs(node: str, lines: int, follow: bool, short: bool, as_json: bool) -> None:
     """Show the last lines of a service's log.
 
     Exit code 5 if the log cannot be read.
     """
     with suppress(KeyboardInterrupt):
-        waited(_logs(settings().file(), node, lines, follow, short, as_json))
+        run_blocking(_print_log(get_settings().read_cluster_file(), node, lines, follow, short, as_json))
 
 
-async def _raw(file: ClusterFile, node: str) -> Raw:
+async def _read_raw(file: ClusterFile, node: str) -> RawOutput:
     async with open_session(file) as session:
-        return await session.raw(node)
+        return await session.read_raw(node)
 
 
-async def _logs(file: ClusterFile, node: str, lines: int, follow: bool, short: bool, as_json: bool) -> None:
+async def _print_log(file: ClusterFile, node: str, lines: int, follow: bool, short: bool, as_json: bool) -> None:
     async with open_session(file) as session:
         before: tuple[str, ...] = ()
         while True:
-            found = await session.log(node, lines)
+            log = await session.read_log(node, lines)
             if as_json:
-                echo_json(_document(found))
-            elif not found.problem:
-                new, whole = added(before, found.lines)
-                if not whole:
+                echo_json(_make_document(log))
+            elif not log.problem:
+                new, complete = find_new_lines(before, log.lines)
+                if not complete:
                     echo("lines may be missing here", err=True)
-                records = found.records[len(found.lines) - len(new) :] if short else ()
-                _print("\n".join(_short(*one) for one in zip_longest(new, records)))
-                if not found.lines and not before and not follow:
+                records = log.records[len(log.lines) - len(new) :] if short else ()
+                _print("\n".join(_format_record(*pair) for pair in zip_longest(new, records)))
+                if not log.lines and not before and not follow:
                     echo("the log is empty", err=True)
-                before = found.lines
-            if found.problem:
-                echo(clean(f"{node}: {found.problem}", LINE), err=True)
+                before = log.lines
+            if log.problem:
+                echo(clean(f"{node}: {log.problem}", MAX_LINE_LENGTH), err=True)
             if not follow:
-                if found.problem:
-                    raise click.exceptions.Exit(NOT_READ)
+                if log.problem:
+                    raise click.exceptions.Exit(EXIT_UNREADABLE)
                 return
-            await asyncio.sleep(FOLLOW_EVERY_S)
+            await asyncio.sleep(FOLLOW_INTERVAL_S)
 
 
-def _short(line: str, record: LogRecord | None) -> str:
+def _format_record(line: str, record: LogRecord | None) -> str:
     if record is None:
         return line
-    return f"{record.at:%Y-%m-%dT%H:%M:%SZ} {record.level:<7} {described(record)}"
+    return f"{record.at:%Y-%m-%dT%H:%M:%SZ} {record.level:<7} {format_record(record)}"
 
 
-def _document(found: Log) -> dict[str, object]:
+def _make_document(log: LogTail) -> dict[str, object]:
     return {
-        "node": found.node,
-        "at": found.at,
-        "command": found.command,
-        "lines": [clean(line, LINE) for line in found.lines],
-        "problem": found.problem,
+        "node": log.node,
+        "at": log.read_at,
+        "command": log.command,
+        "lines": [clean(line, MAX_LINE_LENGTH) for line in log.lines],
+        "problem": log.problem,
     }
 
 
 def _print(text: str) -> None:
     for line in text.splitlines():
-        echo(clean(line.expandtabs(4), LINE))
+        echo(clean(line.expandtabs(4), MAX_LINE_LENGTH))

@@ -11,26 +11,33 @@ from functools import partial
 import click
 
 from console.change.engine.run import Run
-from console.change.journal import JournalError, newest, past_changes
-from console.change.reports.remaining import remaining
-from console.cli.commands.change import numbered
-from console.cli.commands.plain_commands import Here, completions, event_line, helped, say, understood
+from console.change.journal import JournalError, list_past_changes, read_newest_records
+from console.change.reports.lasting_changes import list_lasting_changes
+from console.cli.commands.change import ask_choice
+from console.cli.commands.plain_commands import (
+    PromptContext,
+    format_event,
+    format_help,
+    list_completions,
+    parse_line,
+    print_lines,
+)
 from console.cli.common.background import BackgroundLoop
-from console.cli.common.codes import INTERRUPTED, code_of
 from console.cli.common.echo import echo
+from console.cli.common.exit_codes import EXIT_INTERRUPTED, run_for_exit_code
 from console.cli.common.settings import Settings
-from console.cli.common.signals import Leaves, Signals
+from console.cli.common.signals import SignalExit, SignalHandler
 from console.cli.output import tables
 from console.cluster.base.times import format_time
 from console.cluster.events.changes import ChangeTracker
-from console.cluster.events.grouping import together
+from console.cluster.events.grouping import group_changes
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
 from console.session import Session
 
-WORSE = (0, 3, 2, 4, INTERRUPTED, 1, 5)
+EXIT_CODE_ORDER = (0, 3, 2, 4, EXIT_INTERRUPTED, 1, 5)
 """Exit codes, the worst last."""
-GOING = {
+INTERRUPT_CHOICES = {
     "wait": "keep following the change",
     "stop": "finish the current step and start no other",
     "leave": "return to the prompt; the change continues, and `follow` shows it again",
@@ -38,21 +45,23 @@ GOING = {
 """The choices at Ctrl-C while a change is running."""
 
 
-def plain(file: ClusterFile, settings: Settings, root: click.Command, *, keep_going: bool = False) -> int:
+def run_plain_mode(file: ClusterFile, settings: Settings, root: click.Command, *, keep_going: bool = False) -> int:
     """Run commands of `root` until `quit` or the end of input.
 
     Returns the worst exit code of a script, and 0 at a terminal.
     """
     if "FORCE_COLOR" not in os.environ:
-        tables.print_lines_only()
-    asks = sys.stdin.isatty()
-    signals = Signals(sys.stdin.fileno() if asks else None)
+        tables.use_plain_lines()
+    interactive = sys.stdin.isatty()
+    signals = SignalHandler(sys.stdin.fileno() if interactive else None)
     background = BackgroundLoop(signals)
-    prompt = Prompt(root, replace(settings, cluster=None, background=background, asks=asks), signals, keep_going)
+    prompt = Prompt(
+        root, replace(settings, cluster=None, background_loop=background, interactive=interactive), signals, keep_going
+    )
     try:
-        return prompt.go(file)
-    except Leaves as left:
-        return int(str(left))
+        return prompt.run(file)
+    except SignalExit as request:
+        return int(str(request))
     finally:
         background.close()
         signals.close()
@@ -61,208 +70,216 @@ def plain(file: ClusterFile, settings: Settings, root: click.Command, *, keep_go
 class Prompt:
     """A prompt for one cluster; most of its commands are those of the command line."""
 
-    def __init__(self, root: click.Command, settings: Settings, signals: Signals, keep_going: bool) -> None:
-        assert settings.background is not None
+    def __init__(self, root: click.Command, settings: Settings, signals: SignalHandler, keep_going: bool) -> None:
+        assert settings.background_loop is not None
         self._root = root
         self._settings = settings
         self._signals = signals
-        self._background = settings.background
+        self._background = settings.background_loop
         self._keep_going = keep_going
         self._stack = AsyncExitStack()
-        self._here: Here | None = None
-        self._narrator: asyncio.Task[None] | None = None
-        self._typing = ""
+        self._context: PromptContext | None = None
+        self._event_task: asyncio.Task[None] | None = None
+        self._prompt = ""
         """The prompt that is on screen now; empty while a command runs."""
-        self._worse = ""
+        self._last_warning = ""
 
     @property
-    def here(self) -> Here:
-        """The session and its recorded events."""
-        assert self._here is not None
-        return self._here
+    def context(self) -> PromptContext:
+        assert self._context is not None
+        return self._context
 
-    def go(self, file: ClusterFile) -> int:
+    def run(self, file: ClusterFile) -> int:
         """Open the session, run the commands, close the session. Raises ClusterFileError."""
         try:
-            self._here = self._background.run(self._open(file))
-            self._settings.session = self.here.session
-            self._background.interrupted = self._interrupted
-            if self._settings.asks:
+            self._context = self._background.run(self._open(file))
+            self._settings.session = self.context.session
+            self._background.on_interrupt = self._on_interrupt
+            if self._settings.interactive:
                 with suppress(KeyboardInterrupt):
-                    self._signals.interruptible(lambda: say(self._greeting()))
-                self._complete()
-            code = self._read()
-            self._say_remaining()
+                    self._signals.run_interruptible(lambda: print_lines(self._make_greeting()))
+                self._enable_completion()
+            code = self._run_commands()
+            self._print_remaining()
             return code
         finally:
-            self._signals.leaving = True
+            self._signals.exiting = True
             self._stop("quit")
-            self._background.stops.clear()
+            self._background.stop_callbacks.clear()
             self._background.run(self._close())
 
-    async def _open(self, file: ClusterFile) -> Here:
+    async def _open(self, file: ClusterFile) -> PromptContext:
         session = await self._stack.enter_async_context(
             Session.open(file, self._settings.state_dir, read_only=self._settings.read_only)
         )
-        await session.look()
-        here = Here(session, self._settings.state_dir, self._settings.asks, says_events=self._settings.asks)
-        self._narrator = asyncio.create_task(self._narrate(here))
-        return here
+        await session.refresh()
+        context = PromptContext(
+            session, self._settings.state_dir, self._settings.interactive, show_events=self._settings.interactive
+        )
+        self._event_task = asyncio.create_task(self._print_events(context))
+        return context
 
     async def _close(self) -> None:
-        if self._narrator:
-            self._narrator.cancel()
+        if self._event_task:
+            self._event_task.cancel()
         await self._stack.aclose()  # a running change ends first
 
-    async def _narrate(self, here: Here) -> None:
+    async def _print_events(self, context: PromptContext) -> None:
         """Print one line for each change, as it happens."""
-        session = here.session
+        session = context.session
         tracker = ChangeTracker(session.snapshot)
         async with aclosing(session.follow()) as snapshots:
             async for snapshot in snapshots:
-                found = tracker.advance(snapshot)
-                here.events.extend((snapshot.at, change) for change in found)
-                for event in together(snapshot.at, found):
-                    self._interject(here, event_line(snapshot.at, event))
-                self._warn(here)
+                changes = tracker.advance(snapshot)
+                context.events.extend((snapshot.at, change) for change in changes)
+                for event in group_changes(snapshot.at, changes):
+                    self._notify(context, format_event(snapshot.at, event))
+                self._warn(context)
 
-    def _warn(self, here: Here) -> None:
+    def _warn(self, context: PromptContext) -> None:
         """Print one warning if the cluster is worse after a change."""
-        found = here.session.aftercare()
-        worse = found.says if found and found.way_back and found.verdict.value == "worse" else ""
-        if worse and worse != self._worse:
-            self._interject(here, f"{worse}; `wayback` reverses the change")
-        self._worse = worse
+        result = context.session.assess_last_change()
+        warning = result.summary if result and result.reversal and result.verdict.value == "worse" else ""
+        if warning and warning != self._last_warning:
+            self._notify(context, f"{warning}; `wayback` reverses the change")
+        self._last_warning = warning
 
-    def _interject(self, here: Here, words: str) -> None:
+    def _notify(self, context: PromptContext, message: str) -> None:
         """Print an unrequested line, and then the unfinished input again."""
-        if not here.says_events:
+        if not context.show_events:
             return
-        if self._typing:
+        if self._prompt:
             import readline  # already loaded: a prompt is on screen
 
-            echo(f"\n{clean(words, limit=1000)}\n{self._typing}{readline.get_line_buffer()}", nl=False)
+            echo(f"\n{clean(message, limit=1000)}\n{self._prompt}{readline.get_line_buffer()}", nl=False)
         else:
-            echo(clean(words, limit=1000))
+            echo(clean(message, limit=1000))
 
-    def _read(self) -> int:
+    def _run_commands(self) -> int:
         worst = 0
-        while (line := self._line()) is not None:
-            code = code_of(partial(self._signals.interruptible, partial(self._done, line)))
+        while (line := self._read_line()) is not None:
+            code = run_for_exit_code(partial(self._signals.run_interruptible, partial(self._run_line, line)))
             if code < 0:
                 break
-            worst = max(worst, code, key=WORSE.index) if code in WORSE else worst or code
-            if code and not self._settings.asks and not self._keep_going:
+            worst = max(worst, code, key=EXIT_CODE_ORDER.index) if code in EXIT_CODE_ORDER else worst or code
+            if code and not self._settings.interactive and not self._keep_going:
                 break
-        return 0 if self._settings.asks else worst
+        return 0 if self._settings.interactive else worst
 
-    def _line(self) -> str | None:
+    def _read_line(self) -> str | None:
         """The next line; None at the end of input."""
-        if not self._settings.asks:
-            return self._signals.interruptible(sys.stdin.readline) or None
+        if not self._settings.interactive:
+            return self._signals.run_interruptible(sys.stdin.readline) or None
         while True:
             try:
-                self._typing = f"{clean(self.here.session.cluster)}> "
-                return self._signals.interruptible(partial(input, self._typing))
+                self._prompt = f"{clean(self.context.session.cluster)}> "
+                return self._signals.run_interruptible(partial(input, self._prompt))
             except KeyboardInterrupt:
                 echo()
             except EOFError:
                 echo()
                 return "quit"
             finally:
-                self._typing = ""
+                self._prompt = ""
 
-    def _done(self, line: str) -> int:
+    def _run_line(self, line: str) -> int:
         """Run one line and return its exit code; below 0: quit. Raises what commands raise."""
-        act, words = understood(self.here, line)
-        if act is not None:
+        handler, args = parse_line(self.context, line)
+        if handler is not None:
             with click.Context(self._root, obj=self._settings).scope():
-                came = act(self.here, words)
-            if not isinstance(came, list):
-                return came if isinstance(came, int) else 0
-            words = came
-        if not words:
+                result = handler(self.context, args)
+            if not isinstance(result, list):
+                return result if isinstance(result, int) else 0
+            args = result
+        if not args:
             return 0
-        if words == ["help"]:
-            say(helped(self.here))
+        if args == ["help"]:
+            print_lines(format_help(self.context))
             return 0
-        if words == ["quit"]:
-            return -1 if self._may_leave() else 0
-        code = self._root.main(words, obj=replace(self._settings), standalone_mode=False, prog_name="watchkeeper")
+        if args == ["quit"]:
+            return -1 if self._confirm_quit() else 0
+        code = self._root.main(args, obj=replace(self._settings), standalone_mode=False, prog_name="watchkeeper")
         return int(code or 0)
 
     @property
-    def _going(self) -> Run | None:
-        run = self._here.session.run if self._here else None
+    def _active_run(self) -> Run | None:
+        run = self._context.session.run if self._context else None
         return run if run is not None and run.outcome is None else None
 
-    def _interrupted(self) -> None:
+    def _on_interrupt(self) -> None:
         """Ctrl-C while a change is running: ask what to do; a second Ctrl-C keeps waiting."""
-        if not self._settings.asks:
-            self._background.stops[-1]("SIGINT")
+        if not self._settings.interactive:
+            self._background.stop_callbacks[-1]("SIGINT")
             return
-        run = self._going
-        ways = GOING if run and run.stop == self._background.stops[-1] else {w: GOING[w] for w in ("wait", "stop")}
-        way = "wait"
+        run = self._active_run
+        choices = (
+            INTERRUPT_CHOICES
+            if run and run.stop == self._background.stop_callbacks[-1]
+            else {name: INTERRUPT_CHOICES[name] for name in ("wait", "stop")}
+        )
+        choice = "wait"
         with suppress(click.Abort, KeyboardInterrupt):
-            way = numbered("a change is running", ways, "wait")
-        if way == "stop":
-            self._background.stops[-1]("SIGINT")
-        if way == "leave":
-            self._background.give_up()
+            choice = ask_choice("a change is running", choices, "wait")
+        if choice == "stop":
+            self._background.stop_callbacks[-1]("SIGINT")
+        if choice == "leave":
+            self._background.cancel()
 
-    def _may_leave(self) -> bool:
-        run = self._going
-        if run is None or not self._settings.asks:
+    def _confirm_quit(self) -> bool:
+        run = self._active_run
+        if run is None or not self._settings.interactive:
             return True
         return click.confirm(
             f"{run.plan.title} is running. Stop it after the current step and quit", default=False, err=True
         )
 
-    def _say_remaining(self) -> None:
+    def _print_remaining(self) -> None:
         """Print what this operator has left changed; not to the output of a script."""
-        session = self.here.session
+        session = self.context.session
         try:
-            found = remaining(
-                past_changes(newest(session.journal, self.here.state_dir, session.cluster)), session.snapshot
+            lines = list_lasting_changes(
+                list_past_changes(read_newest_records(session.journal, self.context.state_dir, session.cluster)),
+                session.snapshot,
             )
-        except JournalError as problem:
-            found = (f"It is unknown what you have left changed: {problem}",)
-        for line in found:
-            echo(clean(line, limit=1000), err=not self._settings.asks)
+        except JournalError as error:
+            lines = (f"It is unknown what you have left changed: {error}",)
+        for line in lines:
+            echo(clean(line, limit=1000), err=not self._settings.interactive)
 
-    def _stop(self, why: str) -> None:
-        if run := self._going:
-            run.stop(why)
+    def _stop(self, source: str) -> None:
+        if run := self._active_run:
+            run.stop(source)
 
-    def _greeting(self) -> Iterator[str]:
-        session = self.here.session
+    def _make_greeting(self) -> Iterator[str]:
+        session = self.context.session
         snapshot = session.snapshot
         kind = f" ({session.environment})" if session.environment else ""
         yield f"{session.cluster}{kind} at {format_time(snapshot.at)}"
-        yield f"tolerates the loss of: {snapshot.tolerates.says}"
+        yield f"tolerates the loss of: {snapshot.tolerance.description}"
         yield from (f"{name} succeed: {answer.describe()}" for name, answer in snapshot.service.answers.items())
         yield f"findings: {len(snapshot.findings)}"
         if session.read_only:
             yield f"read-only: {session.journal_problem}"
         else:
-            yield from (f"interrupted: {one.says}; `unfinished` lists them" for one in session.unfinished())
+            yield from (
+                f"interrupted: {run.summary}; `unfinished` lists them" for run in session.list_unfinished_runs()
+            )
         yield "Type `help` for a list of commands, `quit` to exit."
 
-    def _complete(self) -> None:
+    def _enable_completion(self) -> None:
         """Enable completion (Tab) and history (arrow keys); the history is not saved."""
         with suppress(ImportError):
             import readline
 
             def complete(text: str, state: int) -> str | None:
                 # readline would drop an exception from a signal
-                return self._signals.during(partial(found, text, state), None)
+                return self._signals.run_with_handler(partial(find_match, text, state), None)
 
-            def found(text: str, state: int) -> str | None:
-                begun = readline.get_line_buffer()[: readline.get_endidx()]
-                skip = len(begun) - len(text)
-                ends = [one[skip:] for one in completions(self.here) if one.startswith(begun)]
-                return ends[state] if state < len(ends) else None
+            def find_match(text: str, state: int) -> str | None:
+                prefix = readline.get_line_buffer()[: readline.get_endidx()]
+                skip = len(prefix) - len(text)
+                matches = [line[skip:] for line in list_completions(self.context) if line.startswith(prefix)]
+                return matches[state] if state < len(matches) else None
 
             readline.set_completer(complete)
             readline.set_completer_delims(" ")

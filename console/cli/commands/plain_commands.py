@@ -10,226 +10,239 @@ from pathlib import Path
 import msgspec
 
 import console
-from console.change.engine.cluster_lock import owner
-from console.change.journal import JournalError, recent
-from console.change.journal.history import done
-from console.cli.command_list import VERBS as COMMAND_LINE
-from console.cli.commands.change import followed
-from console.cli.commands.timeline import incident_lines
+from console.change.engine.cluster_lock import format_owner
+from console.change.journal import JournalError, read_recent_changes
+from console.change.journal.history import read_timeline
+from console.cli.command_list import COMMAND_MODULES as CLI_COMMANDS
+from console.cli.commands.change import follow_run
+from console.cli.commands.timeline import format_incident
 from console.cli.commands.topology import print_topology
 from console.cli.common.echo import echo
-from console.cli.common.settings import Mistake
+from console.cli.common.settings import UsageError
 from console.cli.output.plan_text import print_aftercare
 from console.cli.output.tables import print_facts, print_findings, print_sections, print_tier
-from console.cluster.base.duration import span
+from console.cluster.base.duration import format_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_clock
 from console.cluster.events.changes import Change
-from console.cluster.events.timeline import incidents, seen
+from console.cluster.events.timeline import group_incidents, to_timeline_entry
 from console.cluster.history.samples import Sample
-from console.cluster.history.series import KINDS, series
+from console.cluster.history.series import NOUN_BY_TIER, make_row_series
 from console.cluster.snapshot import Snapshot
-from console.cluster.text import clean, meant
-from console.presentation.nodes import list_parts, present_node
+from console.cluster.text import clean, suggest_name
+from console.presentation.nodes import list_components, present_node
 from console.presentation.records import summarize_change
 from console.session import Session
 
-KEPT = 500
-NOT_FROM_HERE = frozenset({"demo", "serve"})
+MAX_EVENTS = 500
+EXCLUDED_COMMANDS = frozenset({"demo", "serve"})
 """Commands that open another console."""
 
 
-class Here(msgspec.Struct):
+class PromptContext(msgspec.Struct):
     """What a command needs: the session, and the changes since it was opened."""
 
     session: Session
     state_dir: Path
-    asks: bool
+    interactive: bool
     """The prompt is interactive: it asks for missing values."""
-    says_events: bool = False
-    events: deque[tuple[datetime, Change]] = msgspec.field(default_factory=lambda: deque(maxlen=KEPT))
+    show_events: bool = False
+    events: deque[tuple[datetime, Change]] = msgspec.field(default_factory=lambda: deque(maxlen=MAX_EVENTS))
 
 
-Act = Callable[[Here, list[str]], object]
+CommandHandler = Callable[[PromptContext, list[str]], object]
 
 
-class Verb(Immutable):
+class PlainCommand(Immutable):
     """One command of plain mode."""
 
     name: str
-    takes: str
-    does: str
-    act: Act | None = None
-    """Runs the command; returns an exit code, words of another command to run, or None."""
+    usage: str
+    description: str
+    handler: CommandHandler | None = None
+    """Runs the command; returns an exit code, the arguments of another command to run, or None."""
     short_for: str = ""
     """The equivalent arguments of the command line."""
 
 
-def _list_tier(tier: str, here: Here, words: list[str]) -> None:
-    print_tier(here.session.snapshot, tier, " ".join(words))
+def _list_tier(tier: str, context: PromptContext, args: list[str]) -> None:
+    print_tier(context.session.snapshot, tier, " ".join(args))
 
 
-def _topology(here: Here, words: list[str]) -> None:
-    print_topology(here.session.snapshot)
+def _show_topology(context: PromptContext, args: list[str]) -> None:
+    print_topology(context.session.snapshot)
 
 
-def _show(here: Here, words: list[str]) -> None:
-    snapshot = here.session.snapshot
-    name = " ".join(words)
-    found = {tier: sections for tier in KINDS if (sections := present_node(snapshot, tier, name))}
-    if not found:
-        there = _list_names(snapshot)
-        problem = f"unknown name '{name}'; {meant(name, there)}" if name else "a name is required; "
-        raise Mistake(f"show: {problem}available: {', '.join(there)}")
-    for tier, (facts, *reports) in found.items():
-        say([f"{KINDS[tier]} {name}"])
+def _show_node(context: PromptContext, args: list[str]) -> None:
+    snapshot = context.session.snapshot
+    name = " ".join(args)
+    by_tier = {tier: sections for tier in NOUN_BY_TIER if (sections := present_node(snapshot, tier, name))}
+    if not by_tier:
+        known = _list_names(snapshot)
+        problem = f"unknown name '{name}'; {suggest_name(name, known)}" if name else "a name is required; "
+        raise UsageError(f"show: {problem}available: {', '.join(known)}")
+    for tier, (facts, *reports) in by_tier.items():
+        print_lines([f"{NOUN_BY_TIER[tier]} {name}"])
         print_facts(facts.rows, "  ")
         print_sections(reports, "  ")
-        say(_describe_charts(here.session.history, tier, name))
+        print_lines(_describe_charts(context.session.history, tier, name))
     own = [finding for finding in snapshot.findings if finding.subject == name]
     if own:
         print_findings(own, snapshot)
-    say(event_line(at, change) for at, change in here.events if name in change.subject.split("/"))
+    print_lines(format_event(at, change) for at, change in context.events if name in change.subject.split("/"))
     try:
-        say(map(summarize_change, recent(here.session.journal, here.state_dir, here.session.cluster, name)))
+        print_lines(
+            map(
+                summarize_change,
+                read_recent_changes(context.session.journal, context.state_dir, context.session.cluster, name),
+            )
+        )
     except JournalError as problem:
-        say([f"changes unknown: {problem}"])
-    verbs = [action.name for action in here.session.actions if name in action.targets(snapshot)]
-    say([f"available actions: {', '.join(verbs) or 'none'}"])
+        print_lines([f"changes unknown: {problem}"])
+    actions = [action.name for action in context.session.actions if name in action.list_targets(snapshot)]
+    print_lines([f"available actions: {', '.join(actions) or 'none'}"])
 
 
 def _list_names(snapshot: Snapshot) -> list[str]:
-    return list(dict.fromkeys(part.name for parts in list_parts(snapshot).values() for part in parts))
+    return list(dict.fromkeys(part.name for parts in list_components(snapshot).values() for part in parts))
 
 
 def _describe_charts(samples: Sequence[Sample], tier: str, name: str) -> Iterator[str]:
     """The current, lowest and highest value of each chart of the screen."""
-    for curve in series(samples, tier, name):
-        if values := curve.known:
-            period, newest = span(samples[-1].at_s - samples[0].at_s), f"{values[-1]:.4g} {curve.unit}".strip()
+    for curve in make_row_series(samples, tier, name):
+        if values := curve.known_values:
+            period, newest = format_span(samples[-1].at_s - samples[0].at_s), f"{values[-1]:.4g} {curve.unit}".strip()
             yield f"  {curve.title} over {period}: now {newest}, min {min(values):.4g}, max {max(values):.4g}"
 
 
-def _findings(here: Here, words: list[str]) -> None:
-    snapshot = here.session.snapshot
+def _show_findings(context: PromptContext, args: list[str]) -> None:
+    snapshot = context.session.snapshot
     print_findings(snapshot.findings, snapshot)
 
 
-def _events(here: Here, words: list[str]) -> None:
-    if words not in (["on"], ["off"]):
-        raise Mistake("Type `events on` or `events off`; `timeline` shows past events")
-    here.says_events = words == ["on"]
-    say([f"events are {'on' if here.says_events else 'off'}"])
+def _switch_events(context: PromptContext, args: list[str]) -> None:
+    if args not in (["on"], ["off"]):
+        raise UsageError("Type `events on` or `events off`; `timeline` shows past events")
+    context.show_events = args == ["on"]
+    print_lines([f"events are {'on' if context.show_events else 'off'}"])
 
 
-def _timeline(here: Here, words: list[str]) -> None:
-    did = done(here.session.journal, here.state_dir, here.session.cluster)
-    found = incidents([*(seen(at, change) for at, change in here.events), *did])
-    for incident in found:
-        say(incident_lines(incident))
-    if not found:
-        say(["no events since this console was opened, and no changes in the journal"])
+def _show_timeline(context: PromptContext, args: list[str]) -> None:
+    changes = read_timeline(context.session.journal, context.state_dir, context.session.cluster)
+    groups = group_incidents([*(to_timeline_entry(at, change) for at, change in context.events), *changes])
+    for incident in groups:
+        print_lines(format_incident(incident))
+    if not groups:
+        print_lines(["no events since this console was opened, and no changes in the journal"])
 
 
-def _follow(here: Here, words: list[str]) -> int:
-    from console.cli.commands.status import waited
+def _follow(context: PromptContext, args: list[str]) -> int:
+    from console.cli.commands.status import run_blocking
 
-    if here.session.run is None:
-        raise Mistake("No change was started in this console")
-    return waited(followed(here.session.run, False))
-
-
-def _whoami(here: Here, words: list[str]) -> None:
-    session = here.session
-    may = f"read-only: {session.journal_problem}" if session.read_only else "changes are allowed"
-    say([f"{owner()} on {session.cluster} ({session.environment or 'no environment'}), {may}"])
-    say([f"watchkeeper {console.__version__}, cluster file {session.file.path}, state in {here.state_dir}"])
+    if context.session.run is None:
+        raise UsageError("No change was started in this console")
+    return run_blocking(follow_run(context.session.run, False))
 
 
-def _reverse(here: Here, words: list[str]) -> list[str] | None:
-    found = here.session.aftercare()
-    if found is None:
-        raise Mistake("No completed change in this console")
-    print_aftercare(found)
-    return ["run", *shlex.split(str(found.way_back)), *words] if found.way_back and (here.asks or words) else None
+def _whoami(context: PromptContext, args: list[str]) -> None:
+    session = context.session
+    access = f"read-only: {session.journal_problem}" if session.read_only else "changes are allowed"
+    print_lines([f"{format_owner()} on {session.cluster} ({session.environment or 'no environment'}), {access}"])
+    print_lines([f"watchkeeper {console.__version__}, cluster file {session.file.path}, state in {context.state_dir}"])
 
 
-VERBS = (
-    Verb("status", "", "Show all three tiers and the findings", short_for="status"),
-    Verb("servers", "[PATTERN]", "List application servers", partial(_list_tier, "app")),
-    Verb("balancers", "[PATTERN]", "List load balancers", partial(_list_tier, "balancer")),
-    Verb("members", "[PATTERN]", "List members of the replica set", partial(_list_tier, "replica_set")),
-    Verb("nodes", "[PATTERN]", "List hosts", partial(_list_tier, "node")),
-    Verb("show", "NAME", "Show all details of a node, with recent events and changes", _show),
-    Verb("topology", "", "Show request paths, conflicting health checks and failure domains", _topology),
-    Verb("findings", "", "Show problems and how to fix them", _findings),
-    Verb(
+def _reverse(context: PromptContext, args: list[str]) -> list[str] | None:
+    result = context.session.assess_last_change()
+    if result is None:
+        raise UsageError("No completed change in this console")
+    print_aftercare(result)
+    return (
+        ["run", *shlex.split(str(result.reversal)), *args]
+        if result.reversal and (context.interactive or args)
+        else None
+    )
+
+
+PLAIN_COMMANDS = (
+    PlainCommand("status", "", "Show all three tiers and the findings", short_for="status"),
+    PlainCommand("servers", "[PATTERN]", "List application servers", partial(_list_tier, "app")),
+    PlainCommand("balancers", "[PATTERN]", "List load balancers", partial(_list_tier, "balancer")),
+    PlainCommand("members", "[PATTERN]", "List members of the replica set", partial(_list_tier, "replica_set")),
+    PlainCommand("nodes", "[PATTERN]", "List hosts", partial(_list_tier, "node")),
+    PlainCommand("show", "NAME", "Show all details of a node, with recent events and changes", _show_node),
+    PlainCommand("topology", "", "Show request paths, conflicting health checks and failure domains", _show_topology),
+    PlainCommand("findings", "", "Show problems and how to fix them", _show_findings),
+    PlainCommand(
         "requirements", "", "Show findings, and missing requirements of a fault-tolerant deployment", short_for="check"
     ),
-    Verb(
+    PlainCommand(
         "headroom",
         "",
         "Show the headroom with one node lost, and whether to scale out or up",
         short_for="advise --for 0",
     ),
-    Verb("timeline", "", "Show changes from the journal, and events since this console was opened", _timeline),
-    Verb("events", "on|off", "Print events as they happen, or stop printing them", _events),
-    Verb("plan", "ACTION TARGET", "Show what an action would do, without changing anything", short_for="plan"),
-    Verb(
+    PlainCommand(
+        "timeline", "", "Show changes from the journal, and events since this console was opened", _show_timeline
+    ),
+    PlainCommand("events", "on|off", "Print events as they happen, or stop printing them", _switch_events),
+    PlainCommand("plan", "ACTION TARGET", "Show what an action would do, without changing anything", short_for="plan"),
+    PlainCommand(
         "run", "ACTION TARGET", "Show the plan, ask for confirmation, and run it; `run` can be omitted", short_for="run"
     ),
-    Verb("follow", "", "Show the progress of the running or last change", _follow),
-    Verb("wayback", "", "Compare the cluster with before the last change, and reverse that change", _reverse),
-    Verb("unfinished", "", "List interrupted runs", short_for="journal unfinished"),
-    Verb("resume", "RUN", "Resume an interrupted run", short_for="journal resume"),
-    Verb("undo", "RUN", "Roll back an interrupted run", short_for="journal undo"),
-    Verb("close", "RUN", "Close an interrupted run without changing the cluster", short_for="journal close"),
-    Verb("runbooks", "", "List runbooks for guided maintenance", short_for="runbook list"),
-    Verb(
+    PlainCommand("follow", "", "Show the progress of the running or last change", _follow),
+    PlainCommand("wayback", "", "Compare the cluster with before the last change, and reverse that change", _reverse),
+    PlainCommand("unfinished", "", "List interrupted runs", short_for="journal unfinished"),
+    PlainCommand("resume", "RUN", "Resume an interrupted run", short_for="journal resume"),
+    PlainCommand("undo", "RUN", "Roll back an interrupted run", short_for="journal undo"),
+    PlainCommand("close", "RUN", "Close an interrupted run without changing the cluster", short_for="journal close"),
+    PlainCommand("runbooks", "", "List runbooks for guided maintenance", short_for="runbook list"),
+    PlainCommand(
         "runbook",
         "show|run|resume|report NAME",
         "Show, start or resume a runbook, or print its report",
         short_for="runbook",
     ),
-    Verb("approve", "RUN [--no]", "Approve a stage of another operator's runbook", short_for="runbook approve"),
-    Verb("journal", "[show|verify|copies]", "Show the journal, check it, or update its copies", short_for="journal"),
-    Verb("connections", "", "Test every connection in the cluster file", short_for="config test"),
-    Verb("hosts", "[trust NODE]", "Show SSH access to each host, or trust a host key", short_for="hosts"),
-    Verb("whoami", "", "Show your user name, the cluster, and whether changes are allowed", _whoami),
-    Verb("help", "", "List all commands"),
-    Verb("quit", "", "Close this console"),
+    PlainCommand("approve", "RUN [--no]", "Approve a stage of another operator's runbook", short_for="runbook approve"),
+    PlainCommand(
+        "journal", "[show|verify|copies]", "Show the journal, check it, or update its copies", short_for="journal"
+    ),
+    PlainCommand("connections", "", "Test every connection in the cluster file", short_for="config test"),
+    PlainCommand("hosts", "[trust NODE]", "Show SSH access to each host, or trust a host key", short_for="hosts"),
+    PlainCommand("whoami", "", "Show your user name, the cluster, and whether changes are allowed", _whoami),
+    PlainCommand("help", "", "List all commands"),
+    PlainCommand("quit", "", "Close this console"),
 )
-ALIASES = {"exit": "quit", "q": "quit", "?": "help", "advice": "headroom", "mend": "findings", "ls": "status"}
+COMMAND_ALIASES = {"exit": "quit", "q": "quit", "?": "help", "advice": "headroom", "mend": "findings", "ls": "status"}
 
 
-def understood(here: Here, line: str) -> tuple[Act | None, list[str]]:
-    """Parse a line: a function with its arguments, or arguments of the command line. Raises Mistake."""
+def parse_line(context: PromptContext, line: str) -> tuple[CommandHandler | None, list[str]]:
+    """Parse a line: a function with its arguments, or arguments of the command line. Raises UsageError."""
     try:
-        words = shlex.split(line.strip().removeprefix("$ ").removeprefix(":"), comments=True)
+        args = shlex.split(line.strip().removeprefix("$ ").removeprefix(":"), comments=True)
     except ValueError as problem:
-        raise Mistake(f"Cannot parse '{line.strip()}': {problem}") from None
-    if words[:1] == ["watchkeeper"]:
-        words = words[1:]
-    if not words:
+        raise UsageError(f"Cannot parse '{line.strip()}': {problem}") from None
+    if args[:1] == ["watchkeeper"]:
+        args = args[1:]
+    if not args:
         return None, []
-    name, *rest = words
-    name = ALIASES.get(name, name)
-    actions = {action.name for action in here.session.actions}
-    verb = next((verb for verb in VERBS if verb.name == name), None)
+    name, *rest = args
+    name = COMMAND_ALIASES.get(name, name)
+    actions = {action.name for action in context.session.actions}
+    command = next((command for command in PLAIN_COMMANDS if command.name == name), None)
     if name in ("events", "timeline") and rest and rest[0].startswith("-"):
         return None, [name, *rest]
-    if verb is not None:
-        return verb.act, rest if verb.act else [*(shlex.split(verb.short_for) or [name]), *rest]
+    if command is not None:
+        return command.handler, rest if command.handler else [*(shlex.split(command.short_for) or [name]), *rest]
     if name in actions:
-        return None, _change(name, rest)
-    if name in COMMAND_LINE and name not in NOT_FROM_HERE:
+        return None, _make_action_args(name, rest)
+    if name in CLI_COMMANDS and name not in EXCLUDED_COMMANDS:
         return None, [name, *rest]
-    there = [*(verb.name for verb in VERBS), *sorted(actions), *COMMAND_LINE]
-    hint = meant(name, there)
-    raise Mistake(f"Unknown command '{name}'; {hint}`help` lists all commands")
+    known = [*(command.name for command in PLAIN_COMMANDS), *sorted(actions), *CLI_COMMANDS]
+    hint = suggest_name(name, known)
+    raise UsageError(f"Unknown command '{name}'; {hint}`help` lists all commands")
 
 
-def _change(action: str, rest: list[str]) -> list[str]:
+def _make_action_args(action: str, rest: list[str]) -> list[str]:
     """The arguments for an action: `run` for one target, a runbook for several."""
     targets = 0
     while targets < len(rest) and not rest[targets].startswith("-"):
@@ -237,30 +250,31 @@ def _change(action: str, rest: list[str]) -> list[str]:
     return ["run", action, *rest] if targets < 2 else ["runbook", "run", action, *rest]
 
 
-def helped(here: Here) -> Iterable[str]:
+def format_help(context: PromptContext) -> Iterable[str]:
     """All commands with their descriptions."""
-    for verb in VERBS:
-        yield f"{verb.name} {verb.takes}".strip() + f": {verb.does}"
-    for action in here.session.actions:
-        yield f"{action.name} {'TARGET...' if action.tier != 'replica_set' else '[TARGET]'}: {action.does}"
-    others = sorted(set(COMMAND_LINE) - NOT_FROM_HERE - {verb.name for verb in VERBS})
+    for command in PLAIN_COMMANDS:
+        yield f"{command.name} {command.usage}".strip() + f": {command.description}"
+    for action in context.session.actions:
+        yield f"{action.name} {'TARGET...' if action.tier != 'replica_set' else '[TARGET]'}: {action.description}"
+    others = sorted(set(CLI_COMMANDS) - EXCLUDED_COMMANDS - {command.name for command in PLAIN_COMMANDS})
     yield f"Also available: {', '.join(others)}; use --help for details"
 
 
-def completions(here: Here) -> list[str]:
+def list_completions(context: PromptContext) -> list[str]:
     """All lines that Tab can complete."""
-    snapshot = here.session.snapshot
-    acts = [f"{action.name} {target}" for action in here.session.actions for target in action.targets(snapshot)]
+    snapshot = context.session.snapshot
+    actions = [
+        f"{action.name} {target}" for action in context.session.actions for target in action.list_targets(snapshot)
+    ]
     shows = [f"show {name}" for name in _list_names(snapshot)]
-    return [*(verb.name for verb in VERBS), *acts, *(f"plan {act}" for act in acts), *shows]
+    return [*(command.name for command in PLAIN_COMMANDS), *actions, *(f"plan {action}" for action in actions), *shows]
 
 
-def say(lines: Iterable[str]) -> None:
+def print_lines(lines: Iterable[str]) -> None:
     """Print lines without wrapping them; a terminal does that itself."""
     for line in lines:
         echo(clean(line, limit=4000))
 
 
-def event_line(at: datetime, change: Change) -> str:
-    """One change as one line."""
-    return f"{format_clock(at)} {change.subject}: {change.says}"
+def format_event(at: datetime, change: Change) -> str:
+    return f"{format_clock(at)} {change.subject}: {change.message}"

@@ -11,43 +11,43 @@ from rich.table import Table
 from rich.text import Text
 
 from console.change.journal import Journal
-from console.cli.commands.status import waited
+from console.cli.commands.status import run_blocking
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_DOCUMENT, Mistake, settings, shared
+from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
-from console.contract.behaviour import BehaviourResult, outcomes
-from console.contract.trials import Trial, trials
-from console.ports.capabilities import capabilities
+from console.contract.behaviour import BehaviourResult, run_suite
+from console.contract.trials import SuiteRun, list_suite_runs
+from console.ports.capabilities import list_capabilities
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
-from console.ports.plugins import PORTS, NotProvided, PluginError
+from console.ports.plugins import PORT_NAMES, PluginError, PortNotProvided
 
-MARKS = {
-    BehaviourResult.NOT_TRIED: "not tested",
-    BehaviourResult.HOLDS: "holds",
-    BehaviourResult.BROKEN: "BROKEN",
-    BehaviourResult.NOT_OFFERED: "not offered",
+RESULT_LABELS = {
+    BehaviourResult.SKIPPED: "not tested",
+    BehaviourResult.PASSED: "holds",
+    BehaviourResult.FAILED: "BROKEN",
+    BehaviourResult.UNSUPPORTED: "not offered",
 }
 
 
 @click.group(invoke_without_command=True)
-@JSON_DOCUMENT
-@shared
+@JSON_OPTION
+@with_common_options
 @click.pass_context
 def plugins(context: click.Context, as_json: bool) -> None:
     """List plugins, what each one supports, and load errors."""
     if context.invoked_subcommand is not None:
         return
-    rows = [_row(name) for name in settings().plugins.names()]
+    rows = [_make_row(name) for name in get_settings().plugins.list_names()]
     if as_json:
-        echo_json({row.name: {"provides": row.provides, "from": row.place, "problem": row.problem} for row in rows})
+        echo_json({row.name: {"provides": row.provides, "from": row.origin, "problem": row.problem} for row in rows})
         return
     table = Table(box=None, pad_edge=False)
     for heading in ("PLUGIN", "PORT", "CAPABILITIES", "FROM"):
         table.add_column(heading, overflow="fold")
     for row in rows:
-        for cells in _cells(row):
+        for cells in _list_cells(row):
             # Names of files and messages of a plugin may contain markup and control characters.
             table.add_row(*(Text(clean(cell, limit=1000)) for cell in cells))
     rich.console.Console().print(table)
@@ -62,99 +62,102 @@ def plugins(context: click.Context, as_json: bool) -> None:
     help="Also run the tests that change this node, load balancer or journal copy.",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON object per test.")
-@shared
+@with_common_options
 def test(name: str, change: str, as_json: bool) -> None:
     """Test whether a plugin works as its interfaces require, with the settings in the cluster file.
 
     Without --change, nothing is changed. With it, changes are rolled back; use a test cluster.
     Exit code 4 if a test fails.
     """
-    if waited(_tried(name, change, as_json)):
+    if run_blocking(_test_plugin(name, change, as_json)):
         raise click.exceptions.Exit(4)
 
 
 class _Row(Immutable):
     name: str
     provides: dict[str, list[str]]
-    place: str
+    origin: str
     problem: str
 
 
-def _cells(row: _Row) -> Iterator[tuple[str, str, str, str]]:
+def _list_cells(row: _Row) -> Iterator[tuple[str, str, str, str]]:
     """The lines of the table for one plugin."""
     if row.problem:
-        yield row.name, "FAILED", row.problem, row.place
-    if plain := [port for port, able in row.provides.items() if not able]:
-        yield row.name, ", ".join(plain), "", row.place
-    for port, able in row.provides.items():
-        if able:
-            yield row.name, port, ", ".join(able), row.place
+        yield row.name, "FAILED", row.problem, row.origin
+    if plain := [port for port, supported in row.provides.items() if not supported]:
+        yield row.name, ", ".join(plain), "", row.origin
+    for port, supported in row.provides.items():
+        if supported:
+            yield row.name, port, ", ".join(supported), row.origin
 
 
-def _row(name: str) -> _Row:
-    there, provides, problem = settings().plugins, {}, ""
-    for port in PORTS:
+def _make_row(name: str) -> _Row:
+    loader, provides, problem = get_settings().plugins, {}, ""
+    for port in PORT_NAMES:
         try:
-            provides[port] = list(capabilities(port, there.load(name, port)))
-        except NotProvided:
+            provides[port] = list(list_capabilities(port, loader.load(name, port)))
+        except PortNotProvided:
             continue
         except PluginError as error:
             problem = str(error)
-    return _Row(name, provides, there.place(name), problem)
+    return _Row(name, provides, loader.describe_origin(name), problem)
 
 
-async def _tried(name: str, change: str, as_json: bool) -> bool:
-    file = settings().file()
-    reach, other = [await asyncio.to_thread(PluginInstances.of, file) for _ in range(2)]
+async def _test_plugin(name: str, change: str, as_json: bool) -> bool:
+    file = get_settings().read_cluster_file()
+    instances, other = [await asyncio.to_thread(PluginInstances.from_file, file) for _ in range(2)]
     try:
-        found = await trials(file, reach, other, name, change)
-        if not found:
-            raise Mistake(
-                f"{file.path} does not use a plugin '{name}'; it uses: {', '.join(_used(file.table)) or 'none'}"
+        suites = await list_suite_runs(file, instances, other, name, change)
+        if not suites:
+            raise UsageError(
+                f"{file.path} does not use a plugin '{name}'; it uses: "
+                f"{', '.join(_list_used_plugins(file.table)) or 'none'}"
             )
         if change:
-            _record_test(file, name, change, found)
-        broken = [await _held(name, trial, as_json) for trial in found]
+            _record_test(file, name, change, suites)
+        broken = [await _run_trial(name, trial, as_json) for trial in suites]
     finally:
-        await reach.close()
+        await instances.close()
         await other.close()
     return any(broken)
 
 
-def _record_test(file: ClusterFile, plugin: str, change: str, found: list[Trial]) -> None:
-    """Record in the journal that changes will be tested. Raises Mistake or JournalError."""
-    if not any(trial.change for trial in found):
-        names = ", ".join(dict.fromkeys(trial.name for trial in found))
-        raise Mistake(f"--change {change}: plugin '{plugin}' has nothing of that name; it has: {names}")
+def _record_test(file: ClusterFile, plugin: str, change: str, suites: list[SuiteRun]) -> None:
+    """Record in the journal that changes will be tested. Raises UsageError or JournalError."""
+    if not any(trial.may_change for trial in suites):
+        names = ", ".join(dict.fromkeys(trial.name for trial in suites))
+        raise UsageError(f"--change {change}: plugin '{plugin}' has nothing of that name; it has: {names}")
     if file.table.environment.lower().startswith("prod"):
-        raise Mistake(
+        raise UsageError(
             f"--change is not allowed on {file.table.name}, because its environment is {file.table.environment}"
         )
-    with closing(Journal.open(settings().state_dir, file.table.name)) as journal:
+    with closing(Journal.open(get_settings().state_dir, file.table.name)) as journal:
         journal.append_now("plugin.tried", target=change, detail={"plugin": plugin})
 
 
-async def _held(plugin: str, trial: Trial, as_json: bool) -> bool:
+async def _run_trial(plugin: str, trial: SuiteRun, as_json: bool) -> bool:
     """Run and print one group of tests; True if one fails."""
     broken = False
-    untried = 0
+    skipped = 0
     if not as_json:
         echo(f"plugin {plugin}, port {trial.suite.port}, {trial.name}")
-    async for outcome in outcomes(trial.suite, trial.subject, change=trial.change):
-        broken = broken or outcome.verdict is BehaviourResult.BROKEN
-        needs_change = outcome.verdict is BehaviourResult.NOT_TRIED and not trial.change
-        untried += needs_change
+    async for outcome in run_suite(trial.suite, trial.subject, may_change=trial.may_change):
+        broken = broken or outcome.result is BehaviourResult.FAILED
+        needs_change = outcome.result is BehaviourResult.SKIPPED and not trial.may_change
+        skipped += needs_change
         if as_json:
-            where = {"plugin": plugin, "port": trial.suite.port, "name": trial.name}
-            echo_json({**where, "says": outcome.says, "verdict": outcome.verdict, "why": outcome.why})
+            fields = {"plugin": plugin, "port": trial.suite.port, "name": trial.name}
+            echo_json({**fields, "says": outcome.name, "verdict": outcome.result, "why": outcome.reason})
         elif not needs_change:
-            echo(f"  {MARKS[outcome.verdict]:<11} {outcome.says}{f': {outcome.why}' if outcome.why else ''}")
-    if untried and not as_json:
-        echo(f"  not tested  {untried} that change something; `--change {trial.name}` runs them")
+            echo(
+                f"  {RESULT_LABELS[outcome.result]:<11} {outcome.name}{f': {outcome.reason}' if outcome.reason else ''}"
+            )
+    if skipped and not as_json:
+        echo(f"  not tested  {skipped} that change something; `--change {trial.name}` runs them")
     return broken
 
 
-def _used(table: object) -> list[str]:
+def _list_used_plugins(table: object) -> list[str]:
     """The plugins in a cluster file."""
     names: set[str] = set()
 

@@ -12,88 +12,90 @@ from console.change.runbook import Runbook
 from console.change.runbook.conditions import CONDITIONS
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.operator import Operator
-from console.cli.commands.runbook_run import ENDS, Terminal, gone_through
+from console.cli.commands.runbook_run import OUTCOME_EXIT_CODES, TerminalOperator, follow_runbook
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import Mistake, settings
-from console.cli.output.traffic import summary
+from console.cli.common.settings import UsageError, get_settings
+from console.cli.output.traffic import summarize_traffic
 from console.ports.config.clusterfile import ClusterFile
 from console.session import Session
 
-NAME = "rehearsal"
-SECOND = "second-operator@rehearsal"
-REPORTED = ("requests", "failed", "acknowledged", "lost", "write_gap_max_since_reset_s")
-UNKNOWN = "not known"
+LAB_NAME = "rehearsal"
+SECOND_OPERATOR = "second-operator@rehearsal"
+TRAFFIC_KEYS = ("requests", "failed", "acknowledged", "lost", "write_gap_max_since_reset_s")
+ERROR_KEY = "not known"
 """The key for the reason why there are no results."""
-BROKEN_WITHIN_S = 60.0
+FAULT_TIMEOUT_S = 60.0
 """Timeout until the lab shows the failure that the runbook is for."""
 
 
-async def rehearsed(found: Runbook, given: Mapping[str, Value], as_json: bool) -> int:
+async def run_rehearsal(runbook: Runbook, given: Mapping[str, Value], as_json: bool) -> int:
     """Run the rehearsal and return its exit code; without a terminal, every question is answered with yes.
 
     It has its own journal, so that its durations are not used in estimates for real clusters.
     """
-    state_dir = settings().state_dir / "rehearsals"
-    started = lab.up(NAME, state_dir, lambda words: echo(words, err=True))
+    state_dir = get_settings().state_dir / "rehearsals"
+    started = lab.up(LAB_NAME, state_dir, lambda message: echo(message, err=True))
     try:
-        lab.reset_gap(NAME, state_dir)
-        file = ClusterFile.read(Path(started.cluster_file), settings().plugins)
-        gone = await _run(found, given, file, state_dir, as_json)
-        traffic = _traffic(state_dir)
+        lab.reset_write_gaps(LAB_NAME, state_dir)
+        file = ClusterFile.read(Path(started.cluster_file), get_settings().plugins)
+        run = await _run(runbook, given, file, state_dir, as_json)
+        traffic = _read_traffic(state_dir)
     finally:
-        lab.down(NAME, state_dir)
+        lab.down(LAB_NAME, state_dir)
     if as_json:
-        echo_json({"runbook_run": gone.progress.id, "kind": "traffic", **traffic})
+        echo_json({"runbook_run": run.progress.id, "kind": "traffic", **traffic})
     else:
-        echo(f"test traffic: {traffic.get(UNKNOWN) or summary(traffic)}")
-        echo(f"report: watchkeeper --state-dir {state_dir} runbook report {gone.progress.id}")
-    return ENDS[gone.progress.outcome]
+        echo(f"test traffic: {traffic.get(ERROR_KEY) or summarize_traffic(traffic)}")
+        echo(f"report: watchkeeper --state-dir {state_dir} runbook report {run.progress.id}")
+    return OUTCOME_EXIT_CODES[run.progress.outcome]
 
 
-def _traffic(state_dir: Path) -> dict[str, object]:
+def _read_traffic(state_dir: Path) -> dict[str, object]:
     """Results of the test traffic; writes cannot be counted without a Primary."""
     try:
-        return {name: value for name, value in lab.traffic_report(NAME, state_dir).items() if name in REPORTED}
-    except lab.LabError as problem:
-        return {UNKNOWN: str(problem)}
+        return {
+            name: value for name, value in lab.read_traffic_report(LAB_NAME, state_dir).items() if name in TRAFFIC_KEYS
+        }
+    except lab.LabError as error:
+        return {ERROR_KEY: str(error)}
 
 
 async def _run(
-    found: Runbook, given: Mapping[str, Value], file: ClusterFile, state_dir: Path, as_json: bool
+    runbook: Runbook, given: Mapping[str, Value], file: ClusterFile, state_dir: Path, as_json: bool
 ) -> RunbookRun:
-    here = sys.stdin.isatty()
-    operator = Terminal("a rehearsal", plans=not here, questions=not here)
+    interactive = sys.stdin.isatty()
+    operator = TerminalOperator("a rehearsal", confirm_plans=not interactive, assume_yes=not interactive)
     async with Session.open(file, state_dir) as session:
-        for node in found.table.rehearsal.breaks:
-            lab.kill(NAME, state_dir, node)
-        await _until_broken(found, session)
-        values = found.rehearsed(given, await session.look())
+        for node in runbook.table.rehearsal.breaks:
+            lab.kill(LAB_NAME, state_dir, node)
+        await _wait_for_fault(runbook, session)
+        values = runbook.resolve_rehearsal_values(given, await session.refresh())
 
-        async def begun(session: Session, operator: Operator) -> RunbookRun:
-            return await RunbookRun.begin(session, operator, found, values, "a rehearsal")
+        async def start(session: Session, operator: Operator) -> RunbookRun:
+            return await RunbookRun.start(session, operator, runbook, values, "a rehearsal")
 
-        second = asyncio.create_task(_agree(session))
+        approver = asyncio.create_task(_approve_all(session))
         try:
-            return await gone_through(session, operator, begun, as_json)
+            return await follow_runbook(session, operator, start, as_json)
         finally:
-            second.cancel()
+            approver.cancel()
 
 
-async def _agree(session: Session) -> None:
+async def _approve_all(session: Session) -> None:
     """Approve every request, as the second operator of a rehearsal."""
     async for snapshot in session.follow():
-        for asked in snapshot.approvals:
-            if asked.agreed is None and session.lease_store:
-                await session.lease_store.agree(asked.id, SECOND, agreed=True)
+        for request in snapshot.approvals:
+            if request.agreed is None and session.lease_store:
+                await session.lease_store.agree(request.id, SECOND_OPERATOR, agreed=True)
 
 
-async def _until_broken(found: Runbook, session: Session) -> None:
-    """Wait until the lab shows the failure that the runbook is for. Raises Mistake."""
-    until, ends_s = found.table.rehearsal.until, time.monotonic() + BROKEN_WITHIN_S
-    while until and not (check := CONDITIONS[until](await session.look())).ok:
-        if time.monotonic() > ends_s:
-            raise Mistake(
-                f"The lab did not reach the state that {found.name} needs within {BROKEN_WITHIN_S:.0f} s: "
-                f"{check.says}: {check.value}"
+async def _wait_for_fault(runbook: Runbook, session: Session) -> None:
+    """Wait until the lab shows the failure that the runbook is for. Raises UsageError."""
+    until, deadline_s = runbook.table.rehearsal.until, time.monotonic() + FAULT_TIMEOUT_S
+    while until and not (check := CONDITIONS[until](await session.refresh())).ok:
+        if time.monotonic() > deadline_s:
+            raise UsageError(
+                f"The lab did not reach the state that {runbook.name} needs within {FAULT_TIMEOUT_S:.0f} s: "
+                f"{check.name}: {check.value}"
             )
         await asyncio.sleep(0.5)

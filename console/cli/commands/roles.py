@@ -6,14 +6,14 @@ from typing import Any
 
 import click
 
-from console.cli.commands.status import waited
+from console.cli.commands.status import run_blocking
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_DOCUMENT, settings, shared
+from console.cli.common.settings import JSON_OPTION, get_settings, with_common_options
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Permission, TellsPermissions, Use
 
-USES = {
+USE_DESCRIPTIONS = {
     Use.READ_ONLY: "all views, no changes",
     Use.OPERATOR: "also drain, ready, maint, weights, step-down, stop, start and restart",
     Use.ADMINISTRATOR: "all actions",
@@ -26,8 +26,8 @@ USES = {
     type=click.Choice([use.value for use in Use]),
     help="Only the permissions for this use (default: each use).",
 )
-@JSON_DOCUMENT
-@shared
+@JSON_OPTION
+@with_common_options
 def roles(use: str | None, as_json: bool) -> None:
     """Print the minimal permissions for read-only, operator and administrator use.
 
@@ -35,45 +35,45 @@ def roles(use: str | None, as_json: bool) -> None:
     for example because a host cannot be reached.
     """
     uses = [Use(use)] if use else [*Use]
-    found = waited(_needed(settings().file(), uses))
+    by_use = run_blocking(_list_permissions(get_settings().read_cluster_file(), uses))
     if as_json:
-        echo_json([{"use": one, "permissions": [_document(p) for p in those]} for one, those in found.items()])
+        echo_json([{"use": name, "permissions": [_make_document(p) for p in group]} for name, group in by_use.items()])
     else:
-        echo("\n\n".join(_text(one, those) for one, those in found.items()))
-    if any(permission.problem for those in found.values() for permission in those):
+        echo("\n\n".join(_format_permissions(name, group) for name, group in by_use.items()))
+    if any(permission.problem for group in by_use.values() for permission in group):
         raise click.exceptions.Exit(3)
 
 
-async def _needed(file: ClusterFile, uses: Sequence[Use]) -> dict[Use, list[Permission]]:
+async def _list_permissions(file: ClusterFile, uses: Sequence[Use]) -> dict[Use, list[Permission]]:
     """The permissions of all plugins of a cluster for each use."""
-    reach = PluginInstances.of(file)
-    several = (reach.balancers, reach.services, reach.sizes, reach.copies)
-    ports: list[object] = [reach.replica_set, *(port for named in several for port in named.values())]
-    offering = [port for port in ports if isinstance(port, TellsPermissions)]
+    plugins = PluginInstances.from_file(file)
+    groups = (plugins.balancers, plugins.services, plugins.sizes, plugins.journal_copies)
+    ports: list[object] = [plugins.replica_set, *(port for group in groups for port in group.values())]
+    providers = [port for port in ports if isinstance(port, TellsPermissions)]
     try:
-        return {use: _joined(await asyncio.gather(*(port.permissions(use) for port in offering))) for use in uses}
+        return {use: _merge(await asyncio.gather(*(port.permissions(use) for port in providers))) for use in uses}
     finally:
-        await reach.close()
+        await plugins.close()
 
 
-def _joined(answers: Sequence[Sequence[Permission]]) -> list[Permission]:
+def _merge(answers: Sequence[Sequence[Permission]]) -> list[Permission]:
     """One permission for each place, with every line once."""
-    by_place: dict[str, list[Permission]] = {}
-    for permission in (one for those in answers for one in those):
-        by_place.setdefault(permission.where, []).append(permission)
+    by_location: dict[str, list[Permission]] = {}
+    for permission in (item for group in answers for item in group):
+        by_location.setdefault(permission.where, []).append(permission)
     return [
         Permission(
             where=where,
-            text="\n".join(dict.fromkeys(one.text for one in those if one.text)),
-            note=" ".join(dict.fromkeys(one.note for one in those if one.note)),
-            problem="; ".join(dict.fromkeys(one.problem for one in those if one.problem)),
-            comment=those[0].comment,
+            text="\n".join(dict.fromkeys(item.text for item in group if item.text)),
+            note=" ".join(dict.fromkeys(item.note for item in group if item.note)),
+            problem="; ".join(dict.fromkeys(item.problem for item in group if item.problem)),
+            comment=group[0].comment,
         )
-        for where, those in by_place.items()
+        for where, group in by_location.items()
     ]
 
 
-def _document(permission: Permission) -> dict[str, Any]:
+def _make_document(permission: Permission) -> dict[str, Any]:
     return {
         "where": permission.where,
         "text": permission.text,
@@ -82,12 +82,12 @@ def _document(permission: Permission) -> dict[str, Any]:
     }
 
 
-def _text(use: Use, permissions: Sequence[Permission]) -> str:
-    parts = [f"{permissions[0].comment if permissions else '#'} {use}: {USES[use]}"]
-    for one in permissions:
+def _format_permissions(use: Use, permissions: Sequence[Permission]) -> str:
+    parts = [f"{permissions[0].comment if permissions else '#'} {use}: {USE_DESCRIPTIONS[use]}"]
+    for item in permissions:
         note, missing = (
-            one.note and f"{one.comment} {one.note}",
-            one.problem and f"{one.comment} MISSING: {one.problem}",
+            item.note and f"{item.comment} {item.note}",
+            item.problem and f"{item.comment} MISSING: {item.problem}",
         )
-        parts.append("\n".join(line for line in (f"{one.comment} {one.where}", one.text, note, missing) if line))
+        parts.append("\n".join(line for line in (f"{item.comment} {item.where}", item.text, note, missing) if line))
     return "\n\n".join(parts if permissions else [*parts, "# no permissions needed"])

@@ -7,38 +7,46 @@ from pathlib import Path
 import click
 from msgspec.structs import replace
 
-from console.change.journal import FILE, Journal, Record
+from console.change.journal import JOURNAL_FILE, Journal, Record
 from console.change.model.action import Value
 from console.change.runbook import Runbook, RunbookError
-from console.change.runbook.approval import answer
-from console.change.runbook.batch import several
-from console.change.runbook.dry_run import check_plans, dry_run, together
-from console.change.runbook.estimate import estimate
-from console.change.runbook.evidence_reader import evidence
+from console.change.runbook.approval import answer_approval
+from console.change.runbook.batch import make_batch_runbook
+from console.change.runbook.dry_run import check_plans, combine_impacts, dry_run
+from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import runbook_named, runbook_paths
+from console.change.runbook.library import find_runbooks, load_runbook
+from console.change.runbook.markdown_report import render_markdown
 from console.change.runbook.operator import Operator
-from console.change.runbook.progress import Progress, progress, read_progress
-from console.change.runbook.report import markdown
-from console.change.runbook.schema import encoded
-from console.cli.commands.change import a_reason
-from console.cli.commands.rehearsal import rehearsed
-from console.cli.commands.runbook_run import ENDS, Terminal, check_answers, choose_unattended, gone_through
-from console.cli.commands.status import look, open_session, waited
+from console.change.runbook.progress import Progress, list_runbook_runs, read_progress
+from console.change.runbook.report_reader import read_report
+from console.change.runbook.schema import encode_schema
+from console.cli.commands.change import require_reason
+from console.cli.commands.rehearsal import run_rehearsal
+from console.cli.commands.runbook_run import (
+    OUTCOME_EXIT_CODES,
+    TerminalOperator,
+    adapt_to_unattended,
+    check_answerable,
+    follow_runbook,
+)
+from console.cli.commands.status import open_session, read_snapshot, run_blocking
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_LINES, Mistake, settings, shared
-from console.cli.output.runbook_screens import as_page, write_screens
+from console.cli.common.settings import JSON_LINES_OPTION, UsageError, get_settings, with_common_options
+from console.cli.output.report_svg import render_html_report, write_screenshots
 from console.cli.output.tables import format_row, print_facts, print_sections
 from console.cluster.snapshot import Approval
 from console.cluster.text import clean
 from console.ports.protocols import Refused, Unclear
-from console.presentation.plan_json import plan_document
+from console.presentation.plan_json import plan_to_json
 from console.presentation.plans import present_impact, present_result
 from console.presentation.rows import Row, Section, list_facts, make_remark
-from console.presentation.runbooks import DRY_STATUS, present_purpose, present_stages
+from console.presentation.runbooks import DRY_RUN_STATUS, present_purpose, present_stages
 from console.session import Session
 
-CONFIRM = click.option("--confirm", metavar="CLUSTER", help="Confirm the plans of all stages, with the cluster's name.")
+CONFIRM_OPTION = click.option(
+    "--confirm", metavar="CLUSTER", help="Confirm the plans of all stages, with the cluster's name."
+)
 
 
 @click.group()
@@ -51,30 +59,30 @@ def runbook() -> None:
 
 @runbook.command(name="list")
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON object per runbook.")
-@shared
+@with_common_options
 def list_runbooks(as_json: bool) -> None:
     """List the bundled runbooks and your own."""
-    for name, path in runbook_paths(settings().config_dir).items():
+    for name, path in find_runbooks(get_settings().config_dir).items():
         try:
-            found = Runbook.read(path)
-        except RunbookError as mistake:
-            echo(f"{name}: invalid: {clean(str(mistake), limit=1000)}", err=True)
+            book = Runbook.read(path)
+        except RunbookError as error:
+            echo(f"{name}: invalid: {clean(str(error), limit=1000)}", err=True)
             continue
         if as_json:
-            echo_json({"name": name, "title": found.table.title, "purpose": found.table.purpose, "path": str(path)})
+            echo_json({"name": name, "title": book.table.title, "purpose": book.table.purpose, "path": str(path)})
         else:
-            echo(f"{name:<18}{found.table.title}")
+            echo(f"{name:<18}{book.table.title}")
 
 
 @runbook.command()
 @click.argument("name")
-@shared
+@with_common_options
 def show(name: str) -> None:
     """Show the purpose, stages and expected duration of a runbook."""
-    found = runbook_named(name, settings().config_dir)
-    cluster = settings().file().table.name if settings().cluster else ""
-    table, duration = found.table, estimate(_records(), found, cluster=cluster)
-    print_facts([Row("", table.title), *present_purpose(found), Row("", f"\n{table.about}\n\n" if table.about else "")])
+    book = load_runbook(name, get_settings().config_dir)
+    cluster = get_settings().read_cluster_file().table.name if get_settings().cluster else ""
+    table, duration = book.table, estimate_duration(_read_records(), book, cluster=cluster)
+    print_facts([Row("", table.title), *present_purpose(book), Row("", f"\n{table.about}\n\n" if table.about else "")])
     parameters = [
         Row(
             f"--param {parameter.name}=… ({parameter.type})",
@@ -83,10 +91,10 @@ def show(name: str) -> None:
         )
         for parameter in table.parameters
     ]
-    times = {stage.key: [make_remark(f"took {stage.says}")] for stage in duration.stages if stage.took}
+    times = {stage.key: [make_remark(f"took {stage.summary}")] for stage in duration.stages if stage.duration}
     sections = Section("Parameters", parameters), Section("Stages", present_stages(table.stages, {}, times))
     print_sections(section for section in sections if section.rows)
-    print_facts([Row("Duration", duration.says)])
+    print_facts([Row("Duration", duration.summary)])
 
 
 @runbook.command()
@@ -96,13 +104,13 @@ def show(name: str) -> None:
     "--param", "params", multiple=True, metavar="NAME=VALUE", help="Set a parameter of the runbook. Can be repeated."
 )
 @click.option("--reason", default="", metavar="TEXT", help="Reason for the run (recorded in the journal). Required.")
-@CONFIRM
+@CONFIRM_OPTION
 @click.option("--dry-run", "dry", is_flag=True, help="Plan all stages on the current state, and change nothing.")
 @click.option(
     "--rehearse", is_flag=True, help="Run it on a temporary lab instead; missing parameters get suitable values."
 )
-@JSON_LINES
-@shared
+@JSON_LINES_OPTION
+@with_common_options
 def run(
     name: str,
     targets: tuple[str, ...],
@@ -117,33 +125,33 @@ def run(
 
     Without a terminal, --confirm is required, and no stage may ask a question; rolling-patch then only restarts.
     """
-    given = dict(_param(text) for text in params)
+    given = dict(_parse_param(text) for text in params)
     if targets:
-        found = several(waited(look(settings().file())), name, targets)
+        book = make_batch_runbook(run_blocking(read_snapshot(get_settings().read_cluster_file())), name, targets)
     else:
-        found = runbook_named(name, settings().config_dir)
+        book = load_runbook(name, get_settings().config_dir)
     if rehearse:
-        raise click.exceptions.Exit(waited(rehearsed(found, given, as_json)))
-    values = found.values(given)
+        raise click.exceptions.Exit(run_blocking(run_rehearsal(book, given, as_json)))
+    values = book.resolve_values(given)
     if confirm is not None:
-        found = choose_unattended(found)
+        book = adapt_to_unattended(book)
     if dry:
-        raise click.exceptions.Exit(waited(_dry(found, values, as_json)))
-    reason = a_reason(reason)
+        raise click.exceptions.Exit(run_blocking(_print_dry_run(book, values, as_json)))
+    reason = require_reason(reason)
 
-    async def begun(session: Session, operator: Operator) -> RunbookRun:
-        found.check_names(values, session.snapshot)
+    async def start(session: Session, operator: Operator) -> RunbookRun:
+        book.check_names(values, session.snapshot)
         if not targets:  # else they are checked already
-            check_plans(found, values, session.snapshot, session.plan_in)
-        return await RunbookRun.begin(session, operator, found, values, reason)
+            check_plans(book, values, session.snapshot, session.plan_on_snapshot)
+        return await RunbookRun.start(session, operator, book, values, reason)
 
-    operator = Terminal(reason, plans=confirm is not None)
-    raise click.exceptions.Exit(_ended(found, confirm, operator, begun, as_json))
+    operator = TerminalOperator(reason, confirm_plans=confirm is not None)
+    raise click.exceptions.Exit(_execute(book, confirm, operator, start, as_json))
 
 
 @runbook.command()
 @click.argument("run_id", metavar="[RUN]", default="")
-@CONFIRM
+@CONFIRM_OPTION
 @click.option("--as-it-is", is_flag=True, help="Resume even if the cluster is in a worse state than before.")
 @click.option(
     "--roll-back",
@@ -152,48 +160,50 @@ def run(
     is_flag=True,
     help="Roll back the completed stages, in reverse order, instead of resuming.",
 )
-@JSON_LINES
-@shared
+@JSON_LINES_OPTION
+@with_common_options
 def resume(run_id: str, confirm: str | None, as_it_is: bool, unwind: bool, as_json: bool) -> None:
     """Resume an interrupted runbook, also one from another console.
 
     Without RUN, list the interrupted runs.
     """
-    with closing(Journal.open(settings().state_dir, settings().file().table.name, read_only=True)) as journal:
+    with closing(
+        Journal.open(get_settings().state_dir, get_settings().read_cluster_file().table.name, read_only=True)
+    ) as journal:
         if not run_id:
-            for one in progress(journal.read_open_records()):
-                if not one.over:
-                    echo(one.says)
+            for item in list_runbook_runs(journal.read_open_records()):
+                if not item.is_finished:
+                    echo(item.summary)
             return
-        left: Progress = read_progress(journal, run_id)
+        progress: Progress = read_progress(journal, run_id)
 
-    async def begun(session: Session, operator: Operator) -> RunbookRun:
-        gone = await RunbookRun.resume(session, operator, run_id)
+    async def start(session: Session, operator: Operator) -> RunbookRun:
+        resumed = await RunbookRun.resume(session, operator, run_id)
         if unwind:
-            gone.unwind("the command line")
-        return gone
+            resumed.roll_back("the command line")
+        return resumed
 
-    operator = Terminal(left.reason, plans=confirm is not None, as_it_is=as_it_is)
-    found = _without_stages(left.runbook) if unwind or left.unwinding else left.runbook
-    raise click.exceptions.Exit(_ended(found, confirm, operator, begun, as_json))
+    operator = TerminalOperator(progress.reason, confirm_plans=confirm is not None, accept_state=as_it_is)
+    book = _without_stages(progress.runbook) if unwind or progress.rolling_back else progress.runbook
+    raise click.exceptions.Exit(_execute(book, confirm, operator, start, as_json))
 
 
 @runbook.command()
 @click.argument("run_id", metavar="RUN")
 @click.option("--no", "refuses", is_flag=True, help="Reject the request.")
-@shared
+@with_common_options
 def approve(run_id: str, refuses: bool) -> None:
     """Approve a stage of another operator's runbook."""
 
-    async def answered() -> Approval:
-        async with open_session(settings().file(), read_only=settings().read_only) as session:
-            return await answer(session, run_id, agrees=not refuses)
+    async def send_answer() -> Approval:
+        async with open_session(get_settings().read_cluster_file(), read_only=get_settings().read_only) as session:
+            return await answer_approval(session, run_id, approve=not refuses)
 
     try:
-        found = waited(answered())
-    except (Refused, Unclear) as problem:
-        raise Mistake(f"Cannot answer the request: {problem}") from None
-    echo(f"{'rejected' if refuses else 'approved'} for {found.owner}: {clean(found.says, limit=1000)}")
+        request = run_blocking(send_answer())
+    except (Refused, Unclear) as error:
+        raise UsageError(f"Cannot answer the request: {error}") from None
+    echo(f"{'rejected' if refuses else 'approved'} for {request.owner}: {clean(request.says, limit=1000)}")
 
 
 @runbook.command(name="schema")
@@ -202,7 +212,7 @@ def print_schema() -> None:
 
     To use it, write it to a file and name that on the first line of the runbook: `#:schema ./FILE`.
     """
-    echo(encoded().decode(), nl=False)
+    echo(encode_schema().decode(), nl=False)
 
 
 @runbook.command(name="report")
@@ -215,70 +225,72 @@ def print_schema() -> None:
     type=click.Path(file_okay=False, path_type=Path),
     help="Also write the screenshots to this directory, as SVG.",
 )
-@shared
+@with_common_options
 def report_run(run_id: str, as_html: bool, folder: Path | None) -> None:
     """Print a report of a runbook's run from the journal, as Markdown."""
-    found = evidence(_records(), run_id)
-    echo(as_page(found) if as_html else markdown(found), nl=False)
+    report = read_report(_read_records(), run_id)
+    echo(render_html_report(report) if as_html else render_markdown(report), nl=False)
     if folder:
-        for path in write_screens(found, folder):
+        for path in write_screenshots(report, folder):
             echo(f"wrote {path}", err=True)
 
 
-def _without_stages(found: Runbook) -> Runbook:
-    """What a rollback asks: only to confirm its plans."""
-    return Runbook(found.name, replace(found.table, stages=[]), found.path, found.text)
+def _without_stages(book: Runbook) -> Runbook:
+    """A copy without stages, because a rollback asks none of their questions."""
+    return Runbook(book.name, replace(book.table, stages=[]), book.path, book.text)
 
 
-def _ended(
-    found: Runbook,
+def _execute(
+    book: Runbook,
     confirm: str | None,
-    operator: Terminal,
-    begun: Callable[[Session, Operator], Awaitable[RunbookRun]],
+    operator: TerminalOperator,
+    start: Callable[[Session, Operator], Awaitable[RunbookRun]],
     as_json: bool,
 ) -> int:
-    """Run it on the selected cluster and return the exit code. Raises Mistake."""
-    file = settings().file()
-    check_answers(found, file, confirm)
+    """Run it on the selected cluster and return the exit code. Raises UsageError."""
+    file = get_settings().read_cluster_file()
+    check_answerable(book, file, confirm)
 
-    async def gone() -> RunbookRun:
-        async with open_session(file, read_only=settings().read_only) as session:
-            return await gone_through(session, operator, begun, as_json)
+    async def execute() -> RunbookRun:
+        async with open_session(file, read_only=get_settings().read_only) as session:
+            return await follow_runbook(session, operator, start, as_json)
 
-    return ENDS[waited(gone()).progress.outcome]
+    return OUTCOME_EXIT_CODES[run_blocking(execute()).progress.outcome]
 
 
-async def _dry(found: Runbook, values: Mapping[str, Value], as_json: bool) -> int:
+async def _print_dry_run(book: Runbook, values: Mapping[str, Value], as_json: bool) -> int:
     """Print the plan of every stage, assuming that the previous ones succeed; returns 3 if one would be refused."""
-    async with open_session(settings().file()) as session:
-        snapshot = await session.look(*(node.name for node in session.file.table.nodes))
-        found.check_names(values, snapshot)
-        stages = dry_run(found, values, snapshot, session.plan_in)
+    async with open_session(get_settings().read_cluster_file()) as session:
+        snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
+        book.check_names(values, snapshot)
+        stages = dry_run(book, values, snapshot, session.plan_on_snapshot)
     for stage in stages:
         if as_json:
-            plan = plan_document(stage.plan) if stage.plan else None
-            echo_json({"stage": stage.key, "title": stage.title, "word": stage.word, "says": stage.says, "plan": plan})
+            plan = plan_to_json(stage.plan) if stage.plan else None
+            echo_json(
+                {"stage": stage.key, "title": stage.title, "word": stage.status, "says": stage.message, "plan": plan}
+            )
         else:
-            result = stage.says
-            if stage.word == "ok" and stage.plan:
+            result = stage.message
+            if stage.status == "ok" and stage.plan:
                 result = format_row(present_result(stage.plan)._replace(label=stage.plan.title))
-            print_facts([Row(f"{DRY_STATUS[stage.word].word:<12}{stage.key}  {clean(stage.title)}", result)])
-    if (worst := together(stages)) and not as_json:
-        impact = present_impact(worst, warned=any(stage.warned for stage in stages))
+            print_facts([Row(f"{DRY_RUN_STATUS[stage.status].label:<12}{stage.key}  {clean(stage.title)}", result)])
+    if (worst := combine_impacts(stages)) and not as_json:
+        impact = present_impact(worst, has_warnings=any(stage.has_warnings for stage in stages))
         echo(f"overall     worst {format_row(impact)}")
-    return 3 if any(stage.word == "refused" for stage in stages) else 0
+    return 3 if any(stage.status == "refused" for stage in stages) else 0
 
 
-def _records() -> list[Record]:
+def _read_records() -> list[Record]:
     """All records of the journal; empty if there is no journal yet."""
-    if not (settings().state_dir / FILE).exists():
+    if not (get_settings().state_dir / JOURNAL_FILE).exists():
         return []
-    with closing(Journal.open(settings().state_dir, "", read_only=True)) as journal:
-        return list(journal.records())
+    with closing(Journal.open(get_settings().state_dir, "", read_only=True)) as journal:
+        return list(journal.read_records())
 
 
-def _param(text: str) -> tuple[str, str]:
+def _parse_param(text: str) -> tuple[str, str]:
     name, equals, value = text.partition("=")
     if not equals:
-        raise Mistake(f"--param {text}: expected NAME=VALUE")
+        raise UsageError(f"--param {text}: expected NAME=VALUE")
     return name, value

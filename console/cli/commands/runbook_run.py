@@ -11,22 +11,22 @@ from console.change.engine.run import Confirmation
 from console.change.model.plan import Plan
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import BUNDLED
-from console.change.runbook.operator import CONTINUE, Answer, Asks, Moment, Operator, Way
-from console.cli.commands.change import numbered, stopped_by_signals
-from console.cli.commands.status import asked
+from console.change.runbook.library import BUNDLED_DIR
+from console.change.runbook.operator import CONTINUE, Answer, Choice, Operator, RunbookEvent, StageQuestion
+from console.cli.commands.change import ask_choice, stop_on_signals
+from console.cli.commands.status import ask_operator
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import Mistake
+from console.cli.common.settings import UsageError
 from console.cli.output.plan_text import print_event, print_plan
 from console.cli.output.tables import print_facts
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
-from console.presentation.plan_json import event_document, plan_document
+from console.presentation.plan_json import event_to_json, plan_to_json
 from console.presentation.plans import present_check
 from console.session import Session
 
-ENDS = {"done": 0, "unwound": 0, "stopped": 3}
-WAYS: dict[str, tuple[Way, str]] = {
+OUTCOME_EXIT_CODES = {"done": 0, "unwound": 0, "stopped": 3}
+PROBLEM_CHOICES: dict[str, tuple[Choice, str]] = {
     "continue": (CONTINUE, "accept the current state of the cluster"),
     "retry": ("again", "check again, and repeat the stage"),
     "skip": ("skip", "leave out this stage; a reason is required"),
@@ -36,114 +36,123 @@ WAYS: dict[str, tuple[Way, str]] = {
 """What the operator can type when a stage has a problem: the answer, and what it does."""
 
 
-class Terminal:
+class TerminalOperator:
     """Answers the questions of a runbook from the options, or else asks on the terminal."""
 
-    def __init__(self, reason: str, *, plans: bool, questions: bool = False, as_it_is: bool = False) -> None:
+    def __init__(
+        self, reason: str, *, confirm_plans: bool, assume_yes: bool = False, accept_state: bool = False
+    ) -> None:
         self._reason = reason
-        self._plans = plans
-        """Confirm every plan."""
-        self._questions = questions
+        self._confirm_plans = confirm_plans
+        self._assume_yes = assume_yes
         """Answer every question with yes, and treat manual steps as done: for a rehearsal."""
-        self._as_it_is = as_it_is
+        self._accept_state = accept_state
 
-    async def answer(self, asks: Asks) -> Answer:
+    async def answer(self, question: StageQuestion) -> Answer:
         """The answer from the options, or from the terminal."""
-        if asks.kind == "plan" and asks.plan:
-            return await self._planned(asks.plan, asks.words)
-        if asks.kind == "problem":
-            return await self._solved(asks)
-        for fact in asks.facts:
+        if question.kind == "plan" and question.plan:
+            return await self._confirm_plan(question.plan, question.confirm_text)
+        if question.kind == "problem":
+            return await self._resolve_problem(question)
+        for fact in question.target_facts:
             echo(f"  {clean(fact, limit=1000)}", err=True)
-        *steps, last = asks.says.splitlines() or [""]
-        if asks.kind == "manual":
+        *steps, last = question.message.splitlines() or [""]
+        if question.kind == "manual":
             steps, last = [*steps, last], "Have you done this?"
         for step in steps:
             echo(clean(step, limit=1000), err=True)
-        question = partial(click.confirm, clean(last, limit=1000), default=False, err=True)
-        yes = self._questions or await asked(question)
-        return Answer(way=CONTINUE if yes else "stop")
+        prompt = partial(click.confirm, clean(last, limit=1000), default=False, err=True)
+        yes = self._assume_yes or await ask_operator(prompt)
+        return Answer(choice=CONTINUE if yes else "stop")
 
-    async def _planned(self, plan: Plan, words: str | None) -> Answer:
-        confirmation = Confirmation(self._reason, words=words, again=True, interactive=not self._plans)
-        if self._plans:
-            return Answer(way=CONTINUE, confirmation=confirmation)
+    async def _confirm_plan(self, plan: Plan, name: str | None) -> Answer:
+        confirmation = Confirmation(
+            self._reason, typed_name=name, skip_cooldown=True, interactive=not self._confirm_plans
+        )
+        if self._confirm_plans:
+            return Answer(choice=CONTINUE, confirmation=confirmation)
         print_plan(plan)
-        wanted = words or "yes"
-        while (said := await _typed(f"Type {wanted} to confirm, `skip` or `stop`")) not in (wanted, "skip", "stop"):
+        expected = name or "yes"
+        while (typed := await _ask_text(f"Type {expected} to confirm, `skip` or `stop`")) not in (
+            expected,
+            "skip",
+            "stop",
+        ):
             pass
-        if said == "skip":
-            return Answer(way="skip", reason=await _typed("reason for skipping this stage"))
-        return Answer(way=CONTINUE, confirmation=confirmation) if said == wanted else Answer(way="stop")
+        if typed == "skip":
+            return Answer(choice="skip", reason=await _ask_text("reason for skipping this stage"))
+        return Answer(choice=CONTINUE, confirmation=confirmation) if typed == expected else Answer(choice="stop")
 
-    async def _solved(self, asks: Asks) -> Answer:
-        if self._as_it_is and CONTINUE in asks.ways:
-            self._as_it_is = False  # it applies to the present state only, not to later problems
-            return Answer(way=CONTINUE)
-        if self._plans or not sys.stdin.isatty():
-            return Answer(way="stop")
-        choices = {word: does for word, (way, does) in WAYS.items() if way in asks.ways}
-        way, _ = WAYS[await asked(partial(numbered, "choose", choices, "stop"))]
-        return Answer(way=way, reason=await _typed("reason for skipping this stage") if way == "skip" else "")
-
-
-async def _typed(asks: str) -> str:
-    return str(await asked(partial(click.prompt, asks, err=True)))
+    async def _resolve_problem(self, question: StageQuestion) -> Answer:
+        if self._accept_state and CONTINUE in question.choices:
+            self._accept_state = False  # it applies to the present state only, not to later problems
+            return Answer(choice=CONTINUE)
+        if self._confirm_plans or not sys.stdin.isatty():
+            return Answer(choice="stop")
+        choices = {name: text for name, (choice, text) in PROBLEM_CHOICES.items() if choice in question.choices}
+        choice, _ = PROBLEM_CHOICES[await ask_operator(partial(ask_choice, "choose", choices, "stop"))]
+        return Answer(
+            choice=choice, reason=await _ask_text("reason for skipping this stage") if choice == "skip" else ""
+        )
 
 
-def choose_unattended(runbook: Runbook) -> Runbook:
+async def _ask_text(prompt: str) -> str:
+    return str(await ask_operator(partial(click.prompt, prompt, err=True)))
+
+
+def adapt_to_unattended(runbook: Runbook) -> Runbook:
     """Without a terminal, the bundled rolling-patch has the stages of rolling-restart: existing scripts rely on it."""
-    if sys.stdin.isatty() or runbook.path != BUNDLED / "rolling-patch.toml":
+    if sys.stdin.isatty() or runbook.path != BUNDLED_DIR / "rolling-patch.toml":
         return runbook
     echo(
         f"Without a terminal, {runbook.name} restarts the nodes in turn and does not wait for patches. "
         "To patch each node while it is stopped, run it in a terminal.",
         err=True,
     )
-    restart = Runbook.read(BUNDLED / "rolling-restart.toml")
+    restart = Runbook.read(BUNDLED_DIR / "rolling-restart.toml")
     return Runbook(runbook.name, restart.table, restart.path, restart.text)
 
 
-def check_answers(found: Runbook, file: ClusterFile, confirm: str | None) -> None:
-    """Raises Mistake if the runbook will ask something that cannot be answered, or `confirm` is wrong."""
+def check_answerable(runbook: Runbook, file: ClusterFile, confirm: str | None) -> None:
+    """Raises UsageError if the runbook will ask something that cannot be answered, or `confirm` is wrong."""
     if not sys.stdin.isatty():
-        if any(stage.asks for stage in found.table.stages):
-            raise Mistake(f"{found.name} asks questions: run it in a terminal")
+        if any(stage.is_interactive for stage in runbook.table.stages):
+            raise UsageError(f"{runbook.name} asks questions: run it in a terminal")
         if confirm is None:
-            raise Mistake(f"No terminal to confirm the plans of {found.name}; give --confirm {file.table.name}")
+            raise UsageError(f"No terminal to confirm the plans of {runbook.name}; give --confirm {file.table.name}")
     if confirm is not None and confirm != file.table.name:
-        raise Mistake(f"--confirm {confirm}: expected the cluster's name, {file.table.name}")
+        raise UsageError(f"--confirm {confirm}: expected the cluster's name, {file.table.name}")
 
 
-async def gone_through(
-    session: Session, operator: Operator, begun: Callable[[Session, Operator], Awaitable[RunbookRun]], as_json: bool
+async def follow_runbook(
+    session: Session, operator: Operator, start: Callable[[Session, Operator], Awaitable[RunbookRun]], as_json: bool
 ) -> RunbookRun:
     """Run it until it ends or stops, and print its progress."""
-    await session.look()
-    gone = await begun(session, operator)
-    with stopped_by_signals(gone.stop):
-        async for moment in gone.go():
-            _tell(moment, gone, as_json)
-    return gone
+    await session.refresh()
+    run = await start(session, operator)
+    with stop_on_signals(run.stop):
+        async for event in run.execute():
+            _print_progress(event, run, as_json)
+    return run
 
 
-def _tell(moment: Moment, gone: RunbookRun, as_json: bool) -> None:
+def _print_progress(event: RunbookEvent, run: RunbookRun, as_json: bool) -> None:
     if as_json:
-        where = {"runbook_run": gone.progress.id, "kind": moment.kind, "says": moment.says}
-        where["stage"] = moment.task.key if moment.task else ""
-        more: dict[str, Any] = {}
-        if moment.event:
-            more["event"] = event_document(moment.event)
-        if moment.plan:
-            more["plan"] = plan_document(moment.plan)
-        echo_json({**where, **more})
-    elif moment.event:
-        print_event(moment.event)
-    elif check := moment.check:
+        fields = {"runbook_run": run.progress.id, "kind": event.kind, "says": event.message}
+        fields["stage"] = event.task.key if event.task else ""
+        details: dict[str, Any] = {}
+        if event.run_event:
+            details["event"] = event_to_json(event.run_event)
+        if event.plan:
+            details["plan"] = plan_to_json(event.plan)
+        echo_json({**fields, **details})
+    elif event.run_event:
+        print_event(event.run_event)
+    elif check := event.check:
         print_facts([present_check(check)], "  ")
-    elif moment.kind == "stage" and moment.task:
-        echo(f"{moment.task.key}  {clean(moment.task.title)}")
-        for line in moment.says.splitlines():  # it may have several paragraphs
+    elif event.kind == "stage" and event.task:
+        echo(f"{event.task.key}  {clean(event.task.title)}")
+        for line in event.message.splitlines():  # it may have several paragraphs
             echo(f"  {clean(line, limit=1000)}".rstrip())
-    elif moment.kind != "plan":
-        echo(f"  {moment.kind}: {clean(moment.says, limit=1000)}")
+    elif event.kind != "plan":
+        echo(f"  {event.kind}: {clean(event.message, limit=1000)}")

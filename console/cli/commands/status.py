@@ -10,84 +10,84 @@ from typing import Any, TypeVar
 import click
 
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_DOCUMENT, JSON_LINES, DurationRange, settings, shared
+from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, DurationRange, get_settings, with_common_options
 from console.cli.output.tables import print_findings, print_service, print_snapshot
 from console.cluster.base.times import format_clock
-from console.cluster.diagnoses.finding import in_order
-from console.cluster.diagnoses.own_state import unread
-from console.cluster.diagnoses.requirements import check as requirements
+from console.cluster.diagnoses.console_state import detect_unread_nodes
+from console.cluster.diagnoses.finding import sort_findings
+from console.cluster.diagnoses.requirements import check_requirements
 from console.cluster.events.changes import Change, ChangeTracker
 from console.cluster.snapshot import Severity, Snapshot
 from console.ports.config.clusterfile import ClusterFile
-from console.presentation.status_json import change_document, finding_document, service_document, status_document
+from console.presentation.status_json import change_to_json, finding_to_json, service_to_json, status_to_json
 from console.session import Session
 
 T = TypeVar("T")
-READ_WITHIN_S = 15.0
+READ_TIMEOUT_S = 15.0
 """How long commands try to read all of the cluster on a busy machine."""
 
 
-def waited(work: Coroutine[Any, Any, T]) -> T:
-    """Run it and return its result, in a new event loop or in that of the plain prompt."""
-    background = settings().background
+def run_blocking(work: Coroutine[Any, Any, T]) -> T:
+    """Run a coroutine and return its result, in a new event loop or in that of the plain prompt."""
+    background = get_settings().background_loop
     return background.run(work) if background else asyncio.run(work)
 
 
-async def asked(question: Callable[[], T]) -> T:
+async def ask_operator(question: Callable[[], T]) -> T:
     """Ask the operator without blocking the event loop. Raises click.Abort."""
-    background = settings().background
+    background = get_settings().background_loop
     return await (background.ask(question) if background else asyncio.to_thread(question))
 
 
 @asynccontextmanager
 async def open_session(file: ClusterFile, *, read_only: bool = True, once: bool = False) -> AsyncIterator[Session]:
     """A new session, or that of the plain prompt. Raises ClusterFileError."""
-    here = settings().session
-    if here is not None and here.file is file:
-        yield here
+    existing = get_settings().session
+    if existing is not None and existing.file is file:
+        yield existing
         return
-    async with Session.open(file, settings().state_dir, read_only=read_only, once=once) as session:
+    async with Session.open(file, get_settings().state_dir, read_only=read_only, once=once) as session:
         yield session
 
 
 def print_status(file: ClusterFile, as_json: bool = False) -> None:
     """Read the cluster once and print its state, as text or JSON."""
-    snapshot = waited(look(file, faults=True))
+    snapshot = run_blocking(read_snapshot(file, faults=True))
     if as_json:
-        echo_json(status_document(snapshot))
+        echo_json(status_to_json(snapshot))
     else:
         print_snapshot(snapshot)
 
 
 @click.command()
-@JSON_DOCUMENT
+@JSON_OPTION
 @click.option("--watch", is_flag=True, help="Print again at each change, until Ctrl-C.")
-@shared
+@with_common_options
 def status(as_json: bool, watch: bool) -> None:
     """Show the state of all three tiers."""
-    file = settings().file()
+    file = get_settings().read_cluster_file()
     if not watch:
         print_status(file, as_json)
         return
     with suppress(KeyboardInterrupt):
-        waited(_watch_status(file, as_json))
+        run_blocking(_watch_status(file, as_json))
 
 
 @click.command()
-@JSON_DOCUMENT
-@shared
+@JSON_OPTION
+@with_common_options
 def check(as_json: bool) -> None:
     """Show findings and missing fault-tolerance requirements.
 
     Exit code 3 if requests or writes fail, or if a finding is critical.
     """
-    file = settings().file()
+    file = get_settings().read_cluster_file()
     members = (node.name for node in file.table.nodes if "member" in node.roles and node.size)
-    snapshot = waited(look(file, *members, faults=True))  # to compare their cache size with their memory
-    findings = in_order((*unread(snapshot), *snapshot.findings, *requirements(snapshot)))
+    snapshot = run_blocking(read_snapshot(file, *members, faults=True))  # to compare their cache size with their memory
+    findings = sort_findings((*detect_unread_nodes(snapshot), *snapshot.findings, *check_requirements(snapshot)))
     if as_json:
-        found = [finding_document(finding, snapshot) for finding in findings]
-        echo_json({"cluster": snapshot.cluster, **service_document(snapshot), "findings": found})
+        documents = [finding_to_json(finding, snapshot) for finding in findings]
+        echo_json({"cluster": snapshot.cluster, **service_to_json(snapshot), "findings": documents})
     else:
         print_findings(findings, snapshot)
         print_service(snapshot)
@@ -96,7 +96,7 @@ def check(as_json: bool) -> None:
 
 
 @click.command()
-@JSON_LINES
+@JSON_LINES_OPTION
 @click.option(
     "--for",
     "seconds",
@@ -104,15 +104,15 @@ def check(as_json: bool) -> None:
     metavar="DURATION",
     help="Stop after this time (default: run until Ctrl-C).",
 )
-@shared
+@with_common_options
 def events(as_json: bool, seconds: float | None) -> None:
     """Print changes as they happen."""
-    file = settings().file()
+    file = get_settings().read_cluster_file()
     with suppress(KeyboardInterrupt):
-        waited(_events(file, as_json, seconds))
+        run_blocking(_print_events(file, as_json, seconds))
 
 
-async def look(file: ClusterFile, *nodes: str, faults: bool = False) -> Snapshot:
+async def read_snapshot(file: ClusterFile, *nodes: str, faults: bool = False) -> Snapshot:
     """Read the cluster, on a busy machine several times; services and sizes of these nodes only.
 
     With `faults`, the services of nodes with a warning are read as well: they may be stopped. Raises ClusterFileError.
@@ -120,21 +120,21 @@ async def look(file: ClusterFile, *nodes: str, faults: bool = False) -> Snapshot
     async with open_session(file, once=True) as session:
         if faults:
             _start_write_probe(session)
-        ends_s = time.monotonic() + READ_WITHIN_S
+        deadline_s = time.monotonic() + READ_TIMEOUT_S
         while True:
-            snapshot = await session.look(*nodes)
-            if not any(unread(snapshot)) or time.monotonic() > ends_s:
+            snapshot = await session.refresh(*nodes)
+            if not any(detect_unread_nodes(snapshot)) or time.monotonic() > deadline_s:
                 break
         subjects = {f.subject for f in snapshot.findings if f.severity is not Severity.INFO} if faults else set()
         faulty = [node.name for node in snapshot.nodes if node.has_service and node.name in subjects]
-        return await session.look(*nodes, *faulty) if faulty else snapshot
+        return await session.refresh(*nodes, *faulty) if faulty else snapshot
 
 
-async def changing(session: Session, seconds: float | None) -> AsyncIterator[tuple[datetime, Change]]:
-    """Each change as it is observed, for so many seconds or without end."""
-    tracker = ChangeTracker(await session.look())
-    long = f" for {seconds:g} s" if seconds else ""
-    echo(f"watching {session.cluster}{long}", err=True)
+async def watch_changes(session: Session, seconds: float | None) -> AsyncIterator[tuple[datetime, Change]]:
+    """Yield each change as it is observed, for `seconds`; with None, until cancelled."""
+    tracker = ChangeTracker(await session.refresh())
+    period = f" for {seconds:g} s" if seconds else ""
+    echo(f"watching {session.cluster}{period}", err=True)
     with suppress(TimeoutError):
         async with asyncio.timeout(seconds), aclosing(session.follow()) as snapshots:
             async for snapshot in snapshots:
@@ -144,27 +144,27 @@ async def changing(session: Session, seconds: float | None) -> AsyncIterator[tup
 
 def _start_write_probe(session: Session) -> None:
     """`status` and `check` open no journal, but write unless --read-only; the plain prompt has decided already."""
-    if not settings().read_only and session is not settings().session:
+    if not get_settings().read_only and session is not get_settings().session:
         session.start_write_probe()
 
 
 async def _watch_status(file: ClusterFile, as_json: bool) -> None:
     async with open_session(file) as session:
         _start_write_probe(session)
-        await session.look()
+        await session.refresh()
         async for snapshot in session.follow():
             if as_json:
-                echo_json(status_document(snapshot))
+                echo_json(status_to_json(snapshot))
             else:
-                if settings().background is None:
+                if get_settings().background_loop is None:
                     click.clear()
                 print_snapshot(snapshot)
 
 
-async def _events(file: ClusterFile, as_json: bool, seconds: float | None) -> None:
+async def _print_events(file: ClusterFile, as_json: bool, seconds: float | None) -> None:
     async with open_session(file) as session:
-        async for at, change in changing(session, seconds):
+        async for at, change in watch_changes(session, seconds):
             if as_json:
-                echo_json(change_document(at, change))
+                echo_json(change_to_json(at, change))
             else:
-                echo(f"{format_clock(at, 'milliseconds')}  {change.subject}: {change.says}")
+                echo(f"{format_clock(at, 'milliseconds')}  {change.subject}: {change.message}")

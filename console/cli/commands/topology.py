@@ -4,17 +4,17 @@ from typing import Any
 
 import click
 
-from console.cli.commands.status import look, waited
+from console.cli.commands.status import read_snapshot, run_blocking
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_DOCUMENT, settings, shared
+from console.cli.common.settings import JSON_OPTION, get_settings, with_common_options
 from console.cli.output.tables import format_row
 from console.cluster.assessment.topology import (
-    domains,
-    in_domains,
-    member_contradiction,
-    sends_to,
-    server_contradiction,
-    sync_source,
+    count_balancer_servers,
+    describe_member_conflicts,
+    describe_server_conflicts,
+    get_sync_source_name,
+    list_domains,
+    sort_by_domain,
 )
 from console.cluster.snapshot import AppServer, Snapshot
 from console.cluster.text import clean
@@ -22,89 +22,93 @@ from console.presentation.topology import present_domain, present_reports
 
 
 @click.command()
-@JSON_DOCUMENT
-@shared
+@JSON_OPTION
+@with_common_options
 def topology(as_json: bool) -> None:
     """Show request paths, conflicting health checks and failure domains.
 
     For each failure domain it shows what would be lost with it.
     """
-    snapshot = waited(look(settings().file()))
+    snapshot = run_blocking(read_snapshot(get_settings().read_cluster_file()))
     if as_json:
-        echo_json(topology_document(snapshot))
+        echo_json(make_topology_document(snapshot))
     else:
         print_topology(snapshot)
 
 
-def topology_document(snapshot: Snapshot) -> dict[str, Any]:
-    """`topology --json`."""
+def make_topology_document(snapshot: Snapshot) -> dict[str, Any]:
+    """The output of `topology --json`."""
     replica_set = snapshot.replica_set
     return {
         "cluster": snapshot.cluster,
         "at": snapshot.at.isoformat(),
         "balancers": [
             {
-                "name": one.name,
-                "domain": one.domain,
-                "health": str(one.health),
-                "reason": one.reason,
-                **dict(zip(("sends_to", "of"), sends_to(snapshot, one), strict=True)),
+                "name": balancer.name,
+                "domain": balancer.domain,
+                "health": str(balancer.health),
+                "reason": balancer.reason,
+                **dict(zip(("sends_to", "of"), count_balancer_servers(snapshot, balancer), strict=True)),
             }
-            for one in in_domains(snapshot.balancers)
+            for balancer in sort_by_domain(snapshot.balancers)
         ],
         "app_servers": [
             {
-                "name": one.name,
-                "domain": one.domain,
-                "health": str(one.health),
-                "reason": one.reason,
-                "balancers": _opinions(one),
-                "database": one.database and str(one.database),
-                "differs": server_contradiction(snapshot, one),
+                "name": server.name,
+                "domain": server.domain,
+                "health": str(server.health),
+                "reason": server.reason,
+                "balancers": _describe_pools(server),
+                "database": server.database_health and str(server.database_health),
+                "differs": describe_server_conflicts(snapshot, server),
             }
-            for one in in_domains(snapshot.app_servers)
+            for server in sort_by_domain(snapshot.app_servers)
         ],
         "members": [
             {
-                "name": one.name,
-                "domain": one.domain,
-                "state": str(one.state),
-                "health": str(one.health),
-                "reason": one.reason,
-                "votes": one.votes,
-                "sync_source": sync_source(snapshot, one) or None,
-                "takes_writes": replica_set.primary is one,
-                "differs": member_contradiction(snapshot, one),
+                "name": member.name,
+                "domain": member.domain,
+                "state": str(member.state),
+                "health": str(member.health),
+                "reason": member.reason,
+                "votes": member.votes,
+                "sync_source": get_sync_source_name(snapshot, member) or None,
+                "takes_writes": replica_set.primary is member,
+                "differs": describe_member_conflicts(snapshot, member),
             }
-            for one in in_domains(replica_set.members)
+            for member in sort_by_domain(replica_set.members)
         ],
         "domains": [
             {
-                "name": one.name or None,
-                "balancers": one.balancers,
-                "app_servers": one.app_servers,
-                "members": one.members,
-                "service_goes_on": one.service,
-                "writes_go_on": one.writes,
-                "says": one.says,
+                "name": domain.name or None,
+                "balancers": domain.balancers,
+                "app_servers": domain.app_servers,
+                "members": domain.members,
+                "service_goes_on": domain.service_survives,
+                "writes_go_on": domain.writes_survive,
+                "says": domain.summary,
             }
-            for one in domains(snapshot)
+            for domain in list_domains(snapshot)
         ],
     }
 
 
-def _opinions(server: AppServer) -> dict[str, str]:
+def _describe_pools(server: AppServer) -> dict[str, str]:
     """By load balancer and backend: administrative state and result of the health check."""
     return {
         f"{pool.balancer}/{pool.backend}": f"{pool.admin}/{pool.check if pool.known else 'unknown'}"
-        for pool in server.pools
+        for pool in server.entries
     }
 
 
 def print_topology(snapshot: Snapshot) -> None:
     """Print one line for each node and each failure domain."""
     echo(f"{clean(snapshot.cluster)}: clients -> balancers -> application servers -> replica set")
-    tiers = in_domains(snapshot.balancers), in_domains(snapshot.app_servers), in_domains(snapshot.replica_set.members)
+    tiers = (
+        sort_by_domain(snapshot.balancers),
+        sort_by_domain(snapshot.app_servers),
+        sort_by_domain(snapshot.replica_set.members),
+    )
     reports = [present_reports(snapshot, part) for tier in tiers for part in tier]
-    for title, rows in (*reports, *map(present_domain, domains(snapshot))):
+    for title, rows in (*reports, *map(present_domain, list_domains(snapshot))):
         echo(clean(f"{title}: {'; '.join(map(format_row, rows))}", limit=4000))

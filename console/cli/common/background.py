@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 import click
 
-from console.cli.common.signals import Signals
+from console.cli.common.signals import SignalHandler
 
 T = TypeVar("T")
 CANCEL_TIMEOUT_S = 5.0
@@ -20,10 +20,10 @@ CANCEL_TIMEOUT_S = 5.0
 class BackgroundLoop:
     """Runs an asyncio event loop in its own thread; prompts stay in the main thread."""
 
-    def __init__(self, signals: Signals) -> None:
-        self.stops: list[Callable[[str], None]] = []
+    def __init__(self, signals: SignalHandler) -> None:
+        self.stop_callbacks: list[Callable[[str], None]] = []
         """Functions that stop the current work after its current step, the innermost last."""
-        self.interrupted: Callable[[], None] = self.give_up
+        self.on_interrupt: Callable[[], None] = self.cancel
         """Called at Ctrl-C while the main thread waits for work that can be stopped."""
         self._signals = signals
         self._loop = asyncio.new_event_loop()
@@ -32,7 +32,7 @@ class BackgroundLoop:
         self._thread = threading.Thread(target=self._loop.run_forever, name="background", daemon=True)
         self._thread.start()
 
-    def begin(self, work: Coroutine[Any, Any, T]) -> None:
+    def submit(self, work: Coroutine[Any, Any, T]) -> None:
         """Start work without waiting for it."""
         asyncio.run_coroutine_threadsafe(work, self._loop)
 
@@ -40,59 +40,59 @@ class BackgroundLoop:
         """Wait for the result of work, and ask its questions meanwhile. Raises KeyboardInterrupt if cancelled."""
         context = click.get_current_context(silent=True)
 
-        async def within() -> T:
+        async def run_in_context() -> T:
             self._task = asyncio.current_task()
             if context is None:
                 return await work
             with context.scope(cleanup=False):  # commands read their settings from it
                 return await work
 
-        done = asyncio.run_coroutine_threadsafe(within(), self._loop)
-        done.add_done_callback(lambda _: self._calls.put(lambda: None))
-        self._signals.during(partial(self._serve, done), lambda: self._calls.put(self._interrupt))
-        if done.cancelled():
+        future = asyncio.run_coroutine_threadsafe(run_in_context(), self._loop)
+        future.add_done_callback(lambda _: self._calls.put(lambda: None))
+        self._signals.run_with_handler(partial(self._serve, future), lambda: self._calls.put(self._interrupt))
+        if future.cancelled():
             raise KeyboardInterrupt
-        return done.result()
+        return future.result()
 
-    def _serve(self, done: Future[Any]) -> None:
+    def _serve(self, future: Future[Any]) -> None:
         """Run the calls for the main thread until the work is done."""
-        while not done.done():
+        while not future.done():
             self._calls.get()()
         while not self._calls.empty():
             self._calls.get()  # a Ctrl-C that came too late
 
     def _interrupt(self) -> None:
-        if self.stops:
+        if self.stop_callbacks:
             with suppress(KeyboardInterrupt):
-                self._signals.interruptible(self.interrupted)
+                self._signals.run_interruptible(self.on_interrupt)
         else:
-            self.give_up()
+            self.cancel()
 
-    def give_up(self) -> None:
+    def cancel(self) -> None:
         """Stop waiting; a run continues in the background."""
         if self._task is not None:
             self._loop.call_soon_threadsafe(self._task.cancel)
 
     async def ask(self, question: Callable[[], T]) -> T:
         """Ask a question in the main thread. Raises click.Abort if it is not answered."""
-        answered: asyncio.Future[T] = self._loop.create_future()
+        future: asyncio.Future[T] = self._loop.create_future()
 
-        def resolve(set_it: Callable[[], None]) -> None:
-            if not answered.done():
-                set_it()
+        def resolve(complete: Callable[[], None]) -> None:
+            if not future.done():
+                complete()
 
         def call() -> None:
             try:
-                answer = self._signals.interruptible(question)
+                answer = self._signals.run_interruptible(question)
             except (click.Abort, KeyboardInterrupt, EOFError):
-                self._loop.call_soon_threadsafe(resolve, lambda: answered.set_exception(click.Abort()))
-            except click.ClickException as mistake:
-                self._loop.call_soon_threadsafe(resolve, lambda problem=mistake: answered.set_exception(problem))
+                self._loop.call_soon_threadsafe(resolve, lambda: future.set_exception(click.Abort()))
+            except click.ClickException as error:
+                self._loop.call_soon_threadsafe(resolve, lambda problem=error: future.set_exception(problem))
             else:
-                self._loop.call_soon_threadsafe(resolve, lambda: answered.set_result(answer))
+                self._loop.call_soon_threadsafe(resolve, lambda: future.set_result(answer))
 
         self._calls.put(call)
-        return await answered
+        return await future
 
     def close(self) -> None:
         """Cancel what is left, such as connections to nodes that do not answer, and stop the loop."""

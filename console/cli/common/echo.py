@@ -7,27 +7,27 @@ import sys
 import click
 import msgspec
 
-from console.cluster.text import printable
+from console.cluster.text import make_printable
 
-OUTSIDE_ASCII = re.compile(r"[^\x00-\x7e]")
+NON_ASCII_PATTERN = re.compile(r"[^\x00-\x7e]")
 
 
 def echo(text: str = "", *, err: bool = False, nl: bool = True) -> None:
     """Print text with its line breaks to stdout or stderr."""
-    click.echo(printable(text), err=err, nl=nl)  # noqa: TID251 - the filter itself
+    click.echo(make_printable(text), err=err, nl=nl)  # noqa: TID251 - the filter itself
 
 
 def echo_json(document: object) -> None:
     """Print one JSON document on one line, and flush it."""
-    echo_encoded(msgspec.json.encode(document, enc_hook=str.__str__).decode())  # a Reason as plain text
+    echo_encoded_json(msgspec.json.encode(document, enc_hook=str.__str__).decode())  # a Reason as plain text
 
 
-def echo_encoded(document: str) -> None:
+def echo_encoded_json(document: str) -> None:
     """Print encoded JSON, with invisible characters as \\u escapes: its content stays the same."""
-    sys.stdout.buffer.write(OUTSIDE_ASCII.sub(_escaped, document).encode() + b"\n")
+    sys.stdout.buffer.write(NON_ASCII_PATTERN.sub(_escape, document).encode() + b"\n")
     sys.stdout.buffer.flush()
 
 
-def _escaped(found: re.Match[str]) -> str:
-    character = found[0]
-    return character if printable(character) == character else json.dumps(character)[1:-1]
+def _escape(match: re.Match[str]) -> str:
+    character = match[0]
+    return character if make_printable(character) == character else json.dumps(character)[1:-1]

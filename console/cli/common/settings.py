@@ -10,18 +10,18 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 import platformdirs
 
-from console.cluster.base.duration import EXPECTED, Duration
+from console.cluster.base.duration import DURATION_HINT, Duration
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 
 if TYPE_CHECKING:
     from console.cli.common.background import BackgroundLoop
     from console.session import Session
 
-APP = "watchkeeper"
+APP_NAME = "watchkeeper"
 Command = TypeVar("Command", bound=Callable[..., Any])
-JSON_DOCUMENT = click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
-JSON_LINES = click.option("--json", "as_json", is_flag=True, help="Print one JSON object per line.")
+JSON_OPTION = click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
+JSON_LINES_OPTION = click.option("--json", "as_json", is_flag=True, help="Print one JSON object per line.")
 
 
 class DurationRange(click.FloatRange):
@@ -31,27 +31,26 @@ class DurationRange(click.FloatRange):
         super().__init__(min=0, max=max)
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
-        """Raises BadParameter."""
         try:
             seconds = float(Duration(value))
         except ValueError:
-            self.fail(f"expected {EXPECTED}, got '{value}'", param, ctx)
+            self.fail(f"expected {DURATION_HINT}, got '{value}'", param, ctx)
         return float(super().convert(seconds, param, ctx))
 
 
-class Mistake(click.ClickException):
+class UsageError(click.ClickException):
     """A usage or configuration error: one sentence, exit code 2."""
 
     exit_code = 2
 
 
-def drawable() -> bool:
-    """Whether stdin, stdout and stderr are a terminal. Raises Mistake if that terminal cannot show screens."""
+def can_show_tui() -> bool:
+    """Whether stdin, stdout and stderr are a terminal. Raises UsageError if that terminal cannot show screens."""
     if not all(stream.isatty() for stream in (sys.stdin, sys.stdout, sys.stderr)):
         return False
     if (term := os.environ.get("TERM", "")) in ("", "dumb"):
-        why = f"TERM={term}" if term else "TERM is not set"
-        raise Mistake(f"This terminal cannot show the full-screen UI ({why}). Use `watchkeeper --plain`")
+        reason = f"TERM={term}" if term else "TERM is not set"
+        raise UsageError(f"This terminal cannot show the full-screen UI ({reason}). Use `watchkeeper --plain`")
     return True
 
 
@@ -60,93 +59,95 @@ class Settings:
     """The options that are allowed before and after any command."""
 
     cluster: str | None = None
-    state: Path | None = None
+    state_dir_option: Path | None = None
     read_only: bool = False
-    background: "BackgroundLoop | None" = None
+    background_loop: "BackgroundLoop | None" = None
     """The event loop of the plain prompt, which runs in another thread."""
     session: "Session | None" = None
     """The session of that prompt; its commands use it instead of opening another one."""
-    asks: bool = False
+    interactive: bool = False
     """That prompt is interactive: it asks for missing values."""
 
     @property
     def config_dir(self) -> Path:
         """The directory of the user's clusters, plugins, runbooks and themes."""
-        return platformdirs.user_config_path(APP)
+        return platformdirs.user_config_path(APP_NAME)
 
     @property
     def state_dir(self) -> Path:
         """The directory of the journal and the lab."""
-        given = self.state or os.environ.get("WATCHKEEPER_STATE_DIR")
-        return Path(given).expanduser().absolute() if given else platformdirs.user_state_path(APP)
+        given = self.state_dir_option or os.environ.get("WATCHKEEPER_STATE_DIR")
+        return Path(given).expanduser().absolute() if given else platformdirs.user_state_path(APP_NAME)
 
     @property
-    def plugins(self) -> Plugins:
+    def plugins(self) -> PluginLoader:
         """The plugin loader; bundled plugins come first, so that a user's file cannot silently replace one."""
-        return Plugins((bundled("plugins"), self.config_dir / "plugins"))
+        return PluginLoader((find_bundled_dir("plugins"), self.config_dir / "plugins"))
 
-    def clusters(self) -> dict[str, Path]:
+    def find_clusters(self) -> dict[str, Path]:
         """The cluster files in the user's directory, by name."""
         return {path.stem: path for path in sorted((self.config_dir / "clusters").glob("*.toml"))}
 
     @property
-    def several(self) -> list[Path]:
+    def ambiguous_clusters(self) -> list[Path]:
         """The cluster files, if there are several and none was selected; else empty."""
-        asked = self.cluster or os.environ.get("WATCHKEEPER_CLUSTER")
-        known = list(self.clusters().values())
-        return known if asked is None and len(known) > 1 else []
+        selected = self.cluster or os.environ.get("WATCHKEEPER_CLUSTER")
+        known = list(self.find_clusters().values())
+        return known if selected is None and len(known) > 1 else []
 
-    def file(self) -> ClusterFile:
-        """The selected cluster file. Raises Mistake, ClusterFileError or LabError."""
+    def read_cluster_file(self) -> ClusterFile:
+        """The selected cluster file. Raises UsageError, ClusterFileError or LabError."""
         if self.session is not None and self.cluster is None:
             return self.session.file
-        return ClusterFile.read(self.path(), self.plugins)
+        return ClusterFile.read(self.find_cluster_path(), self.plugins)
 
-    def path(self) -> Path:
-        """The path of the selected cluster file. Raises Mistake or LabError."""
+    def find_cluster_path(self) -> Path:
+        """The path of the selected cluster file. Raises UsageError or LabError."""
         if self.session is not None and self.cluster is None:
             return self.session.file.path
-        wanted = self.cluster or os.environ.get("WATCHKEEPER_CLUSTER")
-        known = self.clusters()
-        if wanted is None:
+        selected = self.cluster or os.environ.get("WATCHKEEPER_CLUSTER")
+        known = self.find_clusters()
+        if selected is None:
             if len(known) == 1:
                 return next(iter(known.values()))
             if known:
-                raise Mistake(f"Several clusters found. Select one with --cluster NAME; available: {', '.join(known)}")
-            raise Mistake(
+                raise UsageError(
+                    f"Several clusters found. Select one with --cluster NAME; available: {', '.join(known)}"
+                )
+            raise UsageError(
                 f"No cluster file in {self.config_dir / 'clusters'}. Give one with --cluster FILE, "
                 "create one with `watchkeeper init`, or try `watchkeeper demo`"
             )
-        if wanted == "lab":
+        if selected == "lab":
             from console import lab  # here, because other clusters do not need it
 
             return Path(lab.status("lab", self.state_dir).cluster_file)
-        if wanted in known:
-            return known[wanted]
-        path = Path(wanted).expanduser()
-        if path.exists() or path.suffix == ".toml" or "/" in wanted:
+        if selected in known:
+            return known[selected]
+        path = Path(selected).expanduser()
+        if path.exists() or path.suffix == ".toml" or "/" in selected:
             return path
         names = ", ".join([*known, "lab"])
-        raise Mistake(f"No cluster '{wanted}': no such file or name; available: {names}")
+        raise UsageError(f"No cluster '{selected}': no such file or name; available: {names}")
 
 
-def shared(command: Command) -> Command:
+def with_common_options(command: Command) -> Command:
     """Add the options that every command has."""
     for option in (
         click.option(
             "--state-dir",
-            "state",
+            "state_dir_option",
             metavar="DIR",
             type=click.Path(path_type=Path),
             expose_value=False,
-            callback=_keep,
+            callback=_store_option,
             help="Directory of the journal and the lab (default: WATCHKEEPER_STATE_DIR, or as `info` shows).",
         ),
         click.option(
             "--cluster",
             metavar="FILE|NAME",
             expose_value=False,
-            callback=_keep,
+            callback=_store_option,
             help="Cluster file, or its name (default: WATCHKEEPER_CLUSTER, or the only cluster file).",
         ),
     ):
@@ -154,11 +155,11 @@ def shared(command: Command) -> Command:
     return command
 
 
-def settings() -> Settings:
+def get_settings() -> Settings:
     """The settings of the current command."""
     return click.get_current_context().ensure_object(Settings)
 
 
-def _keep(context: click.Context, parameter: click.Parameter, value: Any) -> None:
+def _store_option(context: click.Context, parameter: click.Parameter, value: Any) -> None:
     if value is not None:
         setattr(context.ensure_object(Settings), str(parameter.name), value)

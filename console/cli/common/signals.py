@@ -11,59 +11,59 @@ from types import FrameType
 from typing import Any, TypeVar
 
 T = TypeVar("T")
-NUDGE = signal.SIGURG
+WAKE_SIGNAL = signal.SIGURG
 """Ends a system call of the main thread; ignored by default."""
-NUDGE_EVERY_S = 0.01
+WAKE_INTERVAL_S = 0.01
 
 
-class Leaves(BaseException):
+class SignalExit(BaseException):
     """A signal ends the console; the number is its exit code."""
 
 
-class Signals:
-    """Handles signals only while the main thread is in `interruptible` or `during`; elsewhere they wait.
+class SignalHandler:
+    """Handles signals only while the main thread is in `run_interruptible` or `run_with_handler`; elsewhere they wait.
 
     Therefore no exception reaches code between two commands, which could not answer it.
     """
 
     def __init__(self, terminal: int | None = None) -> None:
-        self.leaving = False
+        self.exiting = False
         """The console is closing: SIGTERM and SIGHUP have no further effect."""
-        self._waiting: list[int] = []
+        self._pending: list[int] = []
         self._interrupt: Callable[[], None] | None = None
-        self._checks = 0
+        self._wakeups = 0
         self._terminal = terminal
         """The file descriptor that a prompt reads from."""
-        self._mode = _keep_input(terminal) if terminal is not None else []
-        self._before = {NUDGE: signal.signal(NUDGE, self._arrived)}
+        self._mode = _disable_input_flush(terminal) if terminal is not None else []
+        self._old_handlers = {WAKE_SIGNAL: signal.signal(WAKE_SIGNAL, self._on_signal)}
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             # A script that was started with nohup or in the background ignores some signals; a terminal needs them all.
             if terminal is not None or signal.getsignal(number) != signal.SIG_IGN:
-                self._before[number] = signal.signal(number, self._arrived)
-        heard, self._tell = os.pipe()
-        os.set_blocking(self._tell, False)
-        signal.set_wakeup_fd(self._tell, warn_on_full_buffer=False)
-        self._waker = threading.Thread(target=self._wake, args=(heard, threading.get_ident()), daemon=True)
+                self._old_handlers[number] = signal.signal(number, self._on_signal)
+        read_fd, self._write_fd = os.pipe()
+        os.set_blocking(self._write_fd, False)
+        signal.set_wakeup_fd(self._write_fd, warn_on_full_buffer=False)
+        self._waker = threading.Thread(target=self._wake, args=(read_fd, threading.get_ident()), daemon=True)
         self._waker.start()
 
     def close(self) -> None:
         """Restore the handlers from before; signals that still wait are dropped."""
-        self.leaving = True
+        self.exiting = True
         self._interrupt = lambda: None
-        self._handle()
+        self._handle_pending()
         signal.set_wakeup_fd(-1)
-        os.close(self._tell)
+        os.close(self._write_fd)
         self._waker.join()
-        for number, handler in self._before.items():
+        for number, handler in self._old_handlers.items():
             signal.signal(number, handler)
         if self._terminal is not None:
             with suppress(termios.error):  # it was closed
                 termios.tcsetattr(self._terminal, termios.TCSANOW, self._mode)
 
-    def interruptible(self, work: Callable[[], T]) -> T:
-        """Call it. Raises KeyboardInterrupt at Ctrl-C, and Leaves at SIGTERM and SIGHUP."""
+    def run_interruptible(self, work: Callable[[], T]) -> T:
+        """Call `work`. Raises KeyboardInterrupt at Ctrl-C, and SignalExit at SIGTERM and SIGHUP."""
         try:
-            return self.during(work, _raise)
+            return self.run_with_handler(work, _raise_interrupt)
         except SystemError as error:
             # If another signal arrives while input() ends with the exception of the first, CPython raises this instead.
             first: BaseException = error
@@ -71,59 +71,59 @@ class Signals:
                 first = first.__cause__
             raise first from None
 
-    def during(self, work: Callable[[], T], interrupt: Callable[[], None] | None) -> T:
-        """Call it, and call `interrupt` at each Ctrl-C meanwhile; None lets all signals wait. Raises Leaves."""
+    def run_with_handler(self, work: Callable[[], T], interrupt: Callable[[], None] | None) -> T:
+        """Call `work`, and `interrupt` at each Ctrl-C meanwhile; None defers all signals. Raises SignalExit."""
         outer = self._interrupt
         try:
             self._interrupt = interrupt
-            self._handle()  # what arrived before
+            self._handle_pending()  # what arrived before
             return work()
         finally:
             self._interrupt = outer
 
-    def _arrived(self, number: int, frame: FrameType | None) -> None:
-        if number == NUDGE:
-            self._checks += 1
+    def _on_signal(self, number: int, frame: FrameType | None) -> None:
+        if number == WAKE_SIGNAL:
+            self._wakeups += 1
         else:
-            self._waiting.append(number)
+            self._pending.append(number)
             if self._terminal is not None and number == signal.SIGINT:
                 with suppress(termios.error):
                     termios.tcflush(self._terminal, termios.TCIFLUSH)
-        self._handle()
+        self._handle_pending()
 
-    def _handle(self) -> None:
-        while self._waiting and self._interrupt:
-            number = self._waiting.pop(0)
+    def _handle_pending(self) -> None:
+        while self._pending and self._interrupt:
+            number = self._pending.pop(0)
             if number == signal.SIGINT:
                 self._interrupt()
-            elif not self.leaving:
-                self.leaving = True
-                raise Leaves(128 + number)
+            elif not self.exiting:
+                self.exiting = True
+                raise SignalExit(128 + number)
 
-    def _wake(self, heard: int, main: int) -> None:
+    def _wake(self, read_fd: int, main: int) -> None:
         """Python handles signals between two instructions: one that arrives right before a wait does not end it."""
-        while number := os.read(heard, 1):
-            if number[0] == NUDGE:
+        while number := os.read(read_fd, 1):
+            if number[0] == WAKE_SIGNAL:
                 continue
-            enough = self._checks + 2  # the first may answer a nudge from before this signal
-            while self._checks < enough or self._waiting:
-                time.sleep(NUDGE_EVERY_S)  # first of all, because most signals need no nudge
+            enough = self._wakeups + 2  # the first may answer a wakeup from before this signal
+            while self._wakeups < enough or self._pending:
+                time.sleep(WAKE_INTERVAL_S)  # first of all, because most signals need no wakeup
                 with suppress(ProcessLookupError):
-                    signal.pthread_kill(main, NUDGE)
-        os.close(heard)
+                    signal.pthread_kill(main, WAKE_SIGNAL)
+        os.close(read_fd)
 
 
-def _raise() -> None:
+def _raise_interrupt() -> None:
     raise KeyboardInterrupt
 
 
-def _keep_input(terminal: int) -> list[Any]:
+def _disable_input_flush(terminal: int) -> list[Any]:
     """Leave it to us to discard typed text at Ctrl-C, and return the terminal's settings from before.
 
     When the terminal does it, readline can wait for that text where no signal interrupts it.
     """
     before = termios.tcgetattr(terminal)
-    now = termios.tcgetattr(terminal)
-    now[3] |= termios.NOFLSH
-    termios.tcsetattr(terminal, termios.TCSANOW, now)
+    mode = termios.tcgetattr(terminal)
+    mode[3] |= termios.NOFLSH
+    termios.tcsetattr(terminal, termios.TCSANOW, mode)
     return before

@@ -7,23 +7,25 @@ import msgspec
 
 from console.change.journal.self_test import check_journal
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import settings
-from console.cli.output.tables import say, text
-from console.ports.connections import Row, TrialResult, connection_test
+from console.cli.common.settings import get_settings
+from console.cli.output.tables import make_text, print_line
+from console.ports.connections import ConnectionRow, RowStatus, run_connection_test
 
-STYLES = {TrialResult.OK: "up", TrialResult.FAILED: "down", TrialResult.SKIPPED: "unknown"}
+RESULT_STYLES = {RowStatus.OK: "up", RowStatus.FAILED: "down", RowStatus.SKIPPED: "unknown"}
 
 
-async def tested(path: Path, *, as_json: bool) -> int:
+async def print_connection_test(path: Path, *, as_json: bool) -> int:
     """Test every connection in the cluster file; returns the number of failures."""
     failed = 0
-    async with aclosing(connection_test(path, settings().plugins, settings().state_dir, check_journal)) as rows:
+    async with aclosing(
+        run_connection_test(path, get_settings().plugins, get_settings().state_dir, check_journal)
+    ) as rows:
         async for row in rows:
-            if row.verdict is TrialResult.TRYING:
+            if row.status is RowStatus.TRYING:
                 continue
-            failed += row.verdict is TrialResult.FAILED
+            failed += row.status is RowStatus.FAILED
             if as_json:
-                echo_json({**msgspec.to_builtins(row), "took_s": round(row.took_s, 3)})
+                echo_json({**msgspec.to_builtins(row), "took_s": round(row.duration_s, 3)})
             else:
                 print_connection(row)
     if not as_json:
@@ -31,9 +33,11 @@ async def tested(path: Path, *, as_json: bool) -> int:
     return failed
 
 
-def print_connection(row: Row) -> None:
+def print_connection(row: ConnectionRow) -> None:
     """Print one row of the connection test, and below it the fix if it failed."""
-    word = text(f"{row.verdict.upper() if row.verdict is TrialResult.FAILED else row.verdict:<8}", STYLES[row.verdict])
-    say(word.append_text(text(f"{row.subject:<14} {row.what:<10} {row.says}", "default")))
-    if row.mend:
-        say(text(f"        fix: {row.mend}"))
+    label = make_text(
+        f"{row.status.upper() if row.status is RowStatus.FAILED else row.status:<8}", RESULT_STYLES[row.status]
+    )
+    print_line(label.append_text(make_text(f"{row.subject:<14} {row.test:<10} {row.message}", "default")))
+    if row.fix:
+        print_line(make_text(f"        fix: {row.fix}"))

@@ -7,16 +7,16 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
-from console.cluster.assessment.next_step import next_step
-from console.cluster.assessment.verdict import verdict
-from console.cluster.base.matching import matches
+from console.cluster.assessment.next_step import suggest_next_step
+from console.cluster.assessment.verdict import judge_cluster
+from console.cluster.base.row_filter import make_matcher
 from console.cluster.base.times import format_time
 from console.cluster.snapshot import AppServer, Balancer, Finding, Member, Node, PoolMember, Snapshot
 from console.cluster.text import clean
 from console.presentation.rows import Level, Row, Section, format_number, format_value
 from console.presentation.states import format_age, present_service
 
-STYLES = {
+STATE_STYLES = {
     "up": "green",
     "down": "bold red",
     "unknown": "yellow",
@@ -29,110 +29,117 @@ STYLES = {
 }
 LEVEL_STYLES = {Level.FAILED: "down", Level.WARNING: "warning", Level.UNKNOWN: "unknown", Level.QUIET: "dim"}
 
-out = Console(highlight=False)
-linear = False
+stdout = Console(highlight=False)
+plain_lines = False
 """Print each table row as one line of text: for screen readers, serial consoles and scripts."""
 
 
-def print_lines_only() -> None:
+def use_plain_lines() -> None:
     """Switch to plain lines, without columns and colors."""
-    global out, linear
-    out, linear = Console(highlight=False, color_system=None, width=1_000_000), True
+    global stdout, plain_lines
+    stdout, plain_lines = Console(highlight=False, color_system=None, width=1_000_000), True
 
 
 def print_snapshot(snapshot: Snapshot) -> None:
     """Print the three tiers, how many nodes can be lost, and the findings."""
     environment = f" ({snapshot.environment})" if snapshot.environment else ""
-    say(text(f"{snapshot.cluster}{environment} at {format_time(snapshot.at)}"))
-    say(text(f"tolerates the loss of: {snapshot.tolerates.says}"))
+    print_line(make_text(f"{snapshot.cluster}{environment} at {format_time(snapshot.at)}"))
+    print_line(make_text(f"tolerates the loss of: {snapshot.tolerance.description}"))
     print_service(snapshot)
     for tier in ("app", "balancer", "replica_set"):
         print_tier(snapshot, tier)
     for hold in snapshot.holds:
-        say(text(f"{hold.target} is out of service: {hold.describe(snapshot.at)}"))
+        print_line(make_text(f"{hold.target} is out of service: {hold.describe(snapshot.at)}"))
     if lease := snapshot.lease:
-        about = f"run {lease.run}, {snapshot.lease_says}"
-        say(text(f"{lease.owner} is changing the cluster: {lease.says} ({about}): {lease.reason}", "warning"))
+        details = f"run {lease.run}, {snapshot.lease_expiry_text}"
+        print_line(
+            make_text(f"{lease.owner} is changing the cluster: {lease.says} ({details}): {lease.reason}", "warning")
+        )
     print_findings(snapshot.findings, snapshot)
 
 
 def print_service(snapshot: Snapshot) -> None:
     """Print the verdict, and both answers with their evidence."""
-    say(text(f"verdict: {verdict(snapshot).condition}", "bold"))
+    print_line(make_text(f"verdict: {judge_cluster(snapshot).condition}", "bold"))
     print_facts(present_service(snapshot.service))
 
 
-def print_tier(snapshot: Snapshot, tier: str, matching: str = "") -> None:
+def print_tier(snapshot: Snapshot, tier: str, pattern: str = "") -> None:
     """Print the table of a tier; only matching rows if a pattern is given."""
-    members = map(_member, snapshot.replica_set.members)
+    members = map(_format_member, snapshot.replica_set.members)
     tables = {
-        "app": ("application server", ["health", "pools", "sessions", "ms", "seen"], map(_app, snapshot.app_servers)),
-        "balancer": ("balancer", ["health", "version", "up for", "seen"], map(_balancer, snapshot.balancers)),
+        "app": (
+            "application server",
+            ["health", "pools", "sessions", "ms", "seen"],
+            map(_format_server, snapshot.app_servers),
+        ),
+        "balancer": ("balancer", ["health", "version", "up for", "seen"], map(_format_balancer, snapshot.balancers)),
         "replica_set": ("member", ["state", "health", "votes", "lag", "version", "seen"], members),
-        "node": ("node", ["health", "roles", "domain", "load", "service", "seen"], map(_node, snapshot.nodes)),
+        "node": ("node", ["health", "roles", "domain", "load", "service", "seen"], map(_format_node, snapshot.nodes)),
     }
-    print_rows(*tables[tier], matching)
+    print_rows(*tables[tier], pattern)
 
 
 def print_findings(findings: Sequence[Finding], snapshot: Snapshot) -> None:
     """One line each, in the given order, with the next step below it."""
     if not findings:
-        out.print("no findings")
+        stdout.print("no findings")
     for finding in findings:
-        words = text(f"{finding.subject}: {finding.says}  [{finding.code}]", "default")
-        say(text(f"{finding.severity:<9}", str(finding.severity)).append_text(words))
-        say(text(f"         next: {next_step(finding, snapshot).says}"))
+        message = make_text(f"{finding.subject}: {finding.message}  [{finding.code}]", "default")
+        print_line(make_text(f"{finding.severity:<9}", str(finding.severity)).append_text(message))
+        print_line(make_text(f"         next: {suggest_next_step(finding, snapshot).label}"))
 
 
 def format_row(row: Row) -> str:
     """`label: status: value`."""
-    return ": ".join(filter(None, (row.label, row.status.word, row.value)))
+    return ": ".join(filter(None, (row.label, row.status.label, row.value)))
 
 
 def print_facts(rows: Iterable[Row], indent: str = "") -> None:
     """Print each row; further lines of a value, and details, are indented."""
     for row in rows:
         first, *more = format_row(row).splitlines() or [""]
-        for line in (first, *(f"    {line}" if row.label or row.status.word else line for line in more)):
-            say(text(f"{indent}{line}".rstrip(), LEVEL_STYLES.get(row.status.severity, "")))
+        for line in (first, *(f"    {line}" if row.label or row.status.label else line for line in more)):
+            print_line(make_text(f"{indent}{line}".rstrip(), LEVEL_STYLES.get(row.status.severity, "")))
         print_facts(row.details, f"{indent}  ")
 
 
 def print_sections(sections: Iterable[Section], indent: str = "") -> None:
     """Print the rows of each section below its title."""
     for title, rows in sections:
-        say(text(f"{indent}{title}:", "bold"))
+        print_line(make_text(f"{indent}{title}:", "bold"))
         print_facts(rows, f"{indent}  ")
 
 
-def say(line: Text) -> None:
+def print_line(line: Text) -> None:
     """Print one line without wrapping it: scripts read lines, and a terminal wraps them itself."""
-    out.print(line, soft_wrap=True)
+    stdout.print(line, soft_wrap=True)
 
 
-def _app(server: AppServer) -> list[Text]:
+def _format_server(server: AppServer) -> list[Text]:
     pools = [
-        f"{balancer} {_opinion(list(entries))}" for balancer, entries in groupby(server.pools, lambda p: p.balancer)
+        f"{balancer} {_format_entries(list(entries))}"
+        for balancer, entries in groupby(server.entries, lambda p: p.balancer)
     ]
     sessions, latency = format_number(server.sessions, "{}", "-"), format_number(server.latency_ms, "{:.0f}", "")
     return _list_cells(server, ", ".join(pools) or "in no pool", sessions, latency)
 
 
-def _opinion(entries: list[PoolMember]) -> str:
-    words = {entry.state for entry in entries}
-    return words.pop() if len(words) == 1 else " ".join(f"{entry.backend}={entry.state}" for entry in entries)
+def _format_entries(entries: list[PoolMember]) -> str:
+    states = {entry.state for entry in entries}
+    return states.pop() if len(states) == 1 else " ".join(f"{entry.backend}={entry.state}" for entry in entries)
 
 
-def _balancer(balancer: Balancer) -> list[Text]:
+def _format_balancer(balancer: Balancer) -> list[Text]:
     return _list_cells(balancer, balancer.version, format_number(balancer.uptime_s, "{} s", ""))
 
 
-def _member(member: Member) -> list[Text]:
+def _format_member(member: Member) -> list[Text]:
     name, *cells = _list_cells(member, str(member.votes), format_number(member.lag_s, "{:.0f} s"), member.version)
-    return [name, text(str(member.state), "bold" if member.writable else ""), *cells]
+    return [name, make_text(str(member.state), "bold" if member.writable else ""), *cells]
 
 
-def _node(node: Node) -> list[Text]:
+def _format_node(node: Node) -> list[Text]:
     load = format_number(node.load1, "{:.2f}")
     return _list_cells(node, format_value(node.roles), node.domain or "not set", load, str(node.service))
 
@@ -140,28 +147,33 @@ def _node(node: Node) -> list[Text]:
 def _list_cells(part: AppServer | Balancer | Member | Node, *values: str) -> list[Text]:
     """Name and health, then the values, then the age."""
     health = f"{part.health}: {part.reason}" if part.reason and part.health != "up" else str(part.health)
-    return [text(part.name), text(health, part.health), *map(text, values), text(format_age(part.age_s))]
+    return [
+        make_text(part.name),
+        make_text(health, part.health),
+        *map(make_text, values),
+        make_text(format_age(part.age_s)),
+    ]
 
 
-def text(words: str, style: str = "") -> Text:
+def make_text(text: str, style: str = "") -> Text:
     """Text in which markup has no effect and control characters are escaped."""
-    return Text(clean(words, limit=1000), style=STYLES.get(style, style))
+    return Text(clean(text, limit=1000), style=STATE_STYLES.get(style, style))
 
 
-def print_rows(first: str, columns: list[str], rows: Iterable[list[Text]], matching: str = "") -> None:
+def print_rows(heading: str, columns: list[str], rows: Iterable[list[Text]], pattern: str = "") -> None:
     """Print a table; only matching rows if a pattern is given."""
-    shown = [row for row in rows if matches(matching)(" ".join(cell.plain for cell in row))] if matching else rows
-    if not linear:
-        out.print(_table(first, columns, shown))
+    shown = [row for row in rows if make_matcher(pattern)(" ".join(cell.plain for cell in row))] if pattern else rows
+    if not plain_lines:
+        stdout.print(_make_table(heading, columns, shown))
         return
     for name, *cells in shown:
         values = (f"{column} {cell.plain}" for column, cell in zip(columns, cells, strict=True) if cell.plain)
-        say(text(f"{first} {name.plain}: {'; '.join(values)}"))
+        print_line(make_text(f"{heading} {name.plain}: {'; '.join(values)}"))
 
 
-def _table(first: str, columns: list[str], rows: Iterable[list[Text]]) -> Table:
+def _make_table(heading: str, columns: list[str], rows: Iterable[list[Text]]) -> Table:
     table = Table(box=None, pad_edge=False, header_style="bold")
-    for column in (first, *columns):
+    for column in (heading, *columns):
         table.add_column(column)
     for row in rows:
         table.add_row(*row)

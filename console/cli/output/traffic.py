@@ -3,14 +3,14 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-DETAILS = {
+FAILURE_LABELS = {
     "failed_by_balancer": "failed requests by load balancer",
     "last_failures": "last failed requests",
     "lost_ids": "lost writes",
 }
 
 
-def summary(report: Mapping[str, Any]) -> str:
+def summarize_traffic(report: Mapping[str, Any]) -> str:
     """Requests, writes and the longest time without a write, in one line."""
     return (
         f"{report['requests']} requests, {report['failed']} failed; {report['acknowledged']} writes acknowledged, "
@@ -18,9 +18,9 @@ def summary(report: Mapping[str, Any]) -> str:
     )
 
 
-def details(report: Mapping[str, Any]) -> Iterator[str]:
+def describe_failures(report: Mapping[str, Any]) -> Iterator[str]:
     """One line for each kind of failure that occurred."""
-    for key, words in DETAILS.items():
-        if found := report.get(key):
-            parts = [f"{name} {count}" for name, count in found.items()] if isinstance(found, dict) else found
-            yield f"{words}: {', '.join(map(str, parts))}"
+    for key, label in FAILURE_LABELS.items():
+        if failures := report.get(key):
+            parts = [f"{name} {count}" for name, count in failures.items()] if isinstance(failures, dict) else failures
+            yield f"{label}: {', '.join(map(str, parts))}"

@@ -4,47 +4,51 @@ from collections.abc import Callable, Iterable
 from functools import partial
 
 from console.cluster.advice.advice import Advice
-from console.cluster.advice.members import lag, more_members
-from console.cluster.advice.nodes import cache, memory, vendor
-from console.cluster.advice.servers import more_balancers, more_servers, unknown_cpu_use
-from console.cluster.base.duration import span
+from console.cluster.advice.members import advise_on_lag, advise_on_members
+from console.cluster.advice.nodes import advise_on_cache, advise_on_memory, advise_on_vendor_sizing
+from console.cluster.advice.servers import advise_on_balancers, advise_on_servers, advise_on_unknown_cpu
+from console.cluster.base.duration import format_span
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Snapshot
-from console.cluster.text import count
+from console.cluster.text import pluralize
 
 __all__ = ["Advice", "advise"]
 
-ENOUGH_S = 300.0
+MIN_OBSERVATION_S = 300.0
 """A peak seen over less time than this does not prove that a cluster is large enough."""
 
 
 def advise(snapshot: Snapshot, sizing: Sizing | None = None, users: int | None = None) -> tuple[Advice, ...]:
     """Every recommendation, the most urgent first; the last entry names the peak that they are based on."""
     rules: tuple[Callable[[Snapshot], Iterable[Advice]], ...] = (
-        more_members,
-        more_servers,
-        more_balancers,
-        memory,
-        cache,
-        lag,
-        partial(vendor, sizing=sizing, users=users),
-        unknown_cpu_use,
+        advise_on_members,
+        advise_on_servers,
+        advise_on_balancers,
+        advise_on_memory,
+        advise_on_cache,
+        advise_on_lag,
+        partial(advise_on_vendor_sizing, sizing=sizing, users=users),
+        advise_on_unknown_cpu,
     )
-    found = [advice for rule in rules for advice in rule(snapshot)]
-    return (*found, _basis(snapshot, enough=not found))
+    results = [advice for rule in rules for advice in rule(snapshot)]
+    return (*results, _describe_basis(snapshot, enough=not results))
 
 
-def _basis(snapshot: Snapshot, *, enough: bool) -> Advice:
+def _describe_basis(snapshot: Snapshot, *, enough: bool) -> Advice:
     load = snapshot.load
-    if load.peak_requests_s is None:
-        return Advice(subject=snapshot.cluster, says="No peak has been seen yet: it is unknown whether this is enough.")
-    over = f"watched for {span(load.over_s)}" + (" only" if load.over_s < ENOUGH_S else "")
-    sessions = "an unknown number of sessions" if load.peak_sessions is None else count(load.peak_sessions, "session")
-    peak = f"the peak was {load.peak_requests_s:.0f} requests/s and {sessions}, {over}"
-    if not load.peak_requests_s:
-        says = "No traffic was seen: it is unknown whether this is enough."
-    elif load.over_s < ENOUGH_S:
-        says = "Watch for longer, with --for: this is too little data."
+    if load.peak_requests_per_s is None:
+        return Advice(
+            subject=snapshot.cluster, message="No peak has been seen yet: it is unknown whether this is enough."
+        )
+    window = f"watched for {format_span(load.window_s)}" + (" only" if load.window_s < MIN_OBSERVATION_S else "")
+    sessions = (
+        "an unknown number of sessions" if load.peak_sessions is None else pluralize(load.peak_sessions, "session")
+    )
+    peak = f"the peak was {load.peak_requests_per_s:.0f} requests/s and {sessions}, {window}"
+    if not load.peak_requests_per_s:
+        message = "No traffic was seen: it is unknown whether this is enough."
+    elif load.window_s < MIN_OBSERVATION_S:
+        message = "Watch for longer, with --for: this is too little data."
     else:
-        says = "This is enough for the peak." if enough else "This advice is based on the peak seen so far."
-    return Advice(subject=snapshot.cluster, says=says, because=(peak,))
+        message = "This is enough for the peak." if enough else "This advice is based on the peak seen so far."
+    return Advice(subject=snapshot.cluster, message=message, reasons=(peak,))

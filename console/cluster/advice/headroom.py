@@ -3,145 +3,155 @@
 from collections.abc import Iterable, Iterator
 from math import ceil
 
-from console.cluster.analysis.capacity import session_limit
-from console.cluster.analysis.redundancy import Standing
-from console.cluster.analysis.whatif import impact
+from console.cluster.analysis.capacity import sum_session_limits
+from console.cluster.analysis.redundancy import Redundancy
+from console.cluster.analysis.whatif import assess_impact
 from console.cluster.base.immutable import Immutable
-from console.cluster.sizing import held
+from console.cluster.sizing import get_effective_size
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, Snapshot
 from console.cluster.text import join_names
 
-FULL = 0.8
+MAX_USAGE = 0.8
 """Above this part of a server's capacity there is too little reserve."""
-FAR_BELOW_PEAK = 2.0
-"""If the peak is more times the current traffic than this, CPU use is not extrapolated to it."""
+MAX_EXTRAPOLATION = 2.0
+"""CPU use is not extrapolated to a peak that exceeds the current traffic by more than this factor."""
 
 
 class Headroom(Immutable, kw_only=True):
     """One measure of capacity."""
 
-    what: str
-    now: str
-    one_less: str
+    label: str
+    current: str
+    after_loss: str
     """With one server or member lost: the one whose loss has the largest impact."""
-    holds: bool | None
+    sufficient: bool | None
     """Whether it is enough with one lost; None while that is unknown."""
 
 
 class CpuUse(Immutable, kw_only=True):
     """CPU use of the serving application servers at the peak, estimated from their own use now."""
 
-    now: float
-    """The part of all their CPUs."""
-    one_less: float
+    current: float
+    """As a share of all their CPUs."""
+    after_loss: float
     """The same without the server that has most CPUs."""
-    holds: bool | None
+    sufficient: bool | None
     """Whether that leaves room; None if the current traffic is too far below the peak to rule it out."""
-    missing: int
+    missing_servers: int
     """Servers like the smallest one that would have to be added to leave room."""
     basis: str
     """What was measured."""
 
 
-def headroom(snapshot: Snapshot) -> tuple[Headroom, ...]:
+def measure_headroom(snapshot: Snapshot) -> tuple[Headroom, ...]:
     """Every measure, application servers first."""
-    whole = impact(snapshot, snapshot, tier="app")
-    kept = impact(snapshot, snapshot, tier="replica_set")
+    servers = assess_impact(snapshot, snapshot, tier="app")
+    members = assess_impact(snapshot, snapshot, tier="replica_set")
     return (
-        *_app(snapshot, whole.before, whole.after_one_more),
-        *_members(snapshot, kept.before, kept.after_one_more),
+        *_measure_servers(snapshot, servers.before, servers.after_next_loss),
+        *_measure_members(snapshot, members.before, members.after_next_loss),
     )
 
 
-def servers_needed(snapshot: Snapshot) -> int | None:
-    """Servers that hold the sessions of the peak at FULL with one lost; None while limit or peak is unknown."""
-    limits = [limit for server in snapshot.app_servers if (limit := session_limit(server))]
+def count_needed_servers(snapshot: Snapshot) -> int | None:
+    """Servers that hold the sessions of the peak at MAX_USAGE with one lost; None while limit or peak is unknown."""
+    limits = [limit for server in snapshot.app_servers if (limit := sum_session_limits(server))]
     sessions = snapshot.load.peak_sessions
-    if not limits or not snapshot.load.over_s or sessions is None:
+    if not limits or not snapshot.load.window_s or sessions is None:
         return None
-    return ceil(sessions / (min(limits) * FULL)) + 1
+    return ceil(sessions / (min(limits) * MAX_USAGE)) + 1
 
 
-def unmeasured(snapshot: Snapshot) -> tuple[Node, ...]:
+def list_unmeasured_nodes(snapshot: Snapshot) -> tuple[Node, ...]:
     """The nodes of serving application servers whose own CPU use is unknown."""
-    return tuple(node for node in _serving(snapshot) if node.cpus_used is None or not held(node).cpus)
-
-
-def cpu_use(snapshot: Snapshot) -> CpuUse | None:
-    """CPU use at the peak; None for fewer than two servers, without traffic, and where any server is unmeasured."""
-    load, nodes = snapshot.load, _serving(snapshot)
-    if len(nodes) < 2 or not load.requests_s or not load.peak_requests_s or unmeasured(snapshot):
-        return None
-    rise = max(1.0, load.peak_requests_s / load.requests_s)
-    cpus = sorted(held(node).cpus or 0 for node in nodes)
-    used = sum(node.cpus_used or 0 for node in nodes)
-    one_less = used * rise / sum(cpus[:-1])
-    return CpuUse(
-        now=used * rise / sum(cpus),
-        one_less=one_less,
-        holds=True if one_less <= FULL else False if rise <= FAR_BELOW_PEAK else None,
-        missing=max(0, ceil((used * rise / FULL - sum(cpus[:-1])) / cpus[0])),
-        basis=f"{join_names(node.name for node in nodes)} use {used:.1f} of {sum(cpus):g} CPUs at "
-        f"{load.requests_s:.0f} requests/s; the peak was {load.peak_requests_s:.0f} requests/s",
+    return tuple(
+        node for node in _list_serving_nodes(snapshot) if node.cpus_used is None or not get_effective_size(node).cpus
     )
 
 
-def _serving(snapshot: Snapshot) -> list[Node]:
+def estimate_cpu_use(snapshot: Snapshot) -> CpuUse | None:
+    """CPU use at the peak; None for fewer than two servers, without traffic, and where any server is unmeasured."""
+    load, nodes = snapshot.load, _list_serving_nodes(snapshot)
+    if len(nodes) < 2 or not load.requests_per_s or not load.peak_requests_per_s or list_unmeasured_nodes(snapshot):
+        return None
+    factor = max(1.0, load.peak_requests_per_s / load.requests_per_s)
+    cpus = sorted(get_effective_size(node).cpus or 0 for node in nodes)
+    used = sum(node.cpus_used or 0 for node in nodes)
+    after_loss = used * factor / sum(cpus[:-1])
+    return CpuUse(
+        current=used * factor / sum(cpus),
+        after_loss=after_loss,
+        sufficient=True if after_loss <= MAX_USAGE else False if factor <= MAX_EXTRAPOLATION else None,
+        missing_servers=max(0, ceil((used * factor / MAX_USAGE - sum(cpus[:-1])) / cpus[0])),
+        basis=f"{join_names(node.name for node in nodes)} use {used:.1f} of {sum(cpus):g} CPUs at "
+        f"{load.requests_per_s:.0f} requests/s; the peak was {load.peak_requests_per_s:.0f} requests/s",
+    )
+
+
+def _list_serving_nodes(snapshot: Snapshot) -> list[Node]:
     nodes = {node.name: node for node in snapshot.nodes}
     return [nodes[server.name] for server in snapshot.app_servers if server.serving and server.name in nodes]
 
 
-def _app(snapshot: Snapshot, now: Standing, less: Standing) -> Iterator[Headroom]:
+def _measure_servers(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> Iterator[Headroom]:
     parts: list[AppServer | Balancer] = [*snapshot.app_servers, *snapshot.balancers]
-    yield _count("application servers in service", now.serving, less.serving, less.serving > 0, parts)
-    carried, later, seen = now.burden.requests_s, less.burden.requests_s, snapshot.load.peak_of_one_s
-    if carried is not None:
+    yield _make_row("application servers in service", now.servers_up, after.servers_up, after.servers_up > 0, parts)
+    rate, later, seen = now.peak_load.requests_per_s, after.peak_load.requests_per_s, snapshot.load.server_peak_per_s
+    if rate is not None:
         # More than any server has carried so far may still work: it is unknown until it happens.
         yield Headroom(
-            what="requests/s on the busiest server at the peak",
-            now=f"{carried:.0f}",
-            one_less="none left" if later is None else f"{later:.0f}",
-            holds=False if later is None else True if seen is not None and later <= seen else None,
+            label="requests/s on the busiest server at the peak",
+            current=f"{rate:.0f}",
+            after_loss="none left" if later is None else f"{later:.0f}",
+            sufficient=False if later is None else True if seen is not None and later <= seen else None,
         )
-    if now.burden.of_limit is not None:
-        left = less.burden.of_limit
+    if now.peak_load.limit_usage is not None:
+        left = after.peak_load.limit_usage
         yield Headroom(
-            what="sessions at the peak, of one server's limit",
-            now=f"{now.burden.of_limit:.0%}",
-            one_less="none left" if left is None else f"{left:.0%}",
-            holds=left is not None and left <= FULL,
+            label="sessions at the peak, of one server's limit",
+            current=f"{now.peak_load.limit_usage:.0%}",
+            after_loss="none left" if left is None else f"{left:.0%}",
+            sufficient=left is not None and left <= MAX_USAGE,
         )
-    if cpu := cpu_use(snapshot):
+    if cpu := estimate_cpu_use(snapshot):
         yield Headroom(
-            what="CPU use of the application servers at the peak, estimated",
-            now=f"{cpu.now:.0%}",
-            one_less=f"{cpu.one_less:.0%}",
-            holds=cpu.holds,
+            label="CPU use of the application servers at the peak, estimated",
+            current=f"{cpu.current:.0%}",
+            after_loss=f"{cpu.after_loss:.0%}",
+            sufficient=cpu.sufficient,
         )
-    elif snapshot.load.peak_requests_s and unmeasured(snapshot):
-        yield Headroom(what="CPU use of the application servers", now="unknown", one_less="unknown", holds=None)
+    elif snapshot.load.peak_requests_per_s and list_unmeasured_nodes(snapshot):
+        yield Headroom(
+            label="CPU use of the application servers", current="unknown", after_loss="unknown", sufficient=None
+        )
 
 
-def _members(snapshot: Snapshot, now: Standing, less: Standing) -> Iterator[Headroom]:
-    there = snapshot.replica_set.members
-    if not there or not snapshot.replica_set.known:
+def _measure_members(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> Iterator[Headroom]:
+    members = snapshot.replica_set.members
+    if not members or not snapshot.replica_set.known:
         return  # the replica set has not been read yet
-    enough = less.votes_up >= less.majority > 0
-    yield _count(f"votes up, {now.majority} needed", now.votes_up, less.votes_up, enough, there)
-    yield _count("members that can become Primary", now.electable, less.electable, less.electable > 0, there)
-    enough = less.copies_up >= less.write_majority > 0
-    yield _count(f"data-bearing members up, {now.write_majority} needed", now.copies_up, less.copies_up, enough, there)
+    enough = after.votes_up >= after.majority > 0
+    yield _make_row(f"votes up, {now.majority} needed", now.votes_up, after.votes_up, enough, members)
+    yield _make_row("members that can become Primary", now.electable, after.electable, after.electable > 0, members)
+    enough = after.data_voters_up >= after.write_majority > 0
+    yield _make_row(
+        f"data-bearing members up, {now.write_majority} needed",
+        now.data_voters_up,
+        after.data_voters_up,
+        enough,
+        members,
+    )
     concern = snapshot.replica_set.write_concern
-    if concern and concern.w not in ("majority", 1) and now.default_spare is not None:
-        spare = max(0, now.default_spare)
-        what = f"spare members for the default write concern (w: {concern.w})"
-        yield _count(what, spare, max(0, spare - 1), spare > 0, there)
+    if concern and concern.w not in ("majority", 1) and now.concern_margin is not None:
+        spare = max(0, now.concern_margin)
+        label = f"spare members for the default write concern (w: {concern.w})"
+        yield _make_row(label, spare, max(0, spare - 1), spare > 0, members)
 
 
-def _count(
-    what: str, now: int, one_less: int, enough: bool, parts: Iterable[AppServer | Balancer | Member]
+def _make_row(
+    label: str, now: int, after_loss: int, enough: bool, parts: Iterable[AppServer | Balancer | Member]
 ) -> Headroom:
     """A number of parts that are up; it is unknown if too few are known to be up and others may be."""
     if not enough and any(part.health is Health.UNKNOWN for part in parts):
-        return Headroom(what=what, now="unknown", one_less="unknown", holds=None)
-    return Headroom(what=what, now=str(now), one_less=str(one_less), holds=enough)
+        return Headroom(label=label, current="unknown", after_loss="unknown", sufficient=None)
+    return Headroom(label=label, current=str(now), after_loss=str(after_loss), sufficient=enough)

@@ -2,69 +2,71 @@
 
 from collections.abc import Iterator
 
-from console.cluster.advice.advice import WRITES, Advice, resize
-from console.cluster.advice.headroom import FULL
-from console.cluster.sizing import Sizing, gb, lacks, unread
+from console.cluster.advice.advice import WRITE_SCALING_NOTE, Advice, suggest_resize
+from console.cluster.advice.headroom import MAX_USAGE
+from console.cluster.sizing import Sizing, format_gb, is_size_unknown, list_shortfalls
 from console.cluster.snapshot import Health, Snapshot
 
-MEMORY_FULL = 0.9
-"""More than this part of a host's memory in use is too much."""
+MAX_MEMORY_USAGE = 0.9
 
 
-def memory(snapshot: Snapshot) -> Iterator[Advice]:
+def advise_on_memory(snapshot: Snapshot) -> Iterator[Advice]:
     """More memory for hosts that have hardly any left."""
     for node in snapshot.nodes:
-        used, whole = node.memory_used_bytes, node.memory_bytes
-        if used and whole and used > MEMORY_FULL * whole and node.health is Health.UP and not node.spare:
-            wanted = used / FULL
+        used, total = node.memory_used_bytes, node.memory_bytes
+        if used and total and used > MAX_MEMORY_USAGE * total and node.health is Health.UP and not node.spare:
+            wanted = used / MAX_USAGE
             yield Advice(
                 subject=node.name,
-                says=f"Give {node.name} {gb(wanted)} of memory.",
-                because=(f"{gb(used)} of {gb(whole)} are in use; with {gb(wanted)} the usage would be {FULL:.0%}",),
-                action=resize(node),
+                message=f"Give {node.name} {format_gb(wanted)} of memory.",
+                reasons=(
+                    f"{format_gb(used)} of {format_gb(total)} are in use; "
+                    f"with {format_gb(wanted)} the usage would be {MAX_USAGE:.0%}",
+                ),
+                action=suggest_resize(node),
             )
 
 
-def cache(snapshot: Snapshot) -> Iterator[Advice]:
+def advise_on_cache(snapshot: Snapshot) -> Iterator[Advice]:
     """A larger cache for members whose data does not fit; it need not, as long as the working set does."""
     for member in snapshot.replica_set.members:
-        data, held = member.data_bytes, member.cache_bytes
-        if data and held and data > held:
+        data, cache = member.data_bytes, member.cache_bytes
+        if data and cache and data > cache:
             node = snapshot.node(member.name)
             yield Advice(
                 subject=member.name,
-                says=f"If {member.name} reads much from disk, give it a cache of up to {gb(data)}.",
-                because=(f"its cache holds {gb(held)} of {gb(data)} of data", WRITES),
-                action=resize(node) if node else "",
+                message=f"If {member.name} reads much from disk, give it a cache of up to {format_gb(data)}.",
+                reasons=(f"its cache holds {format_gb(cache)} of {format_gb(data)} of data", WRITE_SCALING_NOTE),
+                action=suggest_resize(node) if node else "",
             )
 
 
-def vendor(snapshot: Snapshot, sizing: Sizing | None, users: int | None) -> Iterator[Advice]:
-    """What nodes lack of what the vendor requires for so many users."""
+def advise_on_vendor_sizing(snapshot: Snapshot, sizing: Sizing | None, users: int | None) -> Iterator[Advice]:
+    """Compare each node with the vendor's requirements for this number of users."""
     if sizing is None:
         return
     row = None if users is None else sizing.row(users)
     if users is None:
         yield Advice(
             subject=snapshot.cluster,
-            says="Give --users N to compare the nodes with the vendor's table.",
-            because=(sizing.source,),
+            message="Give --users N to compare the nodes with the vendor's table.",
+            reasons=(sizing.source,),
         )
     elif row is None:
         yield Advice(
             subject=snapshot.cluster,
-            says=f"Ask the vendor: the table ends at {sizing.rows[-1].users} users.",
-            because=(sizing.source,),
+            message=f"Ask the vendor: the table ends at {sizing.rows[-1].users} users.",
+            reasons=(sizing.source,),
         )
     else:
         for node in snapshot.nodes:
             need = row.app if "app" in node.roles else row.member if "member" in node.roles else None
-            if need is not None and (short := lacks(node, need)):
+            if need is not None and (shortfalls := list_shortfalls(node, need)):
                 yield Advice(
                     subject=node.name,
-                    says=f"Enlarge {node.name}: it has {', '.join(short)}.",
-                    because=(f"the vendor requires this for up to {row.users} users: {sizing.source}",),
-                    action=resize(node),
+                    message=f"Enlarge {node.name}: it has {', '.join(shortfalls)}.",
+                    reasons=(f"the vendor requires this for up to {row.users} users: {sizing.source}",),
+                    action=suggest_resize(node),
                 )
-            elif need is not None and unread(node):
-                yield Advice(subject=node.name, says=f"The size of {node.name} cannot be read: compare it by hand.")
+            elif need is not None and is_size_unknown(node):
+                yield Advice(subject=node.name, message=f"The size of {node.name} cannot be read: compare it by hand.")

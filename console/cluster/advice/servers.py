@@ -2,87 +2,88 @@
 
 from collections.abc import Iterator
 
-from console.cluster.advice.advice import SAFER, Advice, check_first, count_in_words, prepared
-from console.cluster.advice.headroom import FULL, cpu_use, servers_needed, unmeasured
-from console.cluster.analysis.redundancy import serving
-from console.cluster.diagnoses.requirements import APP_SERVERS, BALANCERS
+from console.cluster.advice.advice import SCALE_OUT_REASON, Advice, spell_count, suggest_checking, suggest_spare_action
+from console.cluster.advice.headroom import MAX_USAGE, count_needed_servers, estimate_cpu_use, list_unmeasured_nodes
+from console.cluster.analysis.redundancy import count_serving
+from console.cluster.diagnoses.requirements import MIN_BALANCERS, MIN_SERVERS
 from console.cluster.snapshot import Health, Snapshot
-from console.cluster.text import form, join_names
+from console.cluster.text import inflect, join_names
 
-SUBJECT = "application servers"
-TO_MEASURE = "to measure it, add a `size` table whose plugin reads the CPU use, or run the node on its own host"
+ADVICE_SUBJECT = "application servers"
+CPU_MEASURING_HINT = "to measure it, add a `size` table whose plugin reads the CPU use, or run the node on its own host"
 
 
-def more_servers(snapshot: Snapshot) -> Iterator[Advice]:
+def advise_on_servers(snapshot: Snapshot) -> Iterator[Advice]:
     """Enough to carry the peak with one of them lost, by their sessions and by their CPU use."""
-    there = sum(bool(server.pools) for server in snapshot.app_servers)
-    needed = servers_needed(snapshot)
-    yield from _back_into_service(snapshot, there)
-    if there < APP_SERVERS:
-        because = f"{APP_SERVERS} are needed to tolerate the loss of one, the cluster has {there}"
-        yield _add(snapshot, APP_SERVERS - there, "", because)
-    elif needed is not None and needed > there:
+    total = sum(bool(server.entries) for server in snapshot.app_servers)
+    needed = count_needed_servers(snapshot)
+    yield from _advise_on_idle_servers(snapshot, total)
+    if total < MIN_SERVERS:
+        reason = f"{MIN_SERVERS} are needed to tolerate the loss of one, the cluster has {total}"
+        yield _advise_adding(snapshot, MIN_SERVERS - total, "", reason)
+    elif needed is not None and needed > total:
         sessions = snapshot.load.peak_sessions or 0
-        because = (
-            f"with one lost, {form(there - 1, 'the other one', f'each of {there - 1}')} would hold "
-            f"{sessions / (there - 1):.0f} sessions at the peak of "
-            f"{sessions}; more than {FULL:.0%} of their limit leaves no reserve"
+        reason = (
+            f"with one lost, {inflect(total - 1, 'the other one', f'each of {total - 1}')} would hold "
+            f"{sessions / (total - 1):.0f} sessions at the peak of "
+            f"{sessions}; more than {MAX_USAGE:.0%} of their limit leaves no reserve"
         )
-        yield _add(snapshot, needed - there, "", because)
+        yield _advise_adding(snapshot, needed - total, "", reason)
     else:
-        yield from _by_cpu_use(snapshot)
+        yield from _advise_on_cpu(snapshot)
 
 
-def more_balancers(snapshot: Snapshot) -> Iterator[Advice]:
-    """Two or more."""
-    if (there := len(snapshot.balancers)) < BALANCERS:
+def advise_on_balancers(snapshot: Snapshot) -> Iterator[Advice]:
+    if (total := len(snapshot.balancers)) < MIN_BALANCERS:
         yield Advice(
             subject="balancers",
-            says=f"Add {count_in_words(BALANCERS - there, 'load balancer')}.",
-            because=(f"{BALANCERS} are needed to tolerate the loss of one, the cluster has {there}",),
+            message=f"Add {spell_count(MIN_BALANCERS - total, 'load balancer')}.",
+            reasons=(f"{MIN_BALANCERS} are needed to tolerate the loss of one, the cluster has {total}",),
         )
 
 
-def unknown_cpu_use(snapshot: Snapshot) -> Iterator[Advice]:
+def advise_on_unknown_cpu(snapshot: Snapshot) -> Iterator[Advice]:
     """How to measure application servers whose own CPU use is unknown."""
     reasons: dict[str, list[str]] = {}
-    for node in unmeasured(snapshot) if snapshot.load.peak_requests_s else ():
+    for node in list_unmeasured_nodes(snapshot) if snapshot.load.peak_requests_per_s else ():
         reasons.setdefault(node.cpus_used_reason or "its number of CPUs is unknown", []).append(node.name)
     if reasons:
         names = join_names(name for nodes in reasons.values() for name in nodes)
         yield Advice(
-            subject=SUBJECT,
-            says=f"Measure the CPU use of {names}: it is unknown, so there is no advice on CPUs.",
-            because=(*(f"{join_names(nodes)}: {reason}" for reason, nodes in reasons.items()), TO_MEASURE),
+            subject=ADVICE_SUBJECT,
+            message=f"Measure the CPU use of {names}: it is unknown, so there is no advice on CPUs.",
+            reasons=(*(f"{join_names(nodes)}: {reason}" for reason, nodes in reasons.items()), CPU_MEASURING_HINT),
         )
 
 
-def _back_into_service(snapshot: Snapshot, there: int) -> Iterator[Advice]:
-    idle = [s for s in snapshot.app_servers if s.pools and not s.serving]
-    unseen = [s.name for s in idle if s.health is Health.UNKNOWN or not any(pool.known for pool in s.pools)]
-    known = serving(snapshot)
-    because = (f"{known} of {there} {form(known, 'is', 'are')} known to serve in every backend",)
-    if down := [s.name for s in idle if s.name not in unseen]:
-        yield Advice(subject=SUBJECT, says=f"Bring {join_names(down)} back into service.", because=because)
-    if unseen:
-        yield Advice(subject=SUBJECT, says=check_first(unseen), because=because)
+def _advise_on_idle_servers(snapshot: Snapshot, total: int) -> Iterator[Advice]:
+    idle = [s for s in snapshot.app_servers if s.entries and not s.serving]
+    unknown = [s.name for s in idle if s.health is Health.UNKNOWN or not any(entry.known for entry in s.entries)]
+    known = count_serving(snapshot)
+    reasons = (f"{known} of {total} {inflect(known, 'is', 'are')} known to serve in every backend",)
+    if down := [s.name for s in idle if s.name not in unknown]:
+        yield Advice(subject=ADVICE_SUBJECT, message=f"Bring {join_names(down)} back into service.", reasons=reasons)
+    if unknown:
+        yield Advice(subject=ADVICE_SUBJECT, message=suggest_checking(unknown), reasons=reasons)
 
 
-def _by_cpu_use(snapshot: Snapshot) -> Iterator[Advice]:
-    cpu = cpu_use(snapshot)
-    if cpu and cpu.holds is None:
-        says = "Run this again at a busier time: the CPU use at the peak cannot be estimated from the current traffic."
-        yield Advice(subject=SUBJECT, says=says, because=(cpu.basis,))
-    elif cpu and not cpu.holds:
-        larger = f", or give each {cpu.one_less / FULL:.1f} times the CPUs"
-        because = f"with one lost, the others would use an estimated {cpu.one_less:.0%} of their CPUs at the peak"
-        yield _add(snapshot, cpu.missing, larger, because, cpu.basis)
+def _advise_on_cpu(snapshot: Snapshot) -> Iterator[Advice]:
+    cpu = estimate_cpu_use(snapshot)
+    if cpu and cpu.sufficient is None:
+        message = (
+            "Run this again at a busier time: the CPU use at the peak cannot be estimated from the current traffic."
+        )
+        yield Advice(subject=ADVICE_SUBJECT, message=message, reasons=(cpu.basis,))
+    elif cpu and not cpu.sufficient:
+        larger = f", or give each {cpu.after_loss / MAX_USAGE:.1f} times the CPUs"
+        reason = f"with one lost, the others would use an estimated {cpu.after_loss:.0%} of their CPUs at the peak"
+        yield _advise_adding(snapshot, cpu.missing_servers, larger, reason, cpu.basis)
 
 
-def _add(snapshot: Snapshot, more: int, otherwise: str, *because: str) -> Advice:
+def _advise_adding(snapshot: Snapshot, number: int, alternative: str, *reasons: str) -> Advice:
     return Advice(
-        subject=SUBJECT,
-        says=f"Add {count_in_words(more, 'application server')}{otherwise}.",
-        because=(*because, SAFER),
-        action=prepared("add-server", (spare.name for spare in snapshot.spare_servers)),
+        subject=ADVICE_SUBJECT,
+        message=f"Add {spell_count(number, 'application server')}{alternative}.",
+        reasons=(*reasons, SCALE_OUT_REASON),
+        action=suggest_spare_action("add-server", (spare.name for spare in snapshot.spare_servers)),
     )

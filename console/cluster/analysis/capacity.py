@@ -2,70 +2,72 @@
 
 from collections.abc import Sequence
 
-from console.cluster.analysis.serving import Entry, Where, pools_known, serves, standby
+from msgspec import field
+
+from console.cluster.analysis.serving import BackendKey, ServerEntry, group_by_backend, is_serving, list_standby_backups
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import AppServer, Snapshot
 
 
-class Burden(Immutable, kw_only=True):
+class PeakLoad(Immutable, kw_only=True, tag="Burden"):
     """The load of the busiest server at the peak of the last minutes."""
 
     server: str = ""
-    share: float = 0.0
-    """Of all traffic; by weight, in the pool where it has most."""
-    requests_s: float | None = None
+    traffic_share: float = field(name="share", default=0.0)
+    """By weight, in the pool where its share is largest."""
+    requests_per_s: float | None = field(name="requests_s", default=None)
     """None while no peak is known."""
-    of_limit: float | None = None
-    """Sessions against the load balancers' limit for one server, the tightest; None without limit or peak."""
-    of_seen: float | None = None
+    limit_usage: float | None = field(name="of_limit", default=None)
+    """The highest ratio of a server's sessions to its session limit; None without a limit or a peak."""
+    ratio_to_seen_peak: float | None = field(name="of_seen", default=None)
     """Requests, as a part of the highest load seen on one server."""
 
     @property
-    def too_much(self) -> bool:
+    def is_overloaded(self) -> bool:
         """More sessions than the load balancers' limit for one server: the rest would queue."""
-        return self.of_limit is not None and self.of_limit > 1.0
+        return self.limit_usage is not None and self.limit_usage > 1.0
 
 
-def burden(snapshot: Snapshot) -> Burden:
+def estimate_peak_load(snapshot: Snapshot) -> PeakLoad:
     """The load of the busiest server at the peak, with the servers in service in this snapshot."""
-    load, shares = snapshot.load, _shares(snapshot)
+    load, shares = snapshot.load, _compute_shares(snapshot)
     if not shares:
-        return Burden()
+        return PeakLoad()
     busiest = max(shares, key=lambda name: shares[name])
     share = shares[busiest]
-    peak, one = load.peak_requests_s, load.peak_of_one_s
-    limits = {server.name: session_limit(server) for server in snapshot.app_servers}
-    sessions = load.peak_sessions if load.over_s else None
-    filled = [
+    peak, server_peak = load.peak_requests_per_s, load.server_peak_per_s
+    limits = {server.name: sum_session_limits(server) for server in snapshot.app_servers}
+    sessions = load.peak_sessions if load.window_s else None
+    usages = [
         sessions * part / limit for name, part in shares.items() if sessions is not None and (limit := limits[name])
     ]
-    return Burden(
+    return PeakLoad(
         server=busiest,
-        share=share,
-        requests_s=None if peak is None else peak * share,
-        of_limit=max(filled, default=None),
-        of_seen=peak * share / one if peak is not None and one else None,
+        traffic_share=share,
+        requests_per_s=None if peak is None else peak * share,
+        limit_usage=max(usages, default=None),
+        ratio_to_seen_peak=peak * share / server_peak if peak is not None and server_peak else None,
     )
 
 
-def _shares(snapshot: Snapshot) -> dict[str, float]:
-    """Each serving server's part of the traffic, in the pool where it has most."""
+def _compute_shares(snapshot: Snapshot) -> dict[str, float]:
+    """Each serving server's share of the traffic, in the pool where that share is largest."""
     # All traffic may come through one load balancer to one backend, so the largest share decides.
     shares: dict[str, float] = {}
-    for where, entries in pools_known(snapshot).items():
-        serving = _taking(snapshot, where, entries)
+    for key, entries in group_by_backend(snapshot).items():
+        serving = _list_active(snapshot, key, entries)
         weight = sum(entry.weight for _, entry in serving)
         for server, entry in serving:
             shares[server.name] = max(shares.get(server.name, 0.0), entry.weight / weight)
     return shares
 
 
-def _taking(snapshot: Snapshot, where: Where, entries: Sequence[Entry]) -> list[Entry]:
+def _list_active(snapshot: Snapshot, key: BackendKey, entries: Sequence[ServerEntry]) -> list[ServerEntry]:
     """The servers that get traffic: the regular ones, or the backup when none of them is usable."""
-    return [entry for entry in entries if serves(*entry)] or standby(snapshot, where, entries)
+    return [entry for entry in entries if is_serving(*entry)] or list_standby_backups(snapshot, key, entries)
 
 
-def session_limit(server: AppServer) -> int | None:
-    """Most sessions at once over all pools; None when any pool sets none."""
-    limits = [pool.limit for pool in server.pools if pool.known]
+def sum_session_limits(server: AppServer) -> int | None:
+    """None if any entry has no limit."""
+    limits = [entry.limit for entry in server.entries if entry.known]
     return sum(limit for limit in limits if limit) if limits and all(limits) else None

@@ -1,14 +1,14 @@
 """Which running members can connect to each other. Replication can pass through other members; votes cannot."""
 
-from console.cluster.base.once import once
+from console.cluster.base.identity_cache import cache_by_identity
 from console.cluster.snapshot import Health, Member, MemberState, PeerView, ReplicaSet
 from console.cluster.text import join_names
 
-SETTLED_HEARTBEATS = 5
+STARTUP_GRACE_HEARTBEATS = 5
 """After a start, a member may be reported as down until this many heartbeats have passed."""
 
 
-@once
+@cache_by_identity
 def find_broken_links(replica_set: ReplicaSet) -> frozenset[tuple[str, str]]:
     """(member, member that it cannot connect to), by name; both answer this console."""
     running = {member.name: member for member in replica_set.members if member.up}
@@ -22,7 +22,7 @@ def find_broken_links(replica_set: ReplicaSet) -> frozenset[tuple[str, str]]:
     )
 
 
-def list_cut_off(replica_set: ReplicaSet, member: Member) -> list[str]:
+def list_cut_off_peers(replica_set: ReplicaSet, member: Member) -> list[str]:
     """The members with which this one has a broken link, in either direction."""
     links = [link for link in find_broken_links(replica_set) if member.name in link]
     return sorted({name for link in links for name in link} - {member.name})
@@ -56,7 +56,7 @@ def reaches_voters(replica_set: ReplicaSet, candidate: Member) -> bool:
     return sum((candidate.name, voter) not in broken for voter in voters) >= min(replica_set.majority, len(voters))
 
 
-def list_copies(replica_set: ReplicaSet, primary: Member | None) -> list[Member]:
+def list_write_receivers(replica_set: ReplicaSet, primary: Member | None) -> list[Member]:
     """The members that get a write of this Primary at once, itself included; without one, all that apply writes."""
     if primary and primary.backup_lock:
         return []
@@ -96,5 +96,5 @@ def _is_confirmed(failure: PeerView, reverse: PeerView | None, heartbeat_s: floa
         return False
     if reverse.state is MemberState.DOWN:
         return True
-    settled = reverse.health is Health.UP and (reverse.up_s or 0) >= SETTLED_HEARTBEATS * heartbeat_s
+    settled = reverse.health is Health.UP and (reverse.up_s or 0) >= STARTUP_GRACE_HEARTBEATS * heartbeat_s
     return settled and failure.heartbeat_age_s is not None and failure.heartbeat_age_s <= 2 * heartbeat_s

@@ -6,76 +6,76 @@ Only regular servers count: a backup gets clients only when no regular server is
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
-from console.cluster.base.freshness import awaited
-from console.cluster.base.once import once
-from console.cluster.snapshot import AppServer, Health, PoolMember, Snapshot, state_of
+from console.cluster.base.freshness import is_unread
+from console.cluster.base.identity_cache import cache_by_identity
+from console.cluster.snapshot import AppServer, Health, PoolMember, Snapshot, get_state_key
 
-Entry = tuple[AppServer, PoolMember]
+ServerEntry = tuple[AppServer, PoolMember]
 """A server, and its entry in one backend of one load balancer."""
-Where = tuple[str, str]
+BackendKey = tuple[str, str]
 """A load balancer, and one of its backends."""
 
 
-def serves(server: AppServer, pool: PoolMember) -> bool:
+def is_serving(server: AppServer, entry: PoolMember) -> bool:
     """It passes its own health check, and answers clients of this backend as a regular server, with room for more."""
-    return server.health is Health.UP and pool.serving and not pool.backup and not pool.impaired
+    return server.health is Health.UP and entry.serving and not entry.backup and not entry.impaired
 
 
-def standby(snapshot: Snapshot, where: Where, entries: Iterable[Entry]) -> list[Entry]:
+def list_standby_backups(snapshot: Snapshot, key: BackendKey, entries: Iterable[ServerEntry]) -> list[ServerEntry]:
     """The backups that get the clients of a backend when no regular server is usable: the first one, or all of them."""
     usable = [entry for entry in entries if entry[1].backup and entry[1].serving and entry[0].health is not Health.DOWN]
     usable.sort(key=lambda entry: entry[1].position)
-    backend = snapshot.backend(*where)
+    backend = snapshot.backend(*key)
     return usable if backend and backend.all_backups else usable[:1]
 
 
-def pools_known(snapshot: Snapshot) -> Mapping[Where, list[Entry]]:
+def group_by_backend(snapshot: Snapshot) -> Mapping[BackendKey, list[ServerEntry]]:
     """The entries of every (balancer, backend) whose load balancer answers."""
-    return _pools_known(snapshot.app_servers)
+    return _group_by_backend(snapshot.app_servers)
 
 
-def serving_in(snapshot: Snapshot, without: str = "") -> Mapping[Where, int]:
-    """How many servers serve in each of these backends; when the failure domain `without` is lost."""
-    whole = _serving_in(snapshot.app_servers)
+def count_by_backend(snapshot: Snapshot, without: str = "") -> Mapping[BackendKey, int]:
+    """How many servers serve in each known backend, except those in the failure domain `without`."""
+    counts = _count_by_backend(snapshot.app_servers)
     if not without:
-        return whole
-    lost = _by_domain(snapshot.app_servers)
-    return {where: count - lost[where][without] for where, count in whole.items()}
+        return counts
+    lost = _count_by_domain(snapshot.app_servers)
+    return {key: count - lost[key][without] for key, count in counts.items()}
 
 
-@once
-def alike(servers: tuple[AppServer, ...]) -> Sequence[Sequence[AppServer]]:
+@cache_by_identity
+def group_by_state(servers: tuple[AppServer, ...]) -> Sequence[Sequence[AppServer]]:
     """The servers in groups of the same state and failure domain."""
     groups: dict[object, list[AppServer]] = {}
     for server in servers:
-        key = server.health, awaited(server), server.domain, state_of(server.pools)
+        key = server.health, is_unread(server), server.domain, get_state_key(server.entries)
         groups.setdefault(key, []).append(server)
     return tuple(groups.values())
 
 
-@once
-def _pools_known(servers: tuple[AppServer, ...]) -> dict[Where, list[Entry]]:
+@cache_by_identity
+def _group_by_backend(servers: tuple[AppServer, ...]) -> dict[BackendKey, list[ServerEntry]]:
     # The pools of a load balancer that does not answer are unknown, so they are not counted.
-    pools: dict[Where, list[Entry]] = {}
+    pools: dict[BackendKey, list[ServerEntry]] = {}
     for server in servers:
-        for pool in server.pools:
-            if pool.known:
-                pools.setdefault((pool.balancer, pool.backend), []).append((server, pool))
+        for entry in server.entries:
+            if entry.known:
+                pools.setdefault((entry.balancer, entry.backend), []).append((server, entry))
     return pools
 
 
-@once
-def _serving_in(servers: tuple[AppServer, ...]) -> dict[Where, int]:
-    return {where: sum(by_domain.values()) for where, by_domain in _by_domain(servers).items()}
+@cache_by_identity
+def _count_by_backend(servers: tuple[AppServer, ...]) -> dict[BackendKey, int]:
+    return {key: sum(by_domain.values()) for key, by_domain in _count_by_domain(servers).items()}
 
 
-@once
-def _by_domain(servers: tuple[AppServer, ...]) -> dict[Where, Counter[str]]:
+@cache_by_identity
+def _count_by_domain(servers: tuple[AppServer, ...]) -> dict[BackendKey, Counter[str]]:
     """How many servers of each failure domain serve in each backend."""
-    counts: defaultdict[Where, Counter[str]] = defaultdict(Counter)
-    for group in alike(servers):
+    counts: defaultdict[BackendKey, Counter[str]] = defaultdict(Counter)
+    for group in group_by_state(servers):
         server = group[0]
-        for pool in server.pools:
-            if pool.known:
-                counts[pool.balancer, pool.backend][server.domain] += serves(server, pool) * len(group)
+        for entry in server.entries:
+            if entry.known:
+                counts[entry.balancer, entry.backend][server.domain] += is_serving(server, entry) * len(group)
     return counts

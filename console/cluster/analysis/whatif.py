@@ -3,61 +3,69 @@
 from collections.abc import Iterator
 from enum import StrEnum
 
+from msgspec import field
 from msgspec.structs import replace
 
 from console.cluster.analysis import oplog
-from console.cluster.analysis.assumptions import (
-    member_removed,
-    set_without,
-    with_joined,
-    with_member_added,
-    with_new_server,
-    with_priority,
-    with_server,
-    with_weight,
-    without_left,
-    without_member,
-    without_server,
-)
-from console.cluster.analysis.candidates import Candidate, Predicate, electable_after_step_down, successor
-from console.cluster.analysis.capacity import Burden
+from console.cluster.analysis.candidates import Candidate, Criterion, list_candidates, predict_successor
+from console.cluster.analysis.capacity import PeakLoad
 from console.cluster.analysis.reachability import describe_broken_links
-from console.cluster.analysis.redundancy import Standing, pools_known, quorum, serves, serving, standing, tolerates
-from console.cluster.base.duration import span, spelled
+from console.cluster.analysis.redundancy import (
+    Redundancy,
+    count_serving,
+    group_by_backend,
+    is_serving,
+    measure_quorum,
+    measure_redundancy,
+    measure_tolerance,
+)
+from console.cluster.analysis.simulation import (
+    predict_set_without,
+    with_member_added,
+    with_member_down,
+    with_member_removed,
+    with_priority,
+    with_server_added,
+    with_server_in_maint,
+    with_server_ready,
+    with_server_removed,
+    with_spare_in_service,
+    with_weight,
+)
+from console.cluster.base.duration import format_duration, format_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import AppServer, Balancer, Member, ReplicaSet, Snapshot
-from console.cluster.text import are, count, form, join_names
+from console.cluster.text import format_is_are, inflect, join_names, pluralize
 
 __all__ = [
     "Candidate",
+    "Criterion",
     "Grade",
     "Impact",
-    "Predicate",
-    "Standing",
-    "electable_after_step_down",
-    "impact",
-    "member_removed",
-    "oplog_covers",
-    "oplog_lasts",
-    "standing",
-    "successor",
-    "tolerates",
-    "with_joined",
+    "Redundancy",
+    "assess_impact",
+    "can_catch_up",
+    "check_oplog_window",
+    "list_candidates",
+    "measure_redundancy",
+    "measure_tolerance",
+    "predict_successor",
     "with_member_added",
-    "with_new_server",
+    "with_member_down",
+    "with_member_removed",
     "with_priority",
-    "with_server",
+    "with_server_added",
+    "with_server_in_maint",
+    "with_server_ready",
+    "with_server_removed",
+    "with_spare_in_service",
     "with_weight",
-    "without_left",
-    "without_member",
-    "without_server",
 ]
 
-PEAK_S = 60.0
+MIN_PEAK_WINDOW_S = 60.0
 """A peak seen over less time than this is marked with `only`."""
 
-STOPS = {"app": "service", "replica_set": "writes"}
-"""What an outage of each tier stops."""
+OUTAGE_SUBJECT_BY_TIER = {"app": "service", "replica_set": "writes"}
 
 
 class Grade(StrEnum):
@@ -72,193 +80,203 @@ class Impact(Immutable, kw_only=True):
     """What a change would leave in service, and what one further loss would leave."""
 
     grade: Grade
-    says: str
-    before: Standing
-    after: Standing
-    after_one_more: Standing
-    weighed: tuple[str, ...] = ()
+    summary: str = field(name="says")
+    before: Redundancy
+    after: Redundancy
+    after_next_loss: Redundancy = field(name="after_one_more")
+    considerations: tuple[str, ...] = field(name="weighed", default=())
     """What else was considered, one sentence each: the peak, failure domains, the oplog."""
 
 
-def impact(before: Snapshot, after: Snapshot, tier: str = "", absence_s: float = 0.0) -> Impact:
+def assess_impact(before: Snapshot, after: Snapshot, tier: str = "", absence_s: float = 0.0) -> Impact:
     """The difference between two snapshots, graded for `app` or `replica_set`; without a tier, for what differs.
 
     `absence_s`: how long the members that go down are planned to be down; 0 if they do not come back.
     """
-    tiers = (tier,) if tier else _differing(before, after)
-    now, then, further = standing(before), standing(after), standing(_one_less(after, tiers))
-    exposed = _newly_exposed(before, after, tiers)
-    away = _away(before, after, absence_s)
+    tiers = (tier,) if tier else _list_changed_tiers(before, after)
+    now, then, further = (
+        measure_redundancy(before),
+        measure_redundancy(after),
+        measure_redundancy(_with_worst_loss(after, tiers)),
+    )
+    exposed = _describe_domain_risks(before, after, tiers)
+    oplog_checks = _check_absent_members(before, after, absence_s)
     return Impact(
-        grade=_grade(then, further, tiers, exposed=bool(exposed) or not all(covers.ok for covers in away.values())),
-        says="; ".join(_app_says(then) if tier == "app" else _members_say(then) for tier in tiers),
+        grade=_grade(
+            then, further, tiers, exposed=bool(exposed) or not all(check.ok for check in oplog_checks.values())
+        ),
+        summary="; ".join(_describe_servers(then) if tier == "app" else _describe_members(then) for tier in tiers),
         before=now,
         after=then,
-        after_one_more=further,
-        weighed=(
-            *(_peak_says(after, then.burden, further.burden) if "app" in tiers else ()),
+        after_next_loss=further,
+        considerations=(
+            *(_describe_peak(after, then.peak_load, further.peak_load) if "app" in tiers else ()),
             *exposed,
             *(describe_broken_links(after.replica_set).values() if "replica_set" in tiers else ()),
-            *(_oplog_says(name, covers, absence_s) for name, covers in away.items()),
+            *(_describe_oplog(name, check, absence_s) for name, check in oplog_checks.items()),
         ),
     )
 
 
-def oplog_covers(snapshot: Snapshot, name: str, absence_s: float) -> Predicate:
+def check_oplog_window(snapshot: Snapshot, name: str, absence_s: float) -> Criterion:
     """Whether the others' oplogs are long enough: for this absence of a member, and in general."""
-    window_s = _others_window_s(snapshot, name)
-    least_s = oplog.limit_s(window_s, absence_s)
-    return Predicate(
+    window_s = _find_others_window_s(snapshot, name)
+    required_s = oplog.compute_required_s(window_s, absence_s)
+    return Criterion(
         name="oplog window",
-        ok=window_s is not None and window_s >= least_s,
-        value="unknown" if window_s is None else _exactly(window_s),
-        limit=f"at least {_exactly(least_s)}",
+        ok=window_s is not None and window_s >= required_s,
+        value="unknown" if window_s is None else _format_window(window_s),
+        limit=f"at least {_format_window(required_s)}",
     )
 
 
-def oplog_lasts(snapshot: Snapshot, name: str, absence_s: float) -> bool:
+def can_catch_up(snapshot: Snapshot, name: str, absence_s: float) -> bool:
     """Whether a member can catch up from the others' oplogs after so many seconds, with margin."""
-    return oplog.enough(_others_window_s(snapshot, name), absence_s)
+    return oplog.is_long_enough(_find_others_window_s(snapshot, name), absence_s)
 
 
-def _others_window_s(snapshot: Snapshot, name: str) -> float | None:
-    return oplog.longest_s(m for m in snapshot.replica_set.members if name not in (m.name, m.address))
+def _find_others_window_s(snapshot: Snapshot, name: str) -> float | None:
+    return oplog.find_max_window_s(m for m in snapshot.replica_set.members if name not in (m.name, m.address))
 
 
-def _exactly(seconds: float) -> str:
+def _format_window(seconds: float) -> str:
     """Exact enough that two similar times look different."""
-    return spelled(round(seconds)) if seconds < 3600 else span(seconds)
+    return format_duration(round(seconds)) if seconds < 3600 else format_span(seconds)
 
 
-def _differing(before: Snapshot, after: Snapshot) -> tuple[str, ...]:
+def _list_changed_tiers(before: Snapshot, after: Snapshot) -> tuple[str, ...]:
     differs = {
         "app": before.app_servers != after.app_servers,
         "replica_set": before.replica_set != after.replica_set,
     }
-    return tuple(tier for tier, moved in differs.items() if moved) or ("app",)
+    return tuple(tier for tier, changed in differs.items() if changed) or ("app",)
 
 
-def _one_less(snapshot: Snapshot, tiers: tuple[str, ...]) -> Snapshot:
+def _with_worst_loss(snapshot: Snapshot, tiers: tuple[str, ...]) -> Snapshot:
     """What the worst further loss in each of these tiers would leave."""
     if "app" in tiers:
-        snapshot = without_server(snapshot, _heaviest(snapshot))
+        snapshot = with_server_in_maint(snapshot, _find_heaviest_server(snapshot))
     if "replica_set" in tiers:
-        whole = snapshot.replica_set
-        losses = [set_without(whole, {member.name}) for member in whole.members if member.up]
-        snapshot = replace(snapshot, replica_set=min(losses, key=_writes_left, default=whole))
+        replica_set = snapshot.replica_set
+        losses = [predict_set_without(replica_set, {member.name}) for member in replica_set.members if member.up]
+        snapshot = replace(snapshot, replica_set=min(losses, key=_rank_by_quorum, default=replica_set))
     return snapshot
 
 
-def _heaviest(snapshot: Snapshot) -> str:
+def _find_heaviest_server(snapshot: Snapshot) -> str:
     """The server whose loss has the largest impact: the one of most weight in the backend with fewest servers."""
-    serving = [[entry for entry in pool if serves(*entry)] for pool in pools_known(snapshot).values()]
+    serving = [[entry for entry in pool if is_serving(*entry)] for pool in group_by_backend(snapshot).values()]
     scarcest = min(serving, key=len, default=[])
-    return max(((pool.weight, server.name) for server, pool in scarcest), default=(0, ""))[1]
+    return max(((entry.weight, server.name) for server, entry in scarcest), default=(0, ""))[1]
 
 
-def _writes_left(replica_set: ReplicaSet) -> tuple[bool, int, int]:
-    left = quorum(replica_set)
-    return (left.writes_stand, left.members, left.electable)
+def _rank_by_quorum(replica_set: ReplicaSet) -> tuple[bool, int, int]:
+    quorum = measure_quorum(replica_set)
+    return (quorum.can_write, quorum.tolerated_losses, quorum.electable)
 
 
-def _grade(after: Standing, further: Standing, tiers: tuple[str, ...], *, exposed: bool) -> Grade:
-    def works(left: Standing) -> bool:
-        return ("app" not in tiers or left.serving > 0) and ("replica_set" not in tiers or left.writes_stand)
+def _grade(after: Redundancy, further: Redundancy, tiers: tuple[str, ...], *, exposed: bool) -> Grade:
+    def works(left: Redundancy) -> bool:
+        return ("app" not in tiers or left.servers_up > 0) and ("replica_set" not in tiers or left.can_write)
 
     if not works(after):
         return Grade.UNSAFE
-    overloaded = "app" in tiers and (after.burden.too_much or further.burden.too_much)
+    overloaded = "app" in tiers and (after.peak_load.is_overloaded or further.peak_load.is_overloaded)
     return Grade.SAFE if works(further) and not overloaded and not exposed else Grade.DEGRADED
 
 
-def _newly_exposed(before: Snapshot, after: Snapshot, tiers: tuple[str, ...]) -> tuple[str, ...]:
+def _describe_domain_risks(before: Snapshot, after: Snapshot, tiers: tuple[str, ...]) -> tuple[str, ...]:
     """What the loss of one failure domain would stop after the change, but not before."""
-    things: tuple[AppServer | Balancer | Member, ...] = (
+    parts: tuple[AppServer | Balancer | Member, ...] = (
         *after.balancers,
         *after.app_servers,
         *after.replica_set.members,
     )
     stops: dict[str, list[str]] = {}
-    for domain in sorted({thing.domain for thing in things if thing.domain}):
+    for domain in sorted({part.domain for part in parts if part.domain}):
         for tier in tiers:
-            if not _outlasts(after, tier, domain) and _outlasts(before, tier, domain):
+            if not _survives_domain_loss(after, tier, domain) and _survives_domain_loss(before, tier, domain):
                 stops.setdefault(tier, []).append(domain)
     return tuple(
-        f"the loss of {join_names(domains, 'or')} would then stop {STOPS[tier]}" for tier, domains in stops.items()
+        f"the loss of {join_names(domains, 'or')} would then stop {OUTAGE_SUBJECT_BY_TIER[tier]}"
+        for tier, domains in stops.items()
     )
 
 
-def _outlasts(snapshot: Snapshot, tier: str, domain: str) -> bool:
+def _survives_domain_loss(snapshot: Snapshot, tier: str, domain: str) -> bool:
     """Whether that tier continues when everything in the domain is lost."""
     if tier == "app":
-        return serving(snapshot, without=domain) > 0
+        return count_serving(snapshot, without=domain) > 0
     members = {m.name for m in snapshot.replica_set.members if m.domain == domain}
-    return quorum(set_without(snapshot.replica_set, members)).writes_stand
+    return measure_quorum(predict_set_without(snapshot.replica_set, members)).can_write
 
 
-def _app_says(after: Standing) -> str:
+def _describe_servers(after: Redundancy) -> str:
     backups = "" if not after.backups else "a backup" if after.backups == 1 else f"{after.backups} backups"
     where = f" in {after.backend}" if after.backend else ""
-    if not after.serving:
+    if not after.servers_up:
         left = f"only {backups} would be left" if backups else "service stops"
-        none = form(after.app_servers, "no application server", f"none of {after.app_servers} application servers")
+        none = inflect(after.app_servers, "no application server", f"none of {after.app_servers} application servers")
         return f"{none} stays in service{where}: {left}"
-    left = f"{after.serving} of {after.app_servers} application servers" + (f" and {backups}" if backups else "")
+    left = f"{after.servers_up} of {after.app_servers} application servers" + (f" and {backups}" if backups else "")
     return (
-        f"{left} {form(after.serving + after.backups, 'stays', 'stay')} in service{where}; {_more(after.serving - 1)}"
+        f"{left} {inflect(after.servers_up + after.backups, 'stays', 'stay')} in service{where}; "
+        f"{_describe_tolerance(after.servers_up - 1)}"
     )
 
 
-def _members_say(after: Standing) -> str:
+def _describe_members(after: Redundancy) -> str:
     if after.votes_up < after.majority:
-        return f"{count(after.votes_up, 'vote')} would be up and {are(after.majority)} needed: writes stop"
+        return (
+            f"{pluralize(after.votes_up, 'vote')} would be up and {format_is_are(after.majority)} needed: writes stop"
+        )
     if not after.electable:
         return "no member can become Primary: writes stop"
-    if after.copies_up < after.write_majority:
+    if after.data_voters_up < after.write_majority:
         return (
-            f"{count(after.copies_up, 'member')} could acknowledge a majority write and "
-            f"{are(after.write_majority)} needed: majority writes wait"
+            f"{pluralize(after.data_voters_up, 'member')} could acknowledge a majority write and "
+            f"{format_is_are(after.write_majority)} needed: majority writes wait"
         )
-    if not after.default_met:
-        return f"{after.default_description}: writes wait"
-    votes = f"{count(after.votes_up, 'vote')} {form(after.votes_up, 'stays', 'stay')} up"
-    return f"{votes} and {are(after.majority)} needed; {_more(after.members)}"
+    if not after.concern_met:
+        return f"{after.concern_description}: writes wait"
+    votes = f"{pluralize(after.votes_up, 'vote')} {inflect(after.votes_up, 'stays', 'stay')} up"
+    return f"{votes} and {format_is_are(after.majority)} needed; {_describe_tolerance(after.tolerated_losses)}"
 
 
-def _peak_says(after: Snapshot, then: Burden, further: Burden) -> Iterator[str]:
+def _describe_peak(after: Snapshot, then: PeakLoad, further: PeakLoad) -> Iterator[str]:
     load = after.load
     if not then.server:
         return
-    if then.requests_s is None:
-        yield f"the peak is unknown: the load balancers were watched for {span(load.over_s)} only"
+    if then.requests_per_s is None:
+        yield f"the peak is unknown: the load balancers were watched for {format_span(load.window_s)} only"
         return
-    over = span(load.over_s) + (" only" if load.over_s < PEAK_S else "")
-    more = "" if further.requests_s is None else f", {further.requests_s:.0f} after one more loss"
-    seen = f"; highest load seen on one server: {load.peak_of_one_s:.0f}" if load.peak_of_one_s else ""
-    peak = f"at the peak of {load.peak_requests_s:.0f} requests/s (watched for {over})"
-    yield f"{peak} one server would get {then.requests_s:.0f}{more}{seen}"
-    if then.of_limit is None:
+    window = format_span(load.window_s) + (" only" if load.window_s < MIN_PEAK_WINDOW_S else "")
+    more = "" if further.requests_per_s is None else f", {further.requests_per_s:.0f} after one more loss"
+    seen = f"; highest load seen on one server: {load.server_peak_per_s:.0f}" if load.server_peak_per_s else ""
+    peak = f"at the peak of {load.peak_requests_per_s:.0f} requests/s (watched for {window})"
+    yield f"{peak} one server would get {then.requests_per_s:.0f}{more}{seen}"
+    if then.limit_usage is None:
         yield "the servers have no session limit: their capacity is unknown"
     else:
-        later = "" if further.of_limit is None else f", {further.of_limit:.0%} after one more loss"
-        sessions = count(load.peak_sessions or 0, "session")
-        yield f"the peak of {sessions} would fill {then.of_limit:.0%} of one server's limit{later}"
+        later = "" if further.limit_usage is None else f", {further.limit_usage:.0%} after one more loss"
+        sessions = pluralize(load.peak_sessions or 0, "session")
+        yield f"the peak of {sessions} would fill {then.limit_usage:.0%} of one server's limit{later}"
 
 
-def _away(before: Snapshot, after: Snapshot, absence_s: float) -> dict[str, Predicate]:
+def _check_absent_members(before: Snapshot, after: Snapshot, absence_s: float) -> dict[str, Criterion]:
     """Whether each member that goes down can catch up afterwards; empty if they do not come back."""
     if not absence_s:
         return {}
-    left = {member.name for member in after.replica_set.members if not member.up}
-    gone = [m.name for m in before.replica_set.members if m.up and m.data_bearing and m.name in left]
-    return {name: oplog_covers(after, name, absence_s) for name in gone}
+    down = {member.name for member in after.replica_set.members if not member.up}
+    absent = [m.name for m in before.replica_set.members if m.up and m.data_bearing and m.name in down]
+    return {name: check_oplog_window(after, name, absence_s) for name in absent}
 
 
-def _oplog_says(name: str, covers: Predicate, absence_s: float) -> str:
-    word = "covers" if covers.ok else "is too short: it covers"
-    return f"the oplog {word} {covers.value} (expected: {covers.limit}); {name} will be down for {span(absence_s)}"
+def _describe_oplog(name: str, check: Criterion, absence_s: float) -> str:
+    verb = "covers" if check.ok else "is too short: it covers"
+    return f"the oplog {verb} {check.value} (expected: {check.limit}); {name} will be down for {format_span(absence_s)}"
 
 
-def _more(spare: int) -> str:
-    words = {0: "no", 1: "one"}
-    return f"{words.get(spare, spare)} more can be lost"
+def _describe_tolerance(spare: int) -> str:
+    numerals = {0: "no", 1: "one"}
+    return f"{numerals.get(spare, spare)} more can be lost"

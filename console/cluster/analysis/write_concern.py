@@ -9,26 +9,28 @@ from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
-from console.cluster.analysis.absence import lost
-from console.cluster.analysis.reachability import list_copies
+from console.cluster.analysis.absence import is_lost
+from console.cluster.analysis.reachability import list_write_receivers
 from console.cluster.base.immutable import Immutable
-from console.cluster.configuration import Lines
+from console.cluster.configuration import MemberConfigs
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet
-from console.cluster.text import are, count, parse_digits
+from console.cluster.text import format_is_are, parse_digits, pluralize
 from console.cluster.views import MemberConfig
 
-SET_DEFAULT = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
-"""Sets it for good; the configuration does not matter for it any more."""
-LOWER_DEFAULT = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}, writeConcern: {w: 1}})'
+SET_DEFAULT_COMMAND = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
+"""Makes the default explicit, so that it no longer depends on the configuration."""
+LOWER_DEFAULT_COMMAND = (
+    'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}, writeConcern: {w: 1}})'
+)
 """Without a write concern of its own, the command would wait for the old default."""
-REFUSED_SINCE = 5
+IMPLICIT_DEFAULT_MIN_VERSION = 5
 """The first major version that derives it from the configuration."""
 
 
 class Margin(Immutable, kw_only=True):
     """How far some members exceed the default write concern."""
 
-    spare: int
+    spare_members: int
     """Members that may be lost in the worst case; negative if it is not met."""
     description: str
 
@@ -38,7 +40,7 @@ def measure_margin(replica_set: ReplicaSet, copies: Sequence[Member]) -> Margin 
     concern = replica_set.write_concern
     if concern and concern.mode:
         margins = (_measure_tag(str(concern.w), tag, needed, copies) for tag, needed in concern.mode)
-        return min(margins, key=lambda margin: margin.spare)
+        return min(margins, key=lambda margin: margin.spare_members)
     w = concern.w if concern else 1 if _defaults_to_one(replica_set.members) else "majority"
     if w == "majority":
         available, needed = sum(member.voting for member in copies), count_write_majority(replica_set)
@@ -46,7 +48,7 @@ def measure_margin(replica_set: ReplicaSet, copies: Sequence[Member]) -> Margin 
         return None
     else:
         available, needed = len(copies), max(1, int(w))
-    return Margin(spare=available - needed, description=_describe(w, count(needed, "member"), available))
+    return Margin(spare_members=available - needed, description=_describe(w, pluralize(needed, "member"), available))
 
 
 def count_write_majority(replica_set: ReplicaSet) -> int:
@@ -54,7 +56,7 @@ def count_write_majority(replica_set: ReplicaSet) -> int:
     return min(replica_set.majority, sum(member.voting and member.data_bearing for member in replica_set.members))
 
 
-def unmet_reason(replica_set: ReplicaSet) -> str:
+def explain_unmet_concern(replica_set: ReplicaSet) -> str:
     """Why the Primary cannot get writes acknowledged, even if every unread member works; empty if it may."""
     primary = replica_set.primary
     if primary is None or not replica_set.known:
@@ -62,37 +64,39 @@ def unmet_reason(replica_set: ReplicaSet) -> str:
     if primary.backup_lock:
         return f"{primary.name} is locked for a backup"
     best_case = replace(replica_set, members=tuple(map(_assume_working, replica_set.members)))
-    copies = list_copies(best_case, primary)
+    copies = list_write_receivers(best_case, primary)
     margin = measure_margin(best_case, copies)
-    if margin is None or margin.spare >= 0:
+    if margin is None or margin.spare_members >= 0:
         return ""
     missing = [m for m in best_case.members if m.configured and m.data_bearing and m not in copies]
     causes = ", ".join(f"{member.name} is {_describe_obstacle(member)}" for member in missing)
     return f"{causes}; {margin.description}" if causes else margin.description
 
 
-def implicit_default(members: Iterable[Member | MemberConfig]) -> str:
+def derive_implicit_default(members: Iterable[Member | MemberConfig]) -> str:
     """`w: "majority"`, or `w: 1` where arbiters could elect a Primary that no majority of the data can follow."""
     return "w: 1" if _defaults_to_one(members) else 'w: "majority"'
 
 
-def changed_default(replica_set: ReplicaSet, after: Lines, *, forced: bool = False) -> tuple[str, str] | None:
+def find_default_change(
+    replica_set: ReplicaSet, after: MemberConfigs, *, forced: bool = False
+) -> tuple[str, str] | None:
     """The implicit default now and in the new configuration; None where MongoDB would not mind the difference."""
     explicit = replica_set.write_concern is not None and replica_set.write_concern.explicit
-    if explicit or _older(replica_set):
+    if explicit or _predates_implicit_default(replica_set):
         return None
     # A member whose vote does not count yet keeps that mark in a new configuration, unless it is forced.
     joining = {member.address for member in replica_set.members if member.newly_added and not forced}
-    now = implicit_default(member for member in replica_set.members if member.configured)
-    then = implicit_default(line for line in after if line.address not in joining)
-    return None if now == then else (now, then)
+    old = derive_implicit_default(member for member in replica_set.members if member.configured)
+    new = derive_implicit_default(member for member in after if member.address not in joining)
+    return None if old == new else (old, new)
 
 
-def _older(replica_set: ReplicaSet) -> bool:
+def _predates_implicit_default(replica_set: ReplicaSet) -> bool:
     """Every member runs a version that has no implicit default of that kind, by its feature compatibility."""
     versions = [m.compatibility or m.version for m in replica_set.members if m.compatibility or m.version]
     majors = [parse_digits(version.partition(".")[0]) for version in versions]
-    return bool(majors) and all(major is not None and major < REFUSED_SINCE for major in majors)
+    return bool(majors) and all(major is not None and major < IMPLICIT_DEFAULT_MIN_VERSION for major in majors)
 
 
 def _defaults_to_one(members: Iterable[Member | MemberConfig]) -> bool:
@@ -105,17 +109,19 @@ def _measure_tag(mode: str, tag: str, needed: int, copies: Sequence[Member]) -> 
     """The worst losses are those of the values with the fewest members."""
     sizes = sorted(Counter(value for member in copies for name, value in member.tags if name == tag).values())
     fatal_losses = sum(sizes[: max(0, len(sizes) - needed + 1)])
-    requirement = f"{count(needed, 'value')} of the tag {tag}"
-    return Margin(spare=fatal_losses - 1, description=_describe(mode, requirement, len(sizes)))
+    requirement = f"{pluralize(needed, 'value')} of the tag {tag}"
+    return Margin(spare_members=fatal_losses - 1, description=_describe(mode, requirement, len(sizes)))
 
 
 def _describe(w: int | str, requirement: str, available: int) -> str:
-    return f"the default write concern (w: {w}) needs {requirement}, and {are(available)} available"
+    return f"the default write concern (w: {w}) needs {requirement}, and {format_is_are(available)} available"
 
 
 def _assume_working(member: Member) -> Member:
     """A member whose state this console cannot read, as a secondary; unless it is known to be down."""
-    unread = member.state is MemberState.UNKNOWN if member.health is Health.UP else member.may_vote and not lost(member)
+    unread = (
+        member.state is MemberState.UNKNOWN if member.health is Health.UP else member.may_vote and not is_lost(member)
+    )
     return replace(member, health=Health.UP, state=MemberState.SECONDARY) if unread else member
 
 

@@ -2,35 +2,35 @@
 
 from msgspec.structs import replace
 
-from console.cluster.diagnoses.finding import DECLARATIONS, READ_DETAILS, NextStep
-from console.cluster.diagnoses.steps import offer_action, start_first
+from console.cluster.diagnoses.finding import DECLARATIONS, DEFAULT_NEXT_STEP, NextStep
+from console.cluster.diagnoses.steps import suggest_action, suggest_starting_any
 from console.cluster.snapshot import Finding, Snapshot
 
 
-def next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
+def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     """The action that fixes it, a runbook, or else what to do by hand; it names an operator who works on the target."""
-    step = _next_step(finding, snapshot)
+    step = _choose_step(finding, snapshot)
     held = next((hold for hold in snapshot.holds if hold.target == step.target), None)
     if held is None or not step.action:
         return step
-    return replace(step, says=f"{step.says} ({held.owner} works on it: {held.reason})")
+    return replace(step, label=f"{step.label} ({held.owner} works on it: {held.reason})")
 
 
-def _next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
-    if finding.mend:
-        action, _, target = finding.mend.partition(" ")
+def _choose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
+    if finding.fix:
+        action, _, target = finding.fix.partition(" ")
         # A server that was stopped cannot be made ready before it is started.
-        started = start_first(snapshot, (target,)) if action == "ready" else None
-        return started or offer_action(action, target)
+        start_step = suggest_starting_any(snapshot, (target,)) if action == "ready" else None
+        return start_step or suggest_action(action, target)
     declared = DECLARATIONS.get(finding.code)
     for choose in declared.preferred_steps if declared else ():
         if step := choose(finding, snapshot):
             return step
-    instruction = declared.step if declared else READ_DETAILS
-    return NextStep(says=instruction.replace("{subject}", finding.subject))
+    instruction = declared.step if declared else DEFAULT_NEXT_STEP
+    return NextStep(label=instruction.replace("{subject}", finding.subject))
 
 
-def details_of(subject: str, snapshot: Snapshot) -> tuple[str, str] | None:
+def find_subject_row(subject: str, snapshot: Snapshot) -> tuple[str, str] | None:
     """Tier and name of the row that shows most about a subject; None for the cluster itself."""
     name = subject.partition("/")[0]  # the subject of a backend is `lb1/app`
     tiers = (
@@ -46,6 +46,8 @@ def details_of(subject: str, snapshot: Snapshot) -> tuple[str, str] | None:
     return ("replica_set", members[0].name) if members and name == snapshot.replica_set.name else None
 
 
-def findings_about(snapshot: Snapshot, tier: str, name: str) -> tuple[Finding, ...]:
+def list_row_findings(snapshot: Snapshot, tier: str, name: str) -> tuple[Finding, ...]:
     """The findings whose details are those of this row."""
-    return tuple(finding for finding in snapshot.findings if details_of(finding.subject, snapshot) == (tier, name))
+    return tuple(
+        finding for finding in snapshot.findings if find_subject_row(finding.subject, snapshot) == (tier, name)
+    )

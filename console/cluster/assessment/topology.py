@@ -4,103 +4,114 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import TypeVar
 
-from console.cluster.analysis.assumptions import set_without
-from console.cluster.analysis.redundancy import Quorum, quorum, serves, serving
+from console.cluster.analysis.redundancy import Quorum, count_serving, is_serving, measure_quorum
+from console.cluster.analysis.simulation import predict_set_without
 from console.cluster.base.immutable import Immutable
-from console.cluster.diagnoses.app import contradicting
+from console.cluster.diagnoses.app import list_conflicting_entries
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, PeerView, Result, Snapshot
-from console.cluster.text import count, grouped, join_names
+from console.cluster.text import format_by_value, join_names, pluralize
 
-Placed = TypeVar("Placed", Balancer, AppServer, Member)
-STANDS = {(True, True): "service and writes continue", (True, False): "writes stop", (False, True): "service stops"}
+PartT = TypeVar("PartT", Balancer, AppServer, Member)
+LOSS_OUTCOME_TEXTS = {
+    (True, True): "service and writes continue",
+    (True, False): "writes stop",
+    (False, True): "service stops",
+}
 """(service, writes) after the loss; both work before it."""
 
 
-class Domain(Immutable, kw_only=True):
+class FailureDomain(Immutable, kw_only=True):
     """One failure domain: what is in it, and what is left when all of it is lost at once."""
 
     name: str
     balancers: tuple[str, ...] = ()
     app_servers: tuple[str, ...] = ()
     members: tuple[str, ...] = ()
-    service: bool | None = None
+    service_survives: bool | None = None
     """Clients are still served; None if they are not served now, or if that is unknown."""
-    writes: bool | None = None
+    writes_survive: bool | None = None
     """Writes still work; None if they do not work now, or if that is unknown."""
-    says: str = ""
+    summary: str = ""
 
     @property
-    def outlasted(self) -> bool | None:
+    def is_loss_tolerated(self) -> bool | None:
         """Whatever works now works without this domain; None if nothing works now."""
-        known = [one for one in (self.service, self.writes) if one is not None]
+        known = [survives for survives in (self.service_survives, self.writes_survive) if survives is not None]
         return all(known) if known else None
 
 
-def domains(snapshot: Snapshot) -> tuple[Domain, ...]:
+def list_domains(snapshot: Snapshot) -> tuple[FailureDomain, ...]:
     """Every failure domain by name; last, everything that has none."""
-    balancers = _names_by_domain(snapshot.balancers)
-    servers, members = _names_by_domain(snapshot.app_servers), _names_by_domain(snapshot.replica_set.members)
-    there = {*balancers, *servers, *members}
+    balancers = _group_by_domain(snapshot.balancers)
+    servers, members = _group_by_domain(snapshot.app_servers), _group_by_domain(snapshot.replica_set.members)
+    names = {*balancers, *servers, *members}
     return tuple(
-        _domain(snapshot, name, balancers.get(name, ()), servers.get(name, ()), members.get(name, ()))
-        for name in sorted(there, key=lambda name: (not name, name))
+        _assess_domain(snapshot, name, balancers.get(name, ()), servers.get(name, ()), members.get(name, ()))
+        for name in sorted(names, key=lambda name: (not name, name))
     )
 
 
-def _names_by_domain(things: Iterable[Balancer | AppServer | Member]) -> dict[str, tuple[str, ...]]:
+def _group_by_domain(parts: Iterable[Balancer | AppServer | Member]) -> dict[str, tuple[str, ...]]:
     names: defaultdict[str, list[str]] = defaultdict(list)
-    for thing in things:
-        names[thing.domain].append(thing.name)
-    return {domain: tuple(its) for domain, its in names.items()}
+    for part in parts:
+        names[part.domain].append(part.name)
+    return {domain: tuple(group) for domain, group in names.items()}
 
 
-def in_domains(things: tuple[Placed, ...]) -> list[Placed]:
-    """Sorted by failure domain."""
-    return sorted(things, key=lambda thing: (not thing.domain, thing.domain))
+def sort_by_domain(parts: tuple[PartT, ...]) -> list[PartT]:
+    return sorted(parts, key=lambda part: (not part.domain, part.domain))
 
 
-def sends_to(snapshot: Snapshot, balancer: Balancer) -> tuple[int, int]:
+def count_balancer_servers(snapshot: Snapshot, balancer: Balancer) -> tuple[int, int]:
     """(healthy application servers that it sends traffic to, all application servers in its pools)."""
-    there = [(s, [p for p in s.pools if p.balancer == balancer.name]) for s in snapshot.app_servers]
-    serving_there = sum(any(serves(server, pool) for pool in pools) for server, pools in there)
-    return serving_there, sum(bool(pools) for _, pools in there)
+    servers = [(s, [p for p in s.entries if p.balancer == balancer.name]) for s in snapshot.app_servers]
+    serving = sum(any(is_serving(server, entry) for entry in entries) for server, entries in servers)
+    return serving, sum(bool(entries) for _, entries in servers)
 
 
-def sync_source(snapshot: Snapshot, member: Member) -> str:
+def get_sync_source_name(snapshot: Snapshot, member: Member) -> str:
     """The name of the member's sync source; empty when it has none."""
-    return snapshot.member_name(member.sync_source) if member.sync_source else ""
+    return snapshot.get_member_name(member.sync_source) if member.sync_source else ""
 
 
-def server_contradiction(snapshot: Snapshot, server: AppServer) -> str:
+def describe_server_conflicts(snapshot: Snapshot, server: AppServer) -> str:
     """How reports on a server differ: load balancers, its own health, its database; empty if they agree."""
-    says = []
-    if differing := contradicting(server):
-        where = join_names(pool.balancer for pool in differing)
-        says.append(f"{str(differing[0].check).upper()} on {where}, own health check {str(server.health).upper()}")
-    for backend in sorted({pool.backend for pool in server.pools}):
-        admins: dict[str, object] = {p.balancer: p.admin for p in server.pools if p.known and p.backend == backend}
+    conflicts = []
+    if differing := list_conflicting_entries(server):
+        balancers = join_names(entry.balancer for entry in differing)
+        conflicts.append(
+            f"{str(differing[0].check).upper()} on {balancers}, own health check {str(server.health).upper()}"
+        )
+    for backend in sorted({entry.backend for entry in server.entries}):
+        admins: dict[str, object] = {p.balancer: p.admin for p in server.entries if p.known and p.backend == backend}
         if len(set(admins.values())) > 1:
-            says.append(f"in {backend}: {grouped(admins)}")
-    if server.database is Health.DOWN and snapshot.replica_set.primary is not None:
-        says.append("it reports that its database fails, but the replica set has a Primary")
-    if server.health is Health.DOWN and server.database is Health.UP and not differing:
-        taken = [pool for pool in server.pools if pool.known and pool.admin is Admin.READY and pool.check is Health.UP]
-        says += [f"it still gets traffic from {join_names(pool.balancer for pool in taken)}"] if taken else []
-    return "; ".join(says)
+            conflicts.append(f"in {backend}: {format_by_value(admins)}")
+    if server.database_health is Health.DOWN and snapshot.replica_set.primary is not None:
+        conflicts.append("it reports that its database fails, but the replica set has a Primary")
+    if server.health is Health.DOWN and server.database_health is Health.UP and not differing:
+        active = [
+            entry for entry in server.entries if entry.known and entry.admin is Admin.READY and entry.check is Health.UP
+        ]
+        conflicts += [f"it still gets traffic from {join_names(entry.balancer for entry in active)}"] if active else []
+    return "; ".join(conflicts)
 
 
-def member_contradiction(snapshot: Snapshot, member: Member) -> str:
+def describe_member_conflicts(snapshot: Snapshot, member: Member) -> str:
     """How reports on a member differ: its peers, and which Primary it reports; empty if they agree."""
-    says = [f"{peer} sees {_seen(view)}, {_itself(member)}" for peer, view in differing_peers(snapshot, member)]
+    conflicts = [
+        f"{peer} sees {_describe_peer_view(view)}, {_describe_own_view(member)}"
+        for peer, view in find_disagreeing_peers(snapshot, member)
+    ]
     primary = snapshot.replica_set.primary
     if member.health is Health.UP and primary and member.believes_primary not in (None, primary.address):
-        says.append(
-            f"it reports {snapshot.member_name(str(member.believes_primary))} as Primary, but {primary.name} is Primary"
+        conflicts.append(
+            f"it reports {snapshot.get_member_name(str(member.believes_primary))} as Primary, "
+            f"but {primary.name} is Primary"
         )
-    return "; ".join(says)
+    return "; ".join(conflicts)
 
 
-def differing_peers(snapshot: Snapshot, member: Member) -> Iterator[tuple[str, PeerView]]:
+def find_disagreeing_peers(snapshot: Snapshot, member: Member) -> Iterator[tuple[str, PeerView]]:
     """Answering peers that see another health or state of this member than this console."""
     answering = {peer.name for peer in snapshot.replica_set.members if peer.health is Health.UP}
     for peer, view in member.seen_by:
@@ -109,58 +120,61 @@ def differing_peers(snapshot: Snapshot, member: Member) -> Iterator[tuple[str, P
             yield peer, view
 
 
-def _domain(
+def _assess_domain(
     snapshot: Snapshot, name: str, balancers: tuple[str, ...], servers: tuple[str, ...], members: tuple[str, ...]
-) -> Domain:
-    there = {"name": name, "balancers": balancers, "app_servers": servers, "members": members}
+) -> FailureDomain:
+    fields = {"name": name, "balancers": balancers, "app_servers": servers, "members": members}
     if not name:
-        return Domain(**there, says="no failure domain configured")  # type: ignore[arg-type]
-    left, now = serving(snapshot, without=name), serving(snapshot)
-    before, after = quorum(snapshot.replica_set), quorum(set_without(snapshot.replica_set, set(members)))
+        return FailureDomain(**fields, summary="no failure domain configured")  # type: ignore[arg-type]
+    left, now = count_serving(snapshot, without=name), count_serving(snapshot)
+    before, after = (
+        measure_quorum(snapshot.replica_set),
+        measure_quorum(predict_set_without(snapshot.replica_set, set(members))),
+    )
     failing = snapshot.service.requests.result is Result.NO
     service = left > 0 if now and not failing else None
-    writes = after.writes_stand if before.writes_stand else None
-    stopped = False in (snapshot.replica_set.has_primary, before.default_acknowledged) and not before.writes_stand
-    stands = _stands(service, writes, stopped=stopped)
+    writes = after.can_write if before.can_write else None
+    stopped = False in (snapshot.replica_set.has_primary, before.concern_acknowledged) and not before.can_write
+    outcome = _describe_outcome(service, writes, stopped=stopped)
     if failing and writes is not None:
-        stands = f"requests fail now, writes {'continue' if writes else 'stop'}"
+        outcome = f"requests fail now, writes {'continue' if writes else 'stop'}"
     if service and writes and snapshot.replica_set.has_primary is False:
-        stands = "service continues, writes can resume"
+        outcome = "service continues, writes can resume"
     in_service = f"{left} of {len(snapshot.app_servers)} servers in service"
-    says = f"{stands}: {in_service}, {_votes(snapshot, after)}"
-    return Domain(**there, service=service, writes=writes, says=says)  # type: ignore[arg-type]
+    summary = f"{outcome}: {in_service}, {_describe_votes(snapshot, after)}"
+    return FailureDomain(**fields, service_survives=service, writes_survive=writes, summary=summary)  # type: ignore[arg-type]
 
 
-def _votes(snapshot: Snapshot, after: Quorum) -> str:
+def _describe_votes(snapshot: Snapshot, after: Quorum) -> str:
     """What is left of the replica set: its votes, or what else writes need."""
     if not snapshot.replica_set.votes:
         return "the replica set has not been read yet"
-    if after.votes_up >= after.majority and after.copies_up < after.write_majority:
-        able = count(after.copies_up, "member")
-        return f"{able} can acknowledge a majority write, {after.write_majority} needed"
-    if after.majority_met and not after.default_met:
-        return after.default_description
+    if after.votes_up >= after.majority and after.data_voters_up < after.write_majority:
+        members = pluralize(after.data_voters_up, "member")
+        return f"{members} can acknowledge a majority write, {after.write_majority} needed"
+    if after.majority_met and not after.concern_met:
+        return after.concern_description
     if after.votes_up >= after.majority and not after.electable:
         return "no member can become Primary"
     return f"{after.votes_up} of {snapshot.replica_set.votes} votes, {after.majority} needed"
 
 
-def _stands(service: bool | None, writes: bool | None, *, stopped: bool) -> str:
+def _describe_outcome(service: bool | None, writes: bool | None, *, stopped: bool) -> str:
     """What continues after a loss; with `stopped`, writes have stopped before it."""
     if service is not None and writes is not None:
-        return STANDS.get((service, writes), "service and writes stop")
+        return LOSS_OUTCOME_TEXTS.get((service, writes), "service and writes stop")
     if service is None and writes is None and not stopped:
         return "service and writes unknown now"
-    says = {None: "unknown now", True: "continues", False: "stops"}[service]
-    then = {None: "have already stopped" if stopped else "unknown now", True: "continue", False: "stop"}[writes]
-    return f"service {says}, writes {then}"
+    service_text = {None: "unknown now", True: "continues", False: "stops"}[service]
+    writes_text = {None: "have already stopped" if stopped else "unknown now", True: "continue", False: "stop"}[writes]
+    return f"service {service_text}, writes {writes_text}"
 
 
-def _seen(view: PeerView) -> str:
+def _describe_peer_view(view: PeerView) -> str:
     return str(view.state) if view.health is Health.UP else str(view.health).upper()
 
 
-def _itself(member: Member) -> str:
+def _describe_own_view(member: Member) -> str:
     if member.health is Health.UP:
         return f"it reports {member.state}"
     return "it is down as seen from here" if member.health is Health.DOWN else "its state is unknown here"

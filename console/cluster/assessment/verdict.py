@@ -2,12 +2,12 @@
 
 from enum import StrEnum
 
-from console.cluster.base.freshness import awaited
+from console.cluster.base.freshness import is_unread
 from console.cluster.base.immutable import Immutable
-from console.cluster.diagnoses.finding import harms_now
-from console.cluster.service.visibility import is_disturbed
+from console.cluster.diagnoses.finding import affects_verdict
+from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import Admin, AppServer, Balancer, Finding, Health, Member, Result, Severity, Snapshot
-from console.cluster.text import count
+from console.cluster.text import pluralize
 
 
 class Condition(StrEnum):
@@ -33,34 +33,34 @@ class Verdict(Immutable):
     """The state of the whole cluster, and why."""
 
     condition: Condition
-    says: str
+    message: str
     noteworthy: bool = True
     """False if the reason only says that all nodes are up."""
 
 
-def verdict(snapshot: Snapshot) -> Verdict:
+def judge_cluster(snapshot: Snapshot) -> Verdict:
     """Judge a snapshot: what has stopped first, then the most important finding."""
-    if not snapshot.looked_at:
+    if not snapshot.has_been_read:
         return Verdict(Condition.READING, "reading the state of every node for the first time")
     servers, replica_set = snapshot.app_servers, snapshot.replica_set
     if not (servers or replica_set.members or snapshot.balancers or snapshot.nodes):
         return Verdict(Condition.UNKNOWN, "the cluster file defines nothing to watch")
-    worst = next(filter(harms_now, snapshot.findings), None)
+    worst = next(filter(affects_verdict, snapshot.findings), None)
     failures = (answer.evidence for answer in snapshot.service.answers.values() if answer.failing)
-    says = worst.says if worst else next(failures, "")
+    message = worst.message if worst else next(failures, "")
     if outage := _find_outage(snapshot, worst):
-        return Verdict(outage, says)
-    if is_disturbed(snapshot):
-        return Verdict(Condition.UNKNOWN, says)
+        return Verdict(outage, message)
+    if is_console_impaired(snapshot):
+        return Verdict(Condition.UNKNOWN, message)
     if not worst and (tier := _find_unread_tier(snapshot)):
         return Verdict(Condition.READING, f"reading {tier} for the first time")
     if servers and not any(server.serving for server in servers):
-        return Verdict(_judge_without_servers(snapshot), says)
+        return Verdict(_judge_without_servers(snapshot), message)
     if replica_set.members and replica_set.has_primary is None:
-        return Verdict(Condition.UNKNOWN, says or "the replica set has not been read yet")
+        return Verdict(Condition.UNKNOWN, message or "the replica set has not been read yet")
     if worst:
-        return Verdict(Condition.CRITICAL if worst.severity is Severity.CRITICAL else Condition.DEGRADED, says)
-    return _without_finding(snapshot)
+        return Verdict(Condition.CRITICAL if worst.severity is Severity.CRITICAL else Condition.DEGRADED, message)
+    return _judge_without_findings(snapshot)
 
 
 def _find_outage(snapshot: Snapshot, worst: Finding | None) -> Condition | None:
@@ -81,7 +81,7 @@ def _find_unread_tier(snapshot: Snapshot) -> str:
         if any(balancer.age_s is None for balancer in snapshot.balancers):
             return "the load balancers"
         # Servers without a health check are never read, so this applies only until the first sample of the load.
-        if any(map(awaited, servers)) and not snapshot.load.over_s:
+        if any(map(is_unread, servers)) and not snapshot.load.window_s:
             return "the application servers"
     return "" if replica_set.known or replica_set.has_primary else "the replica set"
 
@@ -94,24 +94,24 @@ def _judge_without_servers(snapshot: Snapshot) -> Condition:
     return Condition.CRITICAL if snapshot.service.requests.result is Result.YES else Condition.NOT_SERVING
 
 
-def _without_finding(snapshot: Snapshot) -> Verdict:
+def _judge_without_findings(snapshot: Snapshot) -> Verdict:
     """Healthy only if everything that must serve has been read, and serves."""
     servers, replica_set = snapshot.app_servers, snapshot.replica_set
-    out = [server for server in servers if server.admins - {Admin.READY}]
+    out = [server for server in servers if server.admin_states - {Admin.READY}]
     needed: tuple[Balancer | Member | AppServer, ...] = (
         *snapshot.balancers,
         *replica_set.members,
         *(server for server in servers if server not in out),
     )
-    unread = [one for one in needed if one.age_s is None and one.health is Health.UNKNOWN]
+    unread = [part for part in needed if part.age_s is None and part.health is Health.UNKNOWN]
     if unread or not replica_set.known:
-        what = "the replica set" if not replica_set.known else count(len(unread), "node")
-        return Verdict(Condition.READING, f"reading {what} for the first time")
-    if missing := next((one for one in needed if one.health is not Health.UP), None):
+        subject = "the replica set" if not replica_set.known else pluralize(len(unread), "node")
+        return Verdict(Condition.READING, f"reading {subject} for the first time")
+    if missing := next((part for part in needed if part.health is not Health.UP), None):
         return Verdict(Condition.DEGRADED, f"{missing.name} is {missing.health}")
-    says = "all nodes are up"
+    message = "all nodes are up"
     if out:
-        says = f"{len(out)} of {count(len(servers), 'application server')} out of service by plan"
-    warnings = sum(found.severity is not Severity.INFO for found in snapshot.findings)
-    says = f"{says}, {count(warnings, 'warning')}" if warnings else says
-    return Verdict(Condition.HEALTHY, says, noteworthy=bool(out or warnings))
+        message = f"{len(out)} of {pluralize(len(servers), 'application server')} out of service by plan"
+    warnings = sum(finding.severity is not Severity.INFO for finding in snapshot.findings)
+    message = f"{message}, {pluralize(warnings, 'warning')}" if warnings else message
+    return Verdict(Condition.HEALTHY, message, noteworthy=bool(out or warnings))

@@ -4,9 +4,9 @@ import math
 import re
 from typing import Self
 
-from console.cluster.base.number import PATTERN, number
+from console.cluster.base.number import NUMBER_PATTERN, parse_number
 
-UNITS = {
+BYTES_PER_UNIT = {
     "b": 1,
     "byte": 1,
     "bytes": 1,
@@ -20,10 +20,10 @@ UNITS = {
     **dict.fromkeys(("t", "ti", "tib"), 2**40),
 }
 """`8G` is 8 GiB, as in systemd, Docker and Java; `8GB` is decimal."""
-SIZE = re.compile(rf"({PATTERN})\s*([a-z]*)")
-LEAST_BARE = 2**20
+SIZE_PATTERN = re.compile(rf"({NUMBER_PATTERN})\s*([a-z]*)")
+MIN_UNITLESS_BYTES = 2**20
 """A smaller number without a unit is not meant as bytes."""
-EXPECTED = "an amount with its unit such as 512MiB or 8GiB"
+SIZE_HINT = "an amount with its unit such as 512MiB or 8GiB"
 
 
 class ByteSize(int):
@@ -35,22 +35,25 @@ class ByteSize(int):
             raise ValueError(text)
         if isinstance(text, int | float):
             return super().__new__(cls, text)
-        found = SIZE.fullmatch(text.strip().lower())
-        if not found or (found[2] and found[2] not in UNITS):
+        match = SIZE_PATTERN.fullmatch(text.strip().lower())
+        if not match or (match[2] and match[2] not in BYTES_PER_UNIT):
             raise ValueError(text)
-        size_bytes = round(number(found[1]) * UNITS[found[2] or "b"])
-        if not found[2] and 0 < size_bytes < LEAST_BARE:
+        size_bytes = round(parse_number(match[1]) * BYTES_PER_UNIT[match[2] or "b"])
+        if not match[2] and 0 < size_bytes < MIN_UNITLESS_BYTES:
             raise ValueError(text)
         return super().__new__(cls, size_bytes)
 
 
-def exactly(size_bytes: int) -> str:
+def format_exact_bytes(size_bytes: int) -> str:
     """The exact amount in the largest possible unit: `8 GiB`, `1495 MiB`, `1000 GB`, else plain bytes."""
-    shown = (amount(size_bytes), *(f"{size_bytes // UNITS[unit.lower()]} {unit}" for unit in ("MiB", "GB", "MB")))
-    return next((text for text in shown if ByteSize(text) == size_bytes), f"{size_bytes} bytes")
+    candidates = (
+        format_bytes(size_bytes),
+        *(f"{size_bytes // BYTES_PER_UNIT[unit.lower()]} {unit}" for unit in ("MiB", "GB", "MB")),
+    )
+    return next((text for text in candidates if ByteSize(text) == size_bytes), f"{size_bytes} bytes")
 
 
-def amount(size_bytes: int) -> str:
+def format_bytes(size_bytes: int) -> str:
     """Rounded, in the largest binary unit: `8 GiB`, `1.5 GiB`, `512 MiB`."""
     for unit, size in (("GiB", 2**30), ("MiB", 2**20), ("KiB", 2**10)):
         if size_bytes >= size:

@@ -4,14 +4,14 @@ from typing import Protocol
 
 from console.cluster.base.reason import Reason, ReasonCode, classify
 
-FRESH_S = 5.0
+MAX_AGE_S = 5.0
 """An observation older than this does not allow a change."""
 
-NOT_LOOKED_AT = Reason("not read yet", ReasonCode.NOT_READ)
+NOT_READ_YET = Reason("not read yet", ReasonCode.NOT_READ)
 """The reason of every unknown state until the first read has ended."""
 
 
-class Seen(Protocol):
+class HasReason(Protocol):
     """Anything that is read repeatedly."""
 
     @property
@@ -20,21 +20,20 @@ class Seen(Protocol):
         ...
 
 
-def awaited(thing: Seen) -> bool:
+def is_unread(part: HasReason) -> bool:
     """Its first read has not ended yet."""
-    return classify(thing.reason).code is ReasonCode.NOT_READ
+    return classify(part.reason).code is ReasonCode.NOT_READ
 
 
-def reason_of(thing: Seen) -> str:
-    """The reason, for messages."""
-    return thing.reason or "no reason given"
+def get_reason(part: HasReason) -> str:
+    return part.reason or "no reason given"
 
 
-def fresh(age_s: float | None) -> bool:
+def is_fresh(age_s: float | None) -> bool:
     """Seen recently enough for a change to rely on it."""
-    return age_s is not None and age_s <= FRESH_S
+    return age_s is not None and age_s <= MAX_AGE_S
 
 
-def seen(age_s: float | None) -> str:
+def describe_age(age_s: float | None) -> str:
     """`seen 0.3 s ago`, or `never seen`."""
     return "never seen" if age_s is None else f"seen {age_s:.1f} s ago"

@@ -2,13 +2,13 @@
 
 import re
 
-PATTERN = r"\d{1,18}(?:[.,]\d+)?"
+NUMBER_PATTERN = r"\d{1,18}(?:[.,]\d+)?"
 """At most 18 digits, with an optional fraction after a point or a comma."""
-THOUSANDS = re.compile(r"[1-9]\d{0,2},\d{3}")
+THOUSANDS_PATTERN = re.compile(r"[1-9]\d{0,2},\d{3}")
 
 
-def number(text: str) -> float:
+def parse_number(text: str) -> float:
     """`8.5` or `8,5`. Raises ValueError; also for `8,500`, which can be 8500 or 8.5."""
-    if THOUSANDS.fullmatch(text.strip()):
+    if THOUSANDS_PATTERN.fullmatch(text.strip()):
         raise ValueError(text)
     return float(text.replace(",", "."))

@@ -58,11 +58,11 @@ def describe_timeout(timeout_s: float) -> Reason:
 
 
 def classify(message: str) -> Reason:
-    """A reason as it is; a plain text, as from the operating system or an older plugin, with a guessed code."""
+    """Return a `Reason` unchanged, or guess the code of a plain text from the operating system or an older plugin."""
     return message if isinstance(message, Reason) else _guess_reason(str(message))
 
 
-_PHRASES = {
+_PHRASES_BY_CODE = {
     ReasonCode.UNRESOLVED_NAME: ("cannot be resolved", "cannot resolve", "Name or service not known"),
     ReasonCode.LOGIN_REFUSED: ("refused the user", "wrong password"),
     ReasonCode.TOKEN_REFUSED: ("token was refused",),
@@ -83,5 +83,5 @@ _PHRASES = {
 
 @lru_cache(maxsize=256)
 def _guess_reason(text: str) -> Reason:
-    codes = (code for code, phrases in _PHRASES.items() if any(phrase in text for phrase in phrases))
+    codes = (code for code, phrases in _PHRASES_BY_CODE.items() if any(phrase in text for phrase in phrases))
     return Reason(text, ReasonCode.NOT_READ if text == "not read yet" else next(codes, ReasonCode.OTHER))

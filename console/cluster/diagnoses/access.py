@@ -16,17 +16,17 @@ SECTION = "Replica set"
     advice="create users, then restart each member with `security.keyFile` and `security.transitionToAuth`, and "
     "again without `security.transitionToAuth`",
 )
-def no_access_control(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_no_access_control(snapshot: Snapshot) -> Iterator[Finding]:
     """Anyone who can connect can read and change all data."""
     replica_set = snapshot.replica_set
     if replica_set.access_control is False:
         name = replica_set.title
-        says = (
+        message = (
             f"{name} has no access control: anyone who can connect to a member can read and change all data. "
             "Create the users that administrators and applications need. Then restart each member with "
             "`security.keyFile` and `security.transitionToAuth`, and again without `security.transitionToAuth`."
         )
-        yield warning(name, says)
+        yield warning(name, message)
 
 
 @diagnosis(
@@ -35,13 +35,13 @@ def no_access_control(snapshot: Snapshot) -> Iterator[Finding]:
     step="grant the missing privilege",
     advice="run the command that the finding shows, or those that `watchkeeper config roles` prints",
 )
-def not_measured(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_missing_privileges(snapshot: Snapshot) -> Iterator[Finding]:
     """A database user lacks a privilege, so something is not measured; everything else works."""
     replica_set, messages = snapshot.replica_set, []
     if missing := [entry for member in replica_set.members for entry in member.missing_privileges]:
         messages.append(
             f"Not measured, because the monitoring user lacks a privilege: {join_names(e.subject for e in missing)}. "
-            f"On the Primary, run {join_names(f'`{entry.grant}`' for entry in missing)}."
+            f"On the Primary, run {join_names(f'`{entry.grant_command}`' for entry in missing)}."
         )
     if (probe := replica_set.facts.write_probe) and probe.refusal:
         messages.append(f"The write probe cannot run: {probe.refusal}.")

@@ -4,12 +4,12 @@ from collections.abc import Iterator
 
 from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
-from console.cluster.service.requests import is_blocked, list_failing_addresses, list_failing_probes
+from console.cluster.service.requests import is_probe_blocked, list_failing_addresses, list_failing_probes
 from console.cluster.snapshot import Finding, ProbeFailure, Result, Snapshot
-from console.cluster.snapshot.service import RENEW_WITHIN
+from console.cluster.snapshot.service import CERT_WARNING_PERIOD
 
 SECTION = "Requests"
-RENEW = "renew the certificate, and reload the load balancers"
+RENEW_CERT_STEP = "renew the certificate, and reload the load balancers"
 
 
 @diagnosis(
@@ -19,28 +19,30 @@ RENEW = "renew the certificate, and reload the load balancers"
     step="check what answers at {subject}",
     advice="without an answer, check DNS, the virtual address and firewalls; after errors, read the servers' logs",
 )
-def address_failing(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_failing_address(snapshot: Snapshot) -> Iterator[Finding]:
     """A probe fails. A warning for the address of one load balancer while that of the site works."""
     for probe in list_failing_probes(snapshot):
         if probe.failure is not ProbeFailure.EXPIRED:
             report = critical if probe in list_failing_addresses(snapshot) else warning
-            which = "Requests" if probe.result is Result.NO else "Some requests"
-            yield report(probe.name, f"{which} to {probe.name} fail: {probe.reason}.")
+            requests = "Requests" if probe.result is Result.NO else "Some requests"
+            yield report(probe.name, f"{requests} to {probe.name} fail: {probe.reason}.")
 
 
 @diagnosis(
-    "probe-blocked", warning=Rank.CONSOLE + 5, step="check the network from here to {subject}", from_silence=True
+    "probe-blocked", warning=Rank.CONSOLE + 5, step="check the network from here to {subject}", from_timeouts=True
 )
-def probe_blocked(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_blocked_probe(snapshot: Snapshot) -> Iterator[Finding]:
     """A probe gets no answer, but the load balancers count answers to clients at its address."""
     for probe in snapshot.probes:
-        if is_blocked(probe, snapshot):
+        if is_probe_blocked(probe, snapshot):
             message = f"This console cannot reach {probe.name} ({probe.reason}), but the load balancers serve clients."
             yield warning(probe.name, message)
 
 
-@diagnosis("frontend-certificate-expired", critical=Rank.OUTAGE + 46, warning=Rank.REDUNDANCY + 94, step=RENEW)
-def frontend_certificate_expired(snapshot: Snapshot) -> Iterator[Finding]:
+@diagnosis(
+    "frontend-certificate-expired", critical=Rank.OUTAGE + 46, warning=Rank.REDUNDANCY + 94, step=RENEW_CERT_STEP
+)
+def detect_expired_frontend_certificate(snapshot: Snapshot) -> Iterator[Finding]:
     """The certificate at the address of a probe has expired. The severity is as for `address-failing`."""
     for probe in snapshot.probes:
         if probe.failure is ProbeFailure.EXPIRED:
@@ -48,9 +50,9 @@ def frontend_certificate_expired(snapshot: Snapshot) -> Iterator[Finding]:
             yield report(probe.name, f"The certificate of {probe.name} has expired: clients refuse to connect.")
 
 
-@diagnosis("frontend-certificate-expiring", warning=Rank.RISK + 4, step=RENEW)
-def frontend_certificate_expiring(snapshot: Snapshot) -> Iterator[Finding]:
+@diagnosis("frontend-certificate-expiring", warning=Rank.RISK + 4, step=RENEW_CERT_STEP)
+def detect_expiring_frontend_certificate(snapshot: Snapshot) -> Iterator[Finding]:
     """The certificate at the address of a probe expires within 14 days."""
     for probe in snapshot.probes:
-        if (end := probe.certificate_expires_at) and end - snapshot.at < RENEW_WITHIN:
+        if (end := probe.certificate_expires_at) and end - snapshot.at < CERT_WARNING_PERIOD:
             yield warning(probe.name, f"The certificate of {probe.name} expires on {format_time(end, 'minutes')}.")

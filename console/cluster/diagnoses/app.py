@@ -2,18 +2,25 @@
 
 from collections.abc import Iterator, Sequence
 
-from console.cluster.analysis.serving import Entry, Where, pools_known, serves, serving_in, standby
-from console.cluster.base.freshness import awaited, reason_of
+from console.cluster.analysis.serving import (
+    BackendKey,
+    ServerEntry,
+    count_by_backend,
+    group_by_backend,
+    is_serving,
+    list_standby_backups,
+)
+from console.cluster.base.freshness import get_reason, is_unread
 from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, info, warning
-from console.cluster.diagnoses.pools import places
+from console.cluster.diagnoses.pools import join_backends
 from console.cluster.diagnoses.steps import (
-    correct_health_path,
-    restore_server,
-    start_subject,
+    suggest_health_path_fix,
+    suggest_restoring_server,
+    suggest_start,
 )
 from console.cluster.service.visibility import is_silent
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, Snapshot
-from console.cluster.text import count, form, grouped, join_names
+from console.cluster.text import format_by_value, inflect, join_names, pluralize
 
 SECTION = "Application servers and pools"
 
@@ -23,72 +30,72 @@ SECTION = "Application servers and pools"
     warning=Rank.REDUNDANCY + 110,
     info=Rank.NOTICE + 20,
     step="read the log of {subject}",
-    preferred_steps=(correct_health_path, start_subject),
+    preferred_steps=(suggest_health_path_fix, suggest_start),
     advice="read the reason and its log (`l`)",
     scope=Scope.SERVER,
 )
-def server_down(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_server_down(snapshot: Snapshot) -> Iterator[Finding]:
     """Its own health check fails, or has failed three times within a minute; info while it is in maintenance."""
     for server in snapshot.app_servers:
         if _is_down(server):
-            planned = bool(server.pools) and all(pool.admin is Admin.MAINT for pool in server.pools)
-            says = f"{server.name} fails its own health check{' in maintenance' * planned}: {reason_of(server)}."
-            yield (info if planned else warning)(server.name, says)
+            planned = bool(server.entries) and all(entry.admin is Admin.MAINT for entry in server.entries)
+            text = f"{server.name} fails its own health check{' in maintenance' * planned}: {get_reason(server)}."
+            yield (info if planned else warning)(server.name, text)
 
 
 @diagnosis(
     "server-unknown",
     warning=Rank.REDUNDANCY + 120,
     step="check the network to {subject}",
-    preferred_steps=(start_subject,),
+    preferred_steps=(suggest_start,),
     advice="check `[health]` in the cluster file, and the network",
     scope=Scope.SERVER,
-    from_silence=True,
+    from_timeouts=True,
 )
-def server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """Its own health check gives no answer."""
     for server in snapshot.app_servers:
-        if server.health is Health.UNKNOWN and not awaited(server) and not _is_down(server):
-            says = f"The health of {server.name} is unknown: {reason_of(server)}."
-            yield warning(server.name, says)
+        if server.health is Health.UNKNOWN and not is_unread(server) and not _is_down(server):
+            text = f"The health of {server.name} is unknown: {get_reason(server)}."
+            yield warning(server.name, text)
 
 
 @diagnosis(
     "all-servers-unknown",
     critical=Rank.OUTAGE + 69,
     step="check the network to the application servers",
-    from_silence=True,
+    from_timeouts=True,
 )
-def all_servers_unknown(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_all_servers_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """No application server answers the health check of this console."""
     servers = snapshot.app_servers
     if servers and all(map(is_silent, servers)):
-        yield critical(snapshot.cluster, f"No application server can be read: {reason_of(servers[0])}.")
+        yield critical(snapshot.cluster, f"No application server can be read: {get_reason(servers[0])}.")
 
 
 @diagnosis(
     "opinions-differ",
     warning=Rank.REDUNDANCY + 130,
     step="check the network from the load balancers to {subject}",
-    preferred_steps=(correct_health_path,),
+    preferred_steps=(suggest_health_path_fix,),
     advice="compare both checks; look for a network problem between the two",
     scope=Scope.SERVER,
 )
-def opinions_differ(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_conflicting_checks(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer's health check and the server's own check have different results."""
     for server in snapshot.app_servers:
-        if differing := contradicting(server):
+        if differing := list_conflicting_entries(server):
             state = str(differing[0].check).upper()
-            own = "passes" if server.health is Health.UP else f"fails ({reason_of(server)})"
-            says = f"{server.name} is {state} on {_balancers(differing)}, but its own health check {own}."
-            yield warning(server.name, says)
+            own = "passes" if server.health is Health.UP else f"fails ({get_reason(server)})"
+            text = f"{server.name} is {state} on {_join_balancers(differing)}, but its own health check {own}."
+            yield warning(server.name, text)
 
 
-def contradicting(server: AppServer) -> list[PoolMember]:
+def list_conflicting_entries(server: AppServer) -> list[PoolMember]:
     """The entries whose check contradicts the server's own health check."""
-    other = {Health.UP: Health.DOWN, Health.DOWN: Health.UP}.get(server.health)
+    opposite = {Health.UP: Health.DOWN, Health.DOWN: Health.UP}.get(server.health)
     # No checks run in maintenance, so their last result is old.
-    return [p for p in server.known_pools if p.checked and p.admin is not Admin.MAINT and p.check is other]
+    return [p for p in server.known_entries if p.checked and p.admin is not Admin.MAINT and p.check is opposite]
 
 
 @diagnosis(
@@ -97,31 +104,34 @@ def contradicting(server: AppServer) -> list[PoolMember]:
     advice="repeat the last action: `drain`, `maint` or `ready`",
     scope=Scope.SERVER,
 )
-def pool_split(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_admin_state_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """The load balancers have it in different states."""
     for server in snapshot.app_servers:
-        for backend in sorted({pool.backend for pool in server.known_pools}):
-            admins = {pool.balancer: pool.admin for pool in server.known_pools if pool.backend == backend}
+        for backend in sorted({entry.backend for entry in server.known_entries}):
+            admins = {entry.balancer: entry.admin for entry in server.known_entries if entry.backend == backend}
             if len(set(admins.values())) > 1:
-                says = f"The state of {server.name} in {backend} differs between load balancers: {grouped(admins)}."
+                text = (
+                    f"The state of {server.name} in {backend} differs between load balancers: "
+                    f"{format_by_value(admins)}."
+                )
                 taken_out = Admin.MAINT if Admin.MAINT in admins.values() else Admin.DRAIN
-                yield warning(server.name, says, f"{taken_out} {server.name}")
+                yield warning(server.name, text, f"{taken_out} {server.name}")
 
 
 @diagnosis("server-drained", info=Rank.WAITING + 20, advice="`ready SERVER` when the work is done", scope=Scope.SERVER)
-def server_drained(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
     """It is out of service on all load balancers."""
     for server in snapshot.app_servers:
-        pools = server.known_pools
-        if pools and all(pool.admin is not Admin.READY for pool in pools):
-            states = join_names({str(pool.admin) for pool in pools})
+        entries = server.known_entries
+        if entries and all(entry.admin is not Admin.READY for entry in entries):
+            states = join_names({str(entry.admin) for entry in entries})
             left = (
                 "unknown number of sessions left"
                 if server.sessions is None
-                else f"{count(server.sessions, 'session')} left"
+                else f"{pluralize(server.sessions, 'session')} left"
             )
-            says = f"{server.name} is out of service ({states}) on {_balancers(pools)}: {left}."
-            yield info(server.name, says, f"ready {server.name}")
+            text = f"{server.name} is out of service ({states}) on {_join_balancers(entries)}: {left}."
+            yield info(server.name, text, f"ready {server.name}")
 
 
 @diagnosis(
@@ -130,88 +140,88 @@ def server_drained(snapshot: Snapshot) -> Iterator[Finding]:
     advice="`add-server SERVER`, or mark it `spare = true`",
     scope=Scope.SERVER,
 )
-def server_not_in_pool(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_server_not_in_pool(snapshot: Snapshot) -> Iterator[Finding]:
     """A node with the role `app` is in no pool of a load balancer."""
-    apps = identified(snapshot)
+    apps = find_identified_servers(snapshot)
     answering = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
     for server in snapshot.app_servers:
-        missing = answering - {pool.balancer for pool in server.pools}
+        missing = answering - {entry.balancer for entry in server.entries}
         if server.name in apps and missing:
-            says = f"{server.name} is in no backend of {join_names(missing)}: it gets no traffic from there."
-            yield warning(server.name, says, f"add-server {server.name}")
+            text = f"{server.name} is in no backend of {join_names(missing)}: it gets no traffic from there."
+            yield warning(server.name, text, f"add-server {server.name}")
 
 
-def identified(snapshot: Snapshot) -> set[str]:
+def find_identified_servers(snapshot: Snapshot) -> set[str]:
     """The nodes with the role `app` whose entries in the pools are known."""
-    return {node.name for node in snapshot.nodes if "app" in node.roles and not node.unclear}
+    return {node.name for node in snapshot.nodes if "app" in node.roles and not node.identity_problem}
 
 
 @diagnosis(
     "no-serving-server",
     critical=Rank.OUTAGE + 50,
     step="read the logs of its servers",
-    preferred_steps=(restore_server,),
+    preferred_steps=(suggest_restoring_server,),
     advice="`ready` a drained server, or repair one",
 )
-def no_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_no_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
     """No server of a backend is in service: clients get errors."""
-    for where, entries in _pools_with(0, snapshot):
-        balancer, backend = where
-        if not _may_be_served(entries) and not standby(snapshot, where, entries):
-            says = f"No server of {backend} on {balancer} is in service (0 of {len(entries)}): clients get errors."
-            yield critical(f"{balancer}/{backend}", says)
+    for key, entries in _find_backends_with(0, snapshot):
+        balancer, backend = key
+        if not _may_be_served(entries) and not list_standby_backups(snapshot, key, entries):
+            text = f"No server of {backend} on {balancer} is in service (0 of {len(entries)}): clients get errors."
+            yield critical(f"{balancer}/{backend}", text)
 
 
 @diagnosis(
     "only-backup-serving",
     critical=Rank.OUTAGE + 60,
     step="read the logs of its regular servers",
-    preferred_steps=(restore_server,),
+    preferred_steps=(suggest_restoring_server,),
     advice="`ready` a drained server, or repair one",
 )
-def only_backup_serving(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_only_backup_serving(snapshot: Snapshot) -> Iterator[Finding]:
     """Clients are sent to a backup server."""
-    for where, entries in _pools_with(0, snapshot):
-        balancer, backend = where
-        backups = standby(snapshot, where, entries)
+    for key, entries in _find_backends_with(0, snapshot):
+        balancer, backend = key
+        backups = list_standby_backups(snapshot, key, entries)
         if backups and not _may_be_served(entries):
-            names, backup = join_names(server.name for server, _ in backups), form(len(backups), "backup", "backups")
-            says = f"No regular server of {backend} on {balancer} is in service: clients are sent to {backup} {names}."
-            yield critical(f"{balancer}/{backend}", says)
+            names, backup = join_names(server.name for server, _ in backups), inflect(len(backups), "backup", "backups")
+            text = f"No regular server of {backend} on {balancer} is in service: clients are sent to {backup} {names}."
+            yield critical(f"{balancer}/{backend}", text)
 
 
-def _pools_with(serving: int, snapshot: Snapshot) -> Iterator[tuple[Where, Sequence[Entry]]]:
+def _find_backends_with(serving: int, snapshot: Snapshot) -> Iterator[tuple[BackendKey, Sequence[ServerEntry]]]:
     """The backends in which so many servers are known to serve."""
-    return ((where, pools_known(snapshot)[where]) for where, n in serving_in(snapshot).items() if n == serving)
+    return ((key, group_by_backend(snapshot)[key]) for key, n in count_by_backend(snapshot).items() if n == serving)
 
 
-def _may_be_served(entries: Sequence[Entry]) -> bool:
+def _may_be_served(entries: Sequence[ServerEntry]) -> bool:
     # A server of unknown health that gets traffic may still answer: server-unknown reports it.
-    return any(pool.serving and not pool.backup and server.health is not Health.DOWN for server, pool in entries)
+    return any(entry.serving and not entry.backup and server.health is not Health.DOWN for server, entry in entries)
 
 
 @diagnosis(
     "last-serving-server",
     warning=Rank.REDUNDANCY + 170,
     step="repair another server before you change {subject}",
-    preferred_steps=(restore_server,),
+    preferred_steps=(suggest_restoring_server,),
     advice="bring another one back before you change this one",
-    from_silence=True,
+    from_timeouts=True,
 )
-def last_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_last_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
     """Only one regular server of a backend is in service."""
     alone: dict[tuple[str, tuple[str, ...]], list[str]] = {}
-    for where, entries in _pools_with(1, snapshot):
-        balancer, backend = where
-        if not any(awaited(server) for server, _ in entries):
-            (serving,) = (server.name for server, pool in entries if serves(server, pool))
-            backups = tuple(server.name for server, _ in standby(snapshot, where, entries))
+    for key, entries in _find_backends_with(1, snapshot):
+        balancer, backend = key
+        if not any(is_unread(server) for server, _ in entries):
+            (serving,) = (server.name for server, entry in entries if is_serving(server, entry))
+            backups = tuple(server.name for server, _ in list_standby_backups(snapshot, key, entries))
             alone.setdefault((serving, backups), []).append(f"{backend} on {balancer}")
     for (name, backups), backends in alone.items():
-        left = form(len(backups), f"backup {join_names(backups)} is", f"backups {join_names(backups)} are")
+        left = inflect(len(backups), f"backup {join_names(backups)} is", f"backups {join_names(backups)} are")
         loss = f"only {left} left" if backups else "service stops"
-        says = f"{name} is the only server known to be in service in {join_names(backends)}: if it fails, {loss}."
-        yield warning(name, says)
+        text = f"{name} is the only server known to be in service in {join_names(backends)}: if it fails, {loss}."
+        yield warning(name, text)
 
 
 @diagnosis(
@@ -221,25 +231,25 @@ def last_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
     advice="nothing, if that is intended",
     scope=Scope.SERVER,
 )
-def server_stopping(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_stopping_server(snapshot: Snapshot) -> Iterator[Finding]:
     """Its health check asks the load balancers for no new clients."""
     for server in snapshot.app_servers:
-        if stopping := [pool for pool in server.known_pools if pool.stopping]:
+        if stopping := [entry for entry in server.known_entries if entry.stopping]:
             check = f" ({stopping[0].check_says})" if stopping[0].check_says else ""
             reports = f"its health check reports that it is stopping{check}"
-            says = f"{server.name} gets no new clients in {places(stopping)}: {reports}."
-            yield info(server.name, says)
+            text = f"{server.name} gets no new clients in {join_backends(stopping)}: {reports}."
+            yield info(server.name, text)
 
 
 @diagnosis("agent-check-off", info=Rank.NOTICE + 60, advice="`ready SERVER` turns it on", scope=Scope.SERVER)
-def agent_check_off(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_agent_check_off(snapshot: Snapshot) -> Iterator[Finding]:
     """Its agent cannot take it out of service."""
     for server in snapshot.app_servers:
-        off = [pool for pool in server.known_pools if pool.agent is False and pool.admin is Admin.READY]
+        off = [entry for entry in server.known_entries if entry.agent is False and entry.admin is Admin.READY]
         if off:
-            where = places(off)
-            says = f"The agent check of {server.name} is off in {where}: its agent cannot take it out of service."
-            yield info(server.name, says, f"ready {server.name}")
+            backends = join_backends(off)
+            text = f"The agent check of {server.name} is off in {backends}: its agent cannot take it out of service."
+            yield info(server.name, text, f"ready {server.name}")
 
 
 @diagnosis(
@@ -249,20 +259,23 @@ def agent_check_off(snapshot: Snapshot) -> Iterator[Finding]:
     advice="add `check` to its line",
     scope=Scope.SERVER,
 )
-def check_missing(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_missing_check(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer has no health check for it, and sends it traffic even when it is down."""
     for server in snapshot.app_servers:
-        unchecked = [pool for pool in server.known_pools if not pool.checked]
+        unchecked = [entry for entry in server.known_entries if not entry.checked]
         if unchecked:
-            says = f"{server.name} has no health check in {places(unchecked)}: it gets traffic even when it is down."
-            yield warning(server.name, says)
+            text = (
+                f"{server.name} has no health check in {join_backends(unchecked)}: "
+                "it gets traffic even when it is down."
+            )
+            yield warning(server.name, text)
 
 
 def _is_down(server: AppServer) -> bool:
     """A server that answers neither this console nor the check of any load balancer is down, too."""
-    checks = {entry.check for entry in server.known_pools}
+    checks = {entry.check for entry in server.known_entries}
     return server.health is Health.DOWN or (is_silent(server) and checks == {Health.DOWN})
 
 
-def _balancers(pools: list[PoolMember]) -> str:
-    return join_names(pool.balancer for pool in pools)
+def _join_balancers(entries: list[PoolMember]) -> str:
+    return join_names(entry.balancer for entry in entries)

@@ -11,7 +11,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Finding, Severity, Snapshot
 
 Arguments = ParamSpec("Arguments")
-READ_DETAILS = "read the details of {subject}"
+DEFAULT_NEXT_STEP = "read the details of {subject}"
 
 
 class Rank(IntEnum):
@@ -50,7 +50,7 @@ class Scope(Enum):
 class NextStep(Immutable, kw_only=True):
     """What to do about a finding; an instruction if it names no action and no runbook."""
 
-    says: str
+    label: str
     """Short: `start db1`."""
     action: str = ""
     target: str = ""
@@ -70,7 +70,7 @@ class Declaration(Immutable, kw_only=True):
     preferred_steps: tuple[StepChooser, ...]
     advice: str
     scope: Scope
-    from_silence: bool
+    from_timeouts: bool
     detect: Callable[..., Iterator[Finding]]
 
 
@@ -84,17 +84,17 @@ def diagnosis(
     critical: int | None = None,
     warning: int | None = None,
     info: int | None = None,
-    step: str = READ_DETAILS,
+    step: str = DEFAULT_NEXT_STEP,
     preferred_steps: tuple[StepChooser, ...] = (),
     advice: str = "",
     scope: Scope = Scope.CLUSTER,
-    from_silence: bool = False,
+    from_timeouts: bool = False,
 ) -> Callable[[Callable[Arguments, Iterator[Finding]]], Callable[Arguments, Iterator[Finding]]]:
     """Declare a finding at the function that detects it, with a rank for each severity that it can have.
 
     The next step is the finding's own action, else the first of `preferred_steps` that applies, else `step`.
     The manual shows the function's docstring and `advice` (default: `step`) under the `SECTION` of its module.
-    `from_silence`: missing answers alone can cause it, so it is left out while this console is starved or suspended.
+    `from_timeouts`: missing answers alone can cause it, so it is left out while this console is starved or suspended.
     """
     ranks = {Severity.CRITICAL: critical, Severity.WARNING: warning, Severity.INFO: info}
 
@@ -113,7 +113,7 @@ def diagnosis(
             preferred_steps=preferred_steps,
             advice=advice or step.replace("{subject}", "it"),
             scope=scope,
-            from_silence=from_silence,
+            from_timeouts=from_timeouts,
             detect=detect,
         )
         return detect
@@ -133,30 +133,32 @@ def run_diagnoses(scope: Scope, snapshot: Snapshot) -> list[Finding]:
 
 def critical(subject: str, message: str, action: str = "") -> Finding:
     """Requests or writes fail, or data is at risk."""
-    return Finding(code="", severity=Severity.CRITICAL, subject=subject, says=message, mend=action)
+    return Finding(code="", severity=Severity.CRITICAL, subject=subject, message=message, fix=action)
 
 
 def warning(subject: str, message: str, action: str = "") -> Finding:
     """Redundancy is lost, or a fault needs attention soon."""
-    return Finding(code="", severity=Severity.WARNING, subject=subject, says=message, mend=action)
+    return Finding(code="", severity=Severity.WARNING, subject=subject, message=message, fix=action)
 
 
 def info(subject: str, message: str, action: str = "") -> Finding:
     """No redundancy is lost."""
-    return Finding(code="", severity=Severity.INFO, subject=subject, says=message, mend=action)
+    return Finding(code="", severity=Severity.INFO, subject=subject, message=message, fix=action)
 
 
-def in_order(findings: Iterable[Finding]) -> tuple[Finding, ...]:
+def sort_findings(findings: Iterable[Finding]) -> tuple[Finding, ...]:
     """The most severe first, then by rank, then by subject."""
-    return tuple(sorted(findings, key=lambda f: (_SEVERITIES.index(f.severity), _rank(f), f.subject, f.code, f.says)))
+    return tuple(
+        sorted(findings, key=lambda f: (_SEVERITIES.index(f.severity), _get_rank(f), f.subject, f.code, f.message))
+    )
 
 
-def harms_now(finding: Finding) -> bool:
+def affects_verdict(finding: Finding) -> bool:
     """Something has stopped, is at risk, or has lost its redundancy; not only after a later event."""
-    return finding.severity is not Severity.INFO and _rank(finding) < Rank.RISK
+    return finding.severity is not Severity.INFO and _get_rank(finding) < Rank.RISK
 
 
-def _rank(finding: Finding) -> int:
+def _get_rank(finding: Finding) -> int:
     """Without a declared rank, a finding is the last of those that change the verdict."""
     ranks = DECLARATIONS[finding.code].ranks if finding.code in DECLARATIONS else {}
     return ranks.get(finding.severity, Rank.RISK - 1)

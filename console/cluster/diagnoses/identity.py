@@ -14,15 +14,15 @@ SECTION = "Nodes"
     step="correct the address or names of {subject} in the cluster file",
     advice="correct `address` and `port` in the cluster file, or add the names it has there as `also`",
 )
-def node_unclear(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_unidentified_node(snapshot: Snapshot) -> Iterator[Finding]:
     """It could be several members or pool servers, or another server has the same address and port.
 
     Changes to it are refused.
     """
     for node in snapshot.nodes:
-        if node.unclear and (snapshot.replica_set.known or "member" not in node.roles):
-            says = f"{node.name} cannot be identified, so changes to it are refused: {node.unclear}."
-            yield warning(node.name, says)
+        if node.identity_problem and (snapshot.replica_set.known or "member" not in node.roles):
+            message = f"{node.name} cannot be identified, so changes to it are refused: {node.identity_problem}."
+            yield warning(node.name, message)
 
 
 @diagnosis(
@@ -31,12 +31,12 @@ def node_unclear(snapshot: Snapshot) -> Iterator[Finding]:
     step="correct the address of {subject} in DNS",
     advice="correct DNS or `/etc/hosts` on the members, or its `host` in the configuration",
 )
-def member_name_wrong(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_wrong_member_name(snapshot: Snapshot) -> Iterator[Finding]:
     """Its name in the configuration does not resolve to it."""
     for member in snapshot.replica_set.members:
         if member.configured and member.state is MemberState.REMOVED and snapshot.replica_set.known:
-            says = (
+            message = (
                 f"{member.name} is {member.address} in the replica set's configuration, but that name does not resolve "
                 "to it. Correct DNS or /etc/hosts on the members, or `host` in the configuration."
             )
-            yield warning(member.name, says)
+            yield warning(member.name, message)

@@ -6,14 +6,16 @@ from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
 from console.cluster.service.writes import may_be_primary, refuses_connections
 from console.cluster.snapshot import Finding, Snapshot
-from console.cluster.snapshot.service import RENEW_WITHIN
+from console.cluster.snapshot.service import CERT_WARNING_PERIOD
 
 SECTION = "Members"
-FREE_CONNECTIONS = (
+CONNECTION_LIMIT_FIX = (
     "Restart the client that holds too many (`ss -tn` on the host lists them), or raise `net.maxIncomingConnections` "
     "and the limit of open files, and restart mongod."
 )
-ROTATE = "Replace the file in `net.tls.certificateKeyFile`, then run `db.adminCommand({rotateCertificates: 1})`"
+ROTATE_CERT_FIX = (
+    "Replace the file in `net.tls.certificateKeyFile`, then run `db.adminCommand({rotateCertificates: 1})`"
+)
 
 
 @diagnosis(
@@ -22,7 +24,7 @@ ROTATE = "Replace the file in `net.tls.certificateKeyFile`, then run `db.adminCo
     warning=Rank.REDUNDANCY + 16,
     step="find the client with the most connections to {subject}",
 )
-def connections_used_up(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_connections_used_up(snapshot: Snapshot) -> Iterator[Finding]:
     """It has reached its connection limit, or closes every new connection. Critical on the Primary."""
     replica_set = snapshot.replica_set
     for member in replica_set.members:
@@ -35,19 +37,19 @@ def connections_used_up(snapshot: Snapshot) -> Iterator[Finding]:
                 "is running but closes every new connection: it has reached its connection limit, unless a proxy or "
                 "different TLS settings are the cause"
             )
-        make = critical if may_be_primary(replica_set, member) else warning
-        yield make(member.name, f"{member.name} {problem}. {FREE_CONNECTIONS}")
+        report = critical if may_be_primary(replica_set, member) else warning
+        yield report(member.name, f"{member.name} {problem}. {CONNECTION_LIMIT_FIX}")
 
 
 @diagnosis(
     "connections-nearly-used", warning=Rank.RISK + 2, step="find the client with the most connections to {subject}"
 )
-def connections_nearly_used(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_connections_near_limit(snapshot: Snapshot) -> Iterator[Finding]:
     """80 % of its connection limit is used."""
     for member in snapshot.replica_set.members:
         if (connections := member.connections) and connections.nearly_used and not connections.used_up:
             used = f"{member.name} uses {connections.used} of {connections.limit} connections"
-            yield warning(member.name, f"{used}: at the limit, new clients fail. {FREE_CONNECTIONS}")
+            yield warning(member.name, f"{used}: at the limit, new clients fail. {CONNECTION_LIMIT_FIX}")
 
 
 @diagnosis(
@@ -56,14 +58,15 @@ def connections_nearly_used(snapshot: Snapshot) -> Iterator[Finding]:
     step="replace the certificate of {subject}",
     advice="replace the file, then run `rotateCertificates` or restart the member",
 )
-def certificate_expired(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_expired_certificate(snapshot: Snapshot) -> Iterator[Finding]:
     """Its TLS certificate has expired: open connections continue, new ones fail."""
     for member in snapshot.replica_set.members:
         if member.certificate_expired:
             expiry = member.certificate_expires_at
             expired = f"expired at {format_time(expiry, 'minutes')}" if expiry else "has expired"
             message = (
-                f"The certificate of {member.name} {expired}: new connections fail. {ROTATE} on its host (mongosh "
+                f"The certificate of {member.name} {expired}: "
+                f"new connections fail. {ROTATE_CERT_FIX} on its host (mongosh "
                 "needs `--tlsAllowInvalidCertificates` for this), or restart it."
             )
             yield critical(member.name, message)
@@ -75,14 +78,14 @@ def certificate_expired(snapshot: Snapshot) -> Iterator[Finding]:
     step="replace the certificate of {subject}",
     advice="replace the file, then run `rotateCertificates`",
 )
-def certificate_expiring(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_expiring_certificate(snapshot: Snapshot) -> Iterator[Finding]:
     """Its TLS certificate expires within 14 days."""
     for member in snapshot.replica_set.members:
         expiry = member.certificate_expires_at
-        if expiry and not member.certificate_expired and expiry - snapshot.at < RENEW_WITHIN:
+        if expiry and not member.certificate_expired and expiry - snapshot.at < CERT_WARNING_PERIOD:
             message = (
                 f"The certificate of {member.name} expires at {format_time(expiry, 'minutes')}: "
                 "then new connections fail. "
-                f"{ROTATE} on {member.name}, and test a new connection."
+                f"{ROTATE_CERT_FIX} on {member.name}, and test a new connection."
             )
             yield warning(member.name, message)

@@ -2,13 +2,13 @@
 
 from collections.abc import Iterator
 
-from console.cluster.base.bytesize import amount
-from console.cluster.base.freshness import awaited, reason_of
+from console.cluster.base.bytesize import format_bytes
+from console.cluster.base.freshness import get_reason, is_unread
 from console.cluster.diagnoses.finding import Rank, diagnosis, info, warning
 from console.cluster.diagnoses.steps import (
-    resize_subject,
+    suggest_resize,
 )
-from console.cluster.sizing import GIB, MIB, cache_for, held
+from console.cluster.sizing import GIB, MIB, compute_default_cache, get_effective_size
 from console.cluster.snapshot import Finding, Health, Member, Node, Snapshot
 
 SECTION = "Nodes"
@@ -20,35 +20,35 @@ DISK_LIMIT_PERCENT = 90
     info=Rank.NOTICE + 100,
     step="test SSH to {subject}",
     advice="`watchkeeper hosts`",
-    from_silence=True,
+    from_timeouts=True,
 )
-def host_unknown(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_host_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """This console cannot read the host; its services may work."""
     for node in snapshot.nodes:
-        if node.shell and node.health is Health.UNKNOWN and not awaited(node):
-            says = f"The state of the host of {node.name} is unknown: {reason_of(node)}."
-            yield info(node.name, says)
+        if node.has_shell and node.health is Health.UNKNOWN and not is_unread(node):
+            message = f"The state of the host of {node.name} is unknown: {get_reason(node)}."
+            yield info(node.name, message)
 
 
 @diagnosis("host-down", warning=Rank.REDUNDANCY + 10, step="check the host of {subject}", advice="check the host")
-def host_down(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_host_down(snapshot: Snapshot) -> Iterator[Finding]:
     """The host is down."""
     for node in snapshot.nodes:
         if node.health is Health.DOWN:
-            yield warning(node.name, f"The host of {node.name} is down: {reason_of(node)}.")
+            yield warning(node.name, f"The host of {node.name} is down: {get_reason(node)}.")
 
 
 @diagnosis("disk-nearly-full", warning=Rank.DATA + 10, step="free disk space on {subject}", advice="free space")
-def disk_nearly_full(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_nearly_full_disk(snapshot: Snapshot) -> Iterator[Finding]:
     """More than 90 % of the root disk is used, or of the file system of a member's data directory."""
     # A node has the fuller one of its disks; a member need not be a node.
     owners: dict[str, Member | Node] = {member.name: member for member in snapshot.replica_set.members}
-    owners |= {node.name: node for node in snapshot.nodes if not node.data_disk}
+    owners |= {node.name: node for node in snapshot.nodes if not node.is_data_disk}
     for name, owner in owners.items():
         used, total = owner.disk_used_bytes, owner.disk_bytes
         if not used or not total or (percent := 100 * used / total) <= DISK_LIMIT_PERCENT:
             continue
-        usage = f"{percent:.0f} % full: {amount(used)} of {amount(total)} (limit {DISK_LIMIT_PERCENT} %)"
+        usage = f"{percent:.0f} % full: {format_bytes(used)} of {format_bytes(total)} (limit {DISK_LIMIT_PERCENT} %)"
         if isinstance(owner, Member):
             fix = "mongod stops when it is full. Enlarge it, or delete other files; deleting documents frees no space."
             yield warning(name, f"The data disk of {name} is {usage}. {fix}")
@@ -60,38 +60,38 @@ def disk_nearly_full(snapshot: Snapshot) -> Iterator[Finding]:
     "cache-too-large",
     warning=Rank.RISK + 10,
     step="limit the cache in mongod.conf",
-    preferred_steps=(resize_subject,),
+    preferred_steps=(suggest_resize,),
     advice="limit it with the command that the finding shows",
 )
-def cache_too_large(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_oversized_cache(snapshot: Snapshot) -> Iterator[Finding]:
     """The WiredTiger cache may grow beyond the node's memory."""
-    caches = {name: member.cache_bytes or 0 for member in snapshot.replica_set.members for name in _names(member)}
+    caches = {name: member.cache_bytes or 0 for member in snapshot.replica_set.members for name in _get_names(member)}
     for node in snapshot.nodes:
         if node.size is None and not caches.get(node.name):
             continue
-        has = held(node)
-        cache = max(has.cache_bytes or 0, caches.get(node.name, 0))
-        if not cache or has.memory_bytes is None or cache < has.memory_bytes:
+        size = get_effective_size(node)
+        cache = max(size.cache_bytes or 0, caches.get(node.name, 0))
+        if not cache or size.memory_bytes is None or cache < size.memory_bytes:
             continue
-        wanted = cache_for(has.memory_bytes)
-        in_its_file = f"set storage.wiredTiger.engineConfig.cacheSizeGB to {wanted / GIB:.3g} in its mongod.conf"
-        fix = f"`resize {node.name} --cache {wanted // MIB}MiB`" if node.has_size else f"{in_its_file}, and restart it"
-        says = (
+        wanted = compute_default_cache(size.memory_bytes)
+        manual_fix = f"set storage.wiredTiger.engineConfig.cacheSizeGB to {wanted / GIB:.3g} in its mongod.conf"
+        fix = f"`resize {node.name} --cache {wanted // MIB}MiB`" if node.has_size else f"{manual_fix}, and restart it"
+        message = (
             f"The WiredTiger cache of {node.name} may grow to {cache / GIB:.3g} GiB, but the node has only "
-            f"{has.memory_bytes / GIB:.3g} GiB of memory: mongod may be killed. Limit the cache: {fix}."
+            f"{size.memory_bytes / GIB:.3g} GiB of memory: mongod may be killed. Limit the cache: {fix}."
         )
-        yield warning(node.name, says)
+        yield warning(node.name, message)
 
 
-def _names(member: Member) -> tuple[str, str]:
+def _get_names(member: Member) -> tuple[str, str]:
     return member.address, member.name
 
 
 @diagnosis("looks-alike", warning=Rank.CONSOLE + 50, step="rename {subject}")
-def looks_alike(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_confusable_name(snapshot: Snapshot) -> Iterator[Finding]:
     """A name has unusual characters and may be mistaken for another."""
     tiers = (snapshot.app_servers, snapshot.balancers, snapshot.replica_set.members, snapshot.nodes)
-    for name in sorted({thing.name for tier in tiers for thing in tier}):
+    for name in sorted({part.name for tier in tiers for part in tier}):
         if not name.isascii() or "\\" in name:
             shown = name if name.isascii() else ascii(name)[1:-1]
             yield warning(name, f"The name '{shown}' has unusual characters and may be mistaken for another name.")

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 
 from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, info, warning
 from console.cluster.snapshot import Admin, Finding, Health, PoolMember, Snapshot
-from console.cluster.text import grouped, join_names
+from console.cluster.text import format_by_value, join_names
 
 SECTION = "Application servers and pools"
 
@@ -16,44 +16,49 @@ SECTION = "Application servers and pools"
     advice="repeat `maint` or `drain`, or `ready` to accept it",
     scope=Scope.SERVER,
 )
-def drain_lost(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_lost_drain(snapshot: Snapshot) -> Iterator[Finding]:
     """It was in maintenance (critical) or drained, and a reload made it ready."""
     for server in snapshot.app_servers:
-        lost = [entry for entry in server.known_pools if entry.lost]
+        lost = [entry for entry in server.known_entries if entry.lost]
         if lost:
             was_maint = any(entry.lost is Admin.MAINT for entry in lost)
             admin = Admin.MAINT if was_maint else Admin.DRAIN
-            who = join_names(entry.balancer for entry in lost)
-            says = (
-                f"{server.name} was in {admin} but takes traffic again in {places(lost)}, after a reload or restart "
-                f"of {who}. Run `{admin} {server.name}` to take it out of service again, or `ready {server.name}` "
+            balancers = join_names(entry.balancer for entry in lost)
+            text = (
+                f"{server.name} was in {admin} but takes traffic again in {join_backends(lost)}, "
+                "after a reload or restart "
+                f"of {balancers}. Run `{admin} {server.name}` to take it out of service again, "
+                f"or `ready {server.name}` "
                 "to leave it in service."
             )
-            yield (critical if was_maint else warning)(server.name, says, f"{admin} {server.name}")
+            yield (critical if was_maint else warning)(server.name, text, f"{admin} {server.name}")
 
 
 @diagnosis("pool-membership", warning=Rank.RISK + 40, advice="`add-server SERVER`", scope=Scope.SERVER)
-def pool_membership(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_membership_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """It is in a backend on one load balancer and not on another."""
     answering = [balancer for balancer in snapshot.balancers if balancer.health is Health.UP]
     for server in snapshot.app_servers:
-        for backend in sorted({entry.backend for entry in server.known_pools}):
-            having = {entry.balancer for entry in server.known_pools if entry.backend == backend}
-            standing = {entry.balancer for entry in server.pools if entry.backend == backend}
-            if lacking := {b.name for b in answering if backend in b.backends} - standing:
-                says = f"{server.name} is in {backend} on {join_names(having)}, but not on {join_names(lacking)}."
-                yield warning(server.name, says, f"add-server {server.name}")
+        for backend in sorted({entry.backend for entry in server.known_entries}):
+            present = {entry.balancer for entry in server.known_entries if entry.backend == backend}
+            listed = {entry.balancer for entry in server.entries if entry.backend == backend}
+            if absent := {b.name for b in answering if backend in b.backends} - listed:
+                text = f"{server.name} is in {backend} on {join_names(present)}, but not on {join_names(absent)}."
+                yield warning(server.name, text, f"add-server {server.name}")
 
 
 @diagnosis("weights-differ", warning=Rank.RISK + 70, advice="`set-weight SERVER`", scope=Scope.SERVER)
-def weights_differ(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_weight_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Its weight differs between load balancers."""
     for server in snapshot.app_servers:
-        for backend in sorted({entry.backend for entry in server.known_pools}):
-            weights = {entry.balancer: entry.weight for entry in server.known_pools if entry.backend == backend}
+        for backend in sorted({entry.backend for entry in server.known_entries}):
+            weights = {entry.balancer: entry.weight for entry in server.known_entries if entry.backend == backend}
             if len(set(weights.values())) > 1:
-                says = f"The weight of {server.name} in {backend} differs between load balancers: {grouped(weights)}."
-                yield warning(server.name, says, f"set-weight {server.name}")
+                text = (
+                    f"The weight of {server.name} in {backend} differs between load balancers: "
+                    f"{format_by_value(weights)}."
+                )
+                yield warning(server.name, text, f"set-weight {server.name}")
 
 
 @diagnosis(
@@ -63,17 +68,19 @@ def weights_differ(snapshot: Snapshot) -> Iterator[Finding]:
     advice="add the line that the finding shows",
     scope=Scope.SERVER,
 )
-def server_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_server_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
     """It was added at run time; the next reload removes it."""
     for server in snapshot.app_servers:
-        added = [entry for entry in server.known_pools if entry.dynamic]
+        added = [entry for entry in server.known_entries if entry.dynamic]
         if added:
-            lines = dict.fromkeys(f"to backend {entry.backend}: {_line(snapshot, entry)}" for entry in added)
-            says = (
+            lines = dict.fromkeys(
+                f"to backend {entry.backend}: {_format_config_line(snapshot, entry)}" for entry in added
+            )
+            text = (
                 f"{server.name} was added at run time: the next reload of "
                 f"{join_names(entry.balancer for entry in added)} removes it. To keep it, add {'; '.join(lines)}"
             )
-            yield warning(server.name, says)
+            yield warning(server.name, text)
 
 
 @diagnosis(
@@ -82,18 +89,18 @@ def server_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
     step="remove its line from the load balancer's configuration",
     advice="remove its line",
 )
-def server_only_in_config(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_server_only_in_config(snapshot: Snapshot) -> Iterator[Finding]:
     """It was deleted at run time; a reload adds it again."""
     configured: dict[str, list[str]] = {}
     for balancer in snapshot.balancers:
         for pool in balancer.pools if balancer.health is Health.UP else ():
             for server in pool.missing:
                 configured.setdefault(server, []).append(f"{pool.name} on {balancer.name}")
-    for server, where in sorted(configured.items()):
-        says = (
-            f"{server} was deleted at run time, but is still configured in {join_names(where)}: a reload adds it again."
+    for server, pools in sorted(configured.items()):
+        text = (
+            f"{server} was deleted at run time, but is still configured in {join_names(pools)}: a reload adds it again."
         )
-        yield info(server, says)
+        yield info(server, text)
 
 
 @diagnosis(
@@ -103,24 +110,24 @@ def server_only_in_config(snapshot: Snapshot) -> Iterator[Finding]:
     advice="correct the line",
     scope=Scope.SERVER,
 )
-def weight_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_weight_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
     """Its weight was set at run time; a reload resets it."""
     for server in snapshot.app_servers:
         differing: dict[str, list[PoolMember]] = {}
-        for entry in server.known_pools:
+        for entry in server.known_entries:
             if entry.written_weight not in (None, entry.weight):
                 differing.setdefault(f"{entry.weight} instead of {entry.written_weight}", []).append(entry)
         if differing:
-            weights = ", ".join(f"{weight} in {places(entries)}" for weight, entries in differing.items())
-            says = f"The weight of {server.name} differs from the configuration: {weights}. A reload resets it."
-            yield info(server.name, says)
+            weights = ", ".join(f"{weight} in {join_backends(entries)}" for weight, entries in differing.items())
+            text = f"The weight of {server.name} differs from the configuration: {weights}. A reload resets it."
+            yield info(server.name, text)
 
 
-def places(entries: Iterable[PoolMember]) -> str:
+def join_backends(entries: Iterable[PoolMember]) -> str:
     """`app on lb1 and web on lb1`."""
     return join_names(f"{entry.backend} on {entry.balancer}" for entry in entries)
 
 
-def _line(snapshot: Snapshot, entry: PoolMember) -> str:
+def _format_config_line(snapshot: Snapshot, entry: PoolMember) -> str:
     pool = snapshot.backend(entry.balancer, entry.backend)
     return pool.line_of(entry.server, entry.address, entry.weight) if pool else f"{entry.server} {entry.address}"

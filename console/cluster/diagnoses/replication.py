@@ -1,39 +1,39 @@
-"""Findings on the way of a write from the Primary to the other members."""
+"""Findings on replication from the Primary to the other members."""
 
 from collections.abc import Iterator
 
 from console.cluster.analysis.reachability import describe_broken_links, describe_split
-from console.cluster.analysis.redundancy import quorum
-from console.cluster.analysis.write_concern import unmet_reason
+from console.cluster.analysis.redundancy import measure_quorum
+from console.cluster.analysis.write_concern import explain_unmet_concern
 from console.cluster.diagnoses import replica_set as set_findings
 from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, warning
-from console.cluster.diagnoses.steps import start_first
+from console.cluster.diagnoses.steps import suggest_starting_any
 from console.cluster.snapshot import Finding, Snapshot
 
 SECTION = set_findings.SECTION
 
 
-def _restore_copy(_: Finding, snapshot: Snapshot) -> NextStep | None:
+def _suggest_restoring_member(_: Finding, snapshot: Snapshot) -> NextStep | None:
     """Start a stopped member with data, or unlock a locked one."""
     members = [member for member in snapshot.replica_set.members if member.configured and member.data_bearing]
-    unlock = (NextStep(says=f"run `db.fsyncUnlock()` on {member.name}") for member in members if member.backup_lock)
-    return start_first(snapshot, [member.name for member in members if not member.up]) or next(unlock, None)
+    unlock = (NextStep(label=f"run `db.fsyncUnlock()` on {member.name}") for member in members if member.backup_lock)
+    return suggest_starting_any(snapshot, [member.name for member in members if not member.up]) or next(unlock, None)
 
 
 @diagnosis(
     "write-concern-unmet",
     critical=Rank.OUTAGE + 35,
     step="repair the missing members, or lower the default write concern",
-    preferred_steps=(_restore_copy,),
+    preferred_steps=(_suggest_restoring_member,),
     advice="start, unlock or reconnect the missing members, or lower the default with `setDefaultRWConcern`",
 )
-def write_concern_unmet(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_unmet_write_concern(snapshot: Snapshot) -> Iterator[Finding]:
     """Too few members can acknowledge writes with the default write concern."""
     replica_set, primary = snapshot.replica_set, snapshot.replica_set.primary
     # A locked Primary and a lost majority have findings of their own.
     if primary is None or primary.backup_lock or replica_set.voters_up < replica_set.majority:
         return
-    if reason := unmet_reason(replica_set):
+    if reason := explain_unmet_concern(replica_set):
         yield critical(replica_set.title, f"Writes are not acknowledged: {reason}.")
 
 
@@ -44,14 +44,14 @@ def write_concern_unmet(snapshot: Snapshot) -> Iterator[Finding]:
     step="check the network and the firewall between the members",
     advice="check network, firewall, name resolution and key file of both members",
 )
-def members_cut_off(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_broken_links(snapshot: Snapshot) -> Iterator[Finding]:
     """Two members run, but heartbeats between them fail; critical if no Primary can be elected."""
     for (source, _), phrase in describe_broken_links(snapshot.replica_set).items():
-        state = quorum(snapshot.replica_set)
+        quorum = measure_quorum(snapshot.replica_set)
         message = f"{phrase}, although both are running."
-        if state.votes_up >= state.majority and describe_split(snapshot.replica_set):
+        if quorum.votes_up >= quorum.majority and describe_split(snapshot.replica_set):
             yield critical(source, f"{message} No Primary can be elected.")
-        elif state.writable and state.writes_stand and not state.members:
+        elif quorum.has_primary and quorum.can_write and not quorum.tolerated_losses:
             yield warning(source, f"{message} The loss of one member can stop writes.")
         else:
             yield warning(source, message)

@@ -2,33 +2,38 @@
 
 from collections.abc import Iterator, Sequence
 
-from console.cluster.analysis.serving import alike, pools_known, serving_in
-from console.cluster.base.freshness import reason_of
+from console.cluster.analysis.serving import count_by_backend, group_by_backend, group_by_state
+from console.cluster.base.freshness import get_reason
 from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, warning
-from console.cluster.diagnoses.pools import places
-from console.cluster.diagnoses.steps import add_spare_server, offer_action, restore_server, start_subject
-from console.cluster.service.requests import fails_clients, loses_clients
+from console.cluster.diagnoses.pools import join_backends
+from console.cluster.diagnoses.steps import (
+    suggest_action,
+    suggest_adding_server,
+    suggest_restoring_server,
+    suggest_start,
+)
+from console.cluster.service.requests import affects_clients, has_failing_address
 from console.cluster.snapshot import Admin, Balancer, Fault, Finding, Health, PoolMember, Route, Snapshot, Traffic
 from console.cluster.snapshot.service import NEARLY_FULL_SHARE
-from console.cluster.text import count, form, join_names
+from console.cluster.text import inflect, join_names, pluralize
 
 SECTION = "Requests"
-RAISE_LIMIT = "Raise the limit of connections (`maxconn` of the frontend and in `global`), or find who holds them."
+RAISE_LIMIT_FIX = "Raise the limit of connections (`maxconn` of the frontend and in `global`), or find who holds them."
 
 
-def _take_out(finding: Finding, snapshot: Snapshot) -> NextStep | None:
+def _suggest_drain(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Take the server out of service, if another one can replace it everywhere."""
     server = snapshot.app_server(finding.subject)
-    pools = server.known_pools if server else []
-    entries = [entry for entry in pools if entry.serving or (entry.sticky and entry.admin is Admin.DRAIN)]
-    if not entries or not all(serving_in(snapshot)[entry.balancer, entry.backend] for entry in entries):
+    known = server.known_entries if server else []
+    entries = [entry for entry in known if entry.serving or (entry.sticky and entry.admin is Admin.DRAIN)]
+    if not entries or not all(count_by_backend(snapshot)[entry.balancer, entry.backend] for entry in entries):
         return None
     # A drain would leave pinned clients on it.
     backends = [snapshot.backend(entry.balancer, entry.backend) for entry in entries]
     needs_maint = any(entry.sticky for entry in entries) or any(
         backend and backend.refuses_drain for backend in backends
     )
-    return offer_action("maint" if needs_maint else "drain", finding.subject)
+    return suggest_action("maint" if needs_maint else "drain", finding.subject)
 
 
 @diagnosis(
@@ -36,22 +41,22 @@ def _take_out(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     critical=Rank.OUTAGE + 64,
     warning=Rank.REDUNDANCY + 125,
     step="read the log of {subject}",
-    preferred_steps=(_take_out, start_subject, restore_server),
+    preferred_steps=(_suggest_drain, suggest_start, suggest_restoring_server),
     advice="`drain SERVER` (with sticky sessions `maint SERVER`), then read its log",
 )
-def server_failing(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_failing_server(snapshot: Snapshot) -> Iterator[Finding]:
     """It fails real requests, or does not answer them. A warning if other servers answer them instead."""
-    groups = (group for group in alike(snapshot.app_servers) if any(entry.fault for entry in group[0].pools))
+    groups = (group for group in group_by_state(snapshot.app_servers) if any(entry.fault for entry in group[0].entries))
     for server in (server for group in groups for server in group):
-        entries = [entry for entry in server.pools if entry.fault]
-        harmful = any(fails_clients(entry, snapshot) for entry in entries)
+        entries = [entry for entry in server.entries if entry.fault]
+        harmful = any(affects_clients(entry, snapshot) for entry in entries)
         if harmful or any(entry.serving for entry in entries):
             works_elsewhere = any(
-                e.traffic and e.traffic.succeeded and not e.traffic.failed for e in server.pools if not e.fault
+                e.traffic and e.traffic.succeeded and not e.traffic.failed for e in server.entries if not e.fault
             )
-            where = f" in {places(entries)}" if works_elsewhere else ""
+            where = f" in {join_backends(entries)}" if works_elsewhere else ""
             healthy = server.health is Health.UP
-            check = ", but passes its health check" if healthy else f"; its health check: {reason_of(server)}"
+            check = ", but passes its health check" if healthy else f"; its health check: {get_reason(server)}"
             yield (critical if harmful else warning)(
                 server.name, f"{server.name} {_describe_fault(entries)}{where}{check}."
             )
@@ -62,17 +67,17 @@ def server_failing(snapshot: Snapshot) -> Iterator[Finding]:
     critical=Rank.OUTAGE + 62,
     warning=Rank.REDUNDANCY + 126,
     step="find the slow requests, or add a server",
-    preferred_steps=(restore_server, add_spare_server),
+    preferred_steps=(suggest_restoring_server, suggest_adding_server),
     advice="put another server into service, find the slow requests, or raise the servers' limit of sessions",
 )
-def pool_saturated(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_saturated_pool(snapshot: Snapshot) -> Iterator[Finding]:
     """Requests have waited in a queue for 2 s, or all servers are at their limit. Critical if requests fail."""
     for balancer in snapshot.balancers:
         for backend in balancer.facts.backends:
             if _is_saturated(snapshot, balancer, backend):
                 effect = f", and it {_describe_fault([backend])}" if backend.fault else ""
                 queue = (
-                    f"{count(backend.queue, 'request')} in its queue"
+                    f"{pluralize(backend.queue, 'request')} in its queue"
                     if backend.queue
                     else "all servers are at their limit"
                 )
@@ -84,9 +89,9 @@ def pool_saturated(snapshot: Snapshot) -> Iterator[Finding]:
     "requests-failing",
     critical=Rank.OUTAGE + 63,
     step="read the logs of the load balancer and of its servers",
-    preferred_steps=(restore_server,),
+    preferred_steps=(suggest_restoring_server,),
 )
-def requests_failing(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_failing_requests(snapshot: Snapshot) -> Iterator[Finding]:
     """Requests fail in a backend or a frontend, and no single server explains it: none fails, or all do."""
     for balancer in snapshot.balancers:
         backends = [backend for backend in balancer.facts.backends if backend.fault]
@@ -114,45 +119,47 @@ def requests_failing(snapshot: Snapshot) -> Iterator[Finding]:
     step="enable the frontend on {subject}",
     advice="send `enable frontend NAME` to the stats socket; after `shutdown frontend`, reload the load balancer",
 )
-def frontend_closed(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_closed_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     """A frontend does not listen. Critical if no other load balancer accepts clients, or if its address fails."""
     for balancer in snapshot.balancers:
         if names := [frontend.name for frontend in balancer.facts.frontends if frontend.closed]:
-            harmful = not any(b.accepts_clients for b in snapshot.balancers) or loses_clients(balancer.name, snapshot)
+            harmful = not any(b.accepts_clients for b in snapshot.balancers) or has_failing_address(
+                balancer.name, snapshot
+            )
             commands = "; ".join(f"enable frontend {name}" for name in names)
             message = (
-                f"{balancer.name} refuses clients on the disabled {form(len(names), 'frontend', 'frontends')} "
+                f"{balancer.name} refuses clients on the disabled {inflect(len(names), 'frontend', 'frontends')} "
                 f"{join_names(names)}. Send `{commands}` to its stats socket, or reload it."
             )
             yield (critical if harmful else warning)(balancer.name, message)
 
 
 @diagnosis("frontend-full", critical=Rank.OUTAGE + 44, step="raise the limit of connections on {subject}")
-def frontend_full(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_full_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     """A frontend has been at its own limit of connections, or that of the process, for 2 s: new clients wait."""
     for balancer in snapshot.balancers:
         if full := [frontend for frontend in balancer.facts.frontends if frontend.saturated]:
             names, sessions = join_names(route.name for route in full), sum(route.sessions or 0 for route in full)
-            message = f"Frontend {names} on {balancer.name} is full with {count(sessions, 'connection')}"
-            yield critical(balancer.name, f"{message}: new clients wait. {RAISE_LIMIT}")
+            message = f"Frontend {names} on {balancer.name} is full with {pluralize(sessions, 'connection')}"
+            yield critical(balancer.name, f"{message}: new clients wait. {RAISE_LIMIT_FIX}")
 
 
 @diagnosis("frontend-nearly-full", warning=Rank.RISK + 5, step="raise the limit of connections on {subject}")
-def frontend_nearly_full(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_nearly_full_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     """A frontend uses 80 % of the connections that it can have."""
     for balancer in snapshot.balancers:
         for route in balancer.facts.frontends:
             if route.limit and not route.blocked and (route.sessions or 0) >= NEARLY_FULL_SHARE * route.limit:
                 message = f"Frontend {route.name} on {balancer.name} uses {route.sessions} of {route.limit} connections"
-                yield warning(balancer.name, f"{message}. {RAISE_LIMIT}")
+                yield warning(balancer.name, f"{message}. {RAISE_LIMIT_FIX}")
 
 
 def _list_entries(snapshot: Snapshot, balancer: Balancer, backend: Route) -> list[PoolMember]:
-    return [entry for _, entry in pools_known(snapshot).get((balancer.name, backend.name), ())]
+    return [entry for _, entry in group_by_backend(snapshot).get((balancer.name, backend.name), ())]
 
 
 def _is_saturated(snapshot: Snapshot, balancer: Balancer, backend: Route) -> bool:
-    if backend.saturated or serving_in(snapshot).get((balancer.name, backend.name)):
+    if backend.saturated or count_by_backend(snapshot).get((balancer.name, backend.name)):
         return backend.saturated
     serving = [entry for entry in _list_entries(snapshot, balancer, backend) if entry.serving and not entry.backup]
     return bool(serving) and all(entry.saturated for entry in serving)

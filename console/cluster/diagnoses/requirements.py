@@ -2,64 +2,73 @@
 
 from collections.abc import Iterable, Iterator
 
-from console.cluster.diagnoses.finding import NextStep, Rank, Scope, diagnosis, in_order, info, run_diagnoses, warning
-from console.cluster.diagnoses.pools import places
+from console.cluster.diagnoses.finding import (
+    NextStep,
+    Rank,
+    Scope,
+    diagnosis,
+    info,
+    run_diagnoses,
+    sort_findings,
+    warning,
+)
+from console.cluster.diagnoses.pools import join_backends
 from console.cluster.diagnoses.steps import (
-    add_spare_member,
-    add_spare_server,
+    suggest_adding_member,
+    suggest_adding_server,
 )
 from console.cluster.snapshot import Finding, Health, Member, Snapshot
-from console.cluster.text import are, count, form, join_names
+from console.cluster.text import format_is_are, inflect, join_names, pluralize
 
 SECTION = "Requirements"
-APP_SERVERS = 2
-BALANCERS = 2
-MEMBERS = 3
+MIN_SERVERS = 2
+MIN_BALANCERS = 2
+MIN_MEMBERS = 3
 
 
-def check(snapshot: Snapshot) -> tuple[Finding, ...]:
+def check_requirements(snapshot: Snapshot) -> tuple[Finding, ...]:
     """Every requirement that the deployment does not meet, or that cannot be verified."""
-    return in_order(run_diagnoses(Scope.REQUIREMENT, snapshot))
+    return sort_findings(run_diagnoses(Scope.REQUIREMENT, snapshot))
 
 
 @diagnosis(
     "requires-app-servers",
     warning=Rank.DEPLOYMENT + 30,
     step="add an application server",
-    preferred_steps=(add_spare_server,),
+    preferred_steps=(suggest_adding_server,),
     scope=Scope.REQUIREMENT,
 )
-def app_servers(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_too_few_servers(snapshot: Snapshot) -> Iterator[Finding]:
     """At least two application servers are behind a load balancer."""
-    there = sum(bool(server.pools) for server in snapshot.app_servers)
-    if there < APP_SERVERS:
-        servers = count(there, "application server")
-        says = f"{servers} behind a load balancer: {APP_SERVERS} are needed to tolerate the loss of one."
-        yield warning(snapshot.cluster, says)
+    total = sum(bool(server.entries) for server in snapshot.app_servers)
+    if total < MIN_SERVERS:
+        servers = pluralize(total, "application server")
+        text = f"{servers} behind a load balancer: {MIN_SERVERS} are needed to tolerate the loss of one."
+        yield warning(snapshot.cluster, text)
 
 
 @diagnosis("requires-balancers", warning=Rank.DEPLOYMENT + 40, step="add a load balancer", scope=Scope.REQUIREMENT)
-def balancers(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:
     """At least two load balancers; one alone is a single point of failure."""
-    there = len(snapshot.balancers)
-    if there < BALANCERS:
-        says = f"{count(there, 'load balancer')}: {BALANCERS} are needed to tolerate the loss of one."
-        yield warning(snapshot.cluster, says)
+    total = len(snapshot.balancers)
+    if total < MIN_BALANCERS:
+        text = f"{pluralize(total, 'load balancer')}: {MIN_BALANCERS} are needed to tolerate the loss of one."
+        yield warning(snapshot.cluster, text)
 
 
 @diagnosis(
     "requires-members",
     warning=Rank.DEPLOYMENT + 20,
     step="add a member",
-    preferred_steps=(add_spare_member,),
+    preferred_steps=(suggest_adding_member,),
     scope=Scope.REQUIREMENT,
 )
-def members(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_too_few_members(snapshot: Snapshot) -> Iterator[Finding]:
     """At least three voting members hold the data."""
-    there = sum(member.data_bearing for member in _voting(snapshot))
-    if there < MEMBERS and snapshot.replica_set.known:
-        says = f"{count(there, 'voting member')} with data: {MEMBERS} are needed to tolerate the loss of one."
-        yield warning(snapshot.replica_set.title, says)
+    total = sum(member.data_bearing for member in _list_voters(snapshot))
+    if total < MIN_MEMBERS and snapshot.replica_set.known:
+        text = f"{pluralize(total, 'voting member')} with data: {MIN_MEMBERS} are needed to tolerate the loss of one."
+        yield warning(snapshot.replica_set.title, text)
 
 
 @diagnosis(
@@ -68,12 +77,12 @@ def members(snapshot: Snapshot) -> Iterator[Finding]:
     step="add a member, or remove one",
     scope=Scope.REQUIREMENT,
 )
-def odd_votes(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_even_votes(snapshot: Snapshot) -> Iterator[Finding]:
     """The number of votes is odd, so that no split leaves two equal halves."""
     votes = snapshot.replica_set.votes
     if votes and votes % 2 == 0:
-        says = f"There are {votes} votes, an even number: if the set splits into halves, neither has a majority."
-        yield warning(snapshot.replica_set.title, says)
+        text = f"There are {votes} votes, an even number: if the set splits into halves, neither has a majority."
+        yield warning(snapshot.replica_set.title, text)
 
 
 @diagnosis(
@@ -82,12 +91,12 @@ def odd_votes(snapshot: Snapshot) -> Iterator[Finding]:
     step="replace {subject} with a full member",
     scope=Scope.REQUIREMENT,
 )
-def no_arbiter(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_arbiter(snapshot: Snapshot) -> Iterator[Finding]:
     """No arbiter takes the place of a member that holds the data."""
     for member in snapshot.replica_set.members:
         if member.arbiter:
-            says = f"{member.name} is an arbiter: it votes but holds no data. Replace it with a data-bearing member."
-            yield warning(member.name, says)
+            text = f"{member.name} is an arbiter: it votes but holds no data. Replace it with a data-bearing member."
+            yield warning(member.name, text)
 
 
 @diagnosis(
@@ -96,13 +105,13 @@ def no_arbiter(snapshot: Snapshot) -> Iterator[Finding]:
     step="add `domain` to the nodes in the cluster file",
     scope=Scope.REQUIREMENT,
 )
-def domains_declared(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_missing_domains(snapshot: Snapshot) -> Iterator[Finding]:
     """Every node has a failure domain in the cluster file."""
-    nameless = [node.name for node in snapshot.nodes if not node.domain]
-    if nameless:
-        tables = form(len(nameless), "its [[nodes]] table", "their [[nodes]] tables")
-        says = f"No failure domain is set for {join_names(nameless)}. Add `domain` to {tables}."
-        yield warning(snapshot.cluster, says)
+    missing = [node.name for node in snapshot.nodes if not node.domain]
+    if missing:
+        tables = inflect(len(missing), "its [[nodes]] table", "their [[nodes]] tables")
+        text = f"No failure domain is set for {join_names(missing)}. Add `domain` to {tables}."
+        yield warning(snapshot.cluster, text)
 
 
 @diagnosis(
@@ -111,16 +120,16 @@ def domains_declared(snapshot: Snapshot) -> Iterator[Finding]:
     step="move nodes to other failure domains",
     scope=Scope.REQUIREMENT,
 )
-def separate_domains(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_shared_domain(snapshot: Snapshot) -> Iterator[Finding]:
     """Members do not share a failure domain, and application servers do not all share one."""
-    for domain, names in _by_domain(_voting(snapshot)).items():
+    for domain, names in _group_by_domain(_list_voters(snapshot)).items():
         if len(names) > 1:
-            says = f"{join_names(names)} are all in {domain}: they may fail together."
-            yield warning(snapshot.replica_set.title, says)
+            text = f"{join_names(names)} are all in {domain}: they may fail together."
+            yield warning(snapshot.replica_set.title, text)
     declared = {server.domain for server in snapshot.app_servers if server.domain}
     if len(declared) == 1 and len(snapshot.app_servers) > 1:
-        says = f"All application servers are in {join_names(declared)}: they may fail together."
-        yield warning(snapshot.cluster, says)
+        text = f"All application servers are in {join_names(declared)}: they may fail together."
+        yield warning(snapshot.cluster, text)
 
 
 @diagnosis(
@@ -129,17 +138,18 @@ def separate_domains(snapshot: Snapshot) -> Iterator[Finding]:
     step="move a member out of {subject}",
     scope=Scope.REQUIREMENT,
 )
-def domain_loss(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_critical_domain(snapshot: Snapshot) -> Iterator[Finding]:
     """A majority of the votes is left after the loss of any one failure domain."""
     replica_set = snapshot.replica_set
-    for domain, names in _by_domain(_voting(snapshot)).items():
+    for domain, names in _group_by_domain(_list_voters(snapshot)).items():
         left = replica_set.votes - len(names)
         if left < replica_set.majority:
-            says = (
+            text = (
                 f"If {domain} fails ({join_names(names)}), {left} of {replica_set.votes} votes "
-                f"{form(left, 'is', 'are')} left and {are(replica_set.majority)} needed: writes would stop."
+                f"{inflect(left, 'is', 'are')} left and {format_is_are(replica_set.majority)} needed: "
+                "writes would stop."
             )
-            yield warning(domain, says)
+            yield warning(domain, text)
 
 
 @diagnosis(
@@ -148,13 +158,13 @@ def domain_loss(snapshot: Snapshot) -> Iterator[Finding]:
     step="add a health check for {subject} to the load balancer",
     scope=Scope.REQUIREMENT,
 )
-def health_checks(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_unchecked_server(snapshot: Snapshot) -> Iterator[Finding]:
     """A health check on each load balancer for each server."""
     for server in snapshot.app_servers:
-        unchecked = [pool for pool in server.pools if not pool.checked]
+        unchecked = [entry for entry in server.entries if not entry.checked]
         if unchecked:
-            says = f"{server.name} has no health check in {places(unchecked)}."
-            yield warning(server.name, says)
+            text = f"{server.name} has no health check in {join_backends(unchecked)}."
+            yield warning(server.name, text)
 
 
 @diagnosis(
@@ -164,52 +174,54 @@ def health_checks(snapshot: Snapshot) -> Iterator[Finding]:
     step="let the health check of {subject} test the body",
     scope=Scope.REQUIREMENT,
 )
-def check_of_body(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_status_only_check(snapshot: Snapshot) -> Iterator[Finding]:
     """A health check that tests the body: the status may be 200 even if the database does not answer.
 
     Info: it is unknown whether it does.
     """
     for server in snapshot.app_servers:
-        status_only = [pool for pool in server.pools if pool.checked and pool.check_reads_body is False]
-        unseen = [pool for pool in server.pools if pool.checked and pool.check_reads_body is None]
+        status_only = [entry for entry in server.entries if entry.checked and entry.check_reads_body is False]
+        unknown = [entry for entry in server.entries if entry.checked and entry.check_reads_body is None]
         if status_only:
-            says = (
-                f"The health check of {server.name} in {places(status_only)} tests only the status code, "
+            text = (
+                f"The health check of {server.name} in {join_backends(status_only)} tests only the status code, "
                 "which may be 200 even if the database does not answer."
             )
-            yield warning(server.name, says)
-        if unseen:
-            says = f"It is unknown whether the health check of {server.name} in {places(unseen)} tests the body."
-            yield info(server.name, says)
+            yield warning(server.name, text)
+        if unknown:
+            text = (
+                f"It is unknown whether the health check of {server.name} in {join_backends(unknown)} tests the body."
+            )
+            yield info(server.name, text)
 
 
-def _add_shell(_: Finding, snapshot: Snapshot) -> NextStep | None:
-    configured = any(node.shell for node in snapshot.nodes)
-    return None if configured else NextStep(says="add a [shell] table to the cluster file")
+def _suggest_adding_shell(_: Finding, snapshot: Snapshot) -> NextStep | None:
+    configured = any(node.has_shell for node in snapshot.nodes)
+    return None if configured else NextStep(label="add a [shell] table to the cluster file")
 
 
 @diagnosis(
     "requires-monitoring",
     info=Rank.NOTICE + 120,
     step="test the SSH connections",
-    preferred_steps=(_add_shell,),
+    preferred_steps=(_suggest_adding_shell,),
     scope=Scope.REQUIREMENT,
 )
-def monitoring(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_unmonitored_hosts(snapshot: Snapshot) -> Iterator[Finding]:
     """This console can read every host."""
-    unseen = [node.name for node in snapshot.nodes if node.health is not Health.UP]
-    if unseen:
-        says = f"This console cannot read the {form(len(unseen), 'host', 'hosts')} of {join_names(unseen)}."
-        yield info(snapshot.cluster, says)
+    unknown = [node.name for node in snapshot.nodes if node.health is not Health.UP]
+    if unknown:
+        text = f"This console cannot read the {inflect(len(unknown), 'host', 'hosts')} of {join_names(unknown)}."
+        yield info(snapshot.cluster, text)
 
 
-def _voting(snapshot: Snapshot) -> list[Member]:
+def _list_voters(snapshot: Snapshot) -> list[Member]:
     return [member for member in snapshot.replica_set.members if member.voting]
 
 
-def _by_domain(things: Iterable[Member]) -> dict[str, list[str]]:
+def _group_by_domain(members: Iterable[Member]) -> dict[str, list[str]]:
     names: dict[str, list[str]] = {}
-    for thing in things:
-        if thing.domain:
-            names.setdefault(thing.domain, []).append(thing.name)
+    for member in members:
+        if member.domain:
+            names.setdefault(member.domain, []).append(member.name)
     return names

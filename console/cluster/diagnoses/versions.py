@@ -4,10 +4,10 @@ from collections.abc import Iterator
 
 from console.cluster.diagnoses.finding import Rank, diagnosis, warning
 from console.cluster.snapshot import Finding, Snapshot
-from console.cluster.text import form, join_names, parse_digits
+from console.cluster.text import inflect, join_names, parse_digits
 
 SECTION = "Replica set"
-CONFIRM_SINCE = (7, 0)
+FIRST_SERIES_WITH_CONFIRM = (7, 0)
 """From this series on, setFeatureCompatibilityVersion needs `confirm`; older ones refuse it."""
 
 
@@ -17,15 +17,15 @@ CONFIRM_SINCE = (7, 0)
     step="finish the upgrade with setFeatureCompatibilityVersion",
     advice="once you no longer need a downgrade, run the command that the finding shows",
 )
-def compatibility_version_behind(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_old_compatibility_version(snapshot: Snapshot) -> Iterator[Finding]:
     """All members run a newer series than the feature compatibility version: the next series will not start."""
     members = [member for member in snapshot.replica_set.members if member.configured]
-    compatibility = max(filter(None, (_series(m.compatibility) for m in members if m.acknowledges)), default=None)
-    programs = min(filter(None, (_series(member.version) for member in members)), default=None)
-    if compatibility is None or programs is None or programs <= compatibility:
+    compatibility = max(filter(None, (_parse_series(m.compatibility) for m in members if m.acknowledges)), default=None)
+    running = min(filter(None, (_parse_series(member.version) for member in members)), default=None)
+    if compatibility is None or running is None or running <= compatibility:
         return
-    old, new = (f"{major}.{minor}" for major, minor in (compatibility, programs))
-    confirm = ", confirm: true" if programs >= CONFIRM_SINCE else ""
+    old, new = (f"{major}.{minor}" for major, minor in (compatibility, running))
+    confirm = ", confirm: true" if running >= FIRST_SERIES_WITH_CONFIRM else ""
     message = (
         f"The feature compatibility version is {old}, but the members run {new}: a newer MongoDB will not start on "
         "this data. Once you no longer need a downgrade, run "
@@ -37,14 +37,14 @@ def compatibility_version_behind(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 @diagnosis("version-end-of-life", warning=Rank.RISK + 90, step="upgrade MongoDB, one series at a time")
-def version_end_of_life(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_end_of_life(snapshot: Snapshot) -> Iterator[Finding]:
     """Members run a series that no longer gets security fixes."""
     members = snapshot.replica_set.members
     ended = min((member.end_of_life for member in members if member.end_of_life), default=None)
     if ended and ended < snapshot.at.date():
         old = [member for member in members if member.end_of_life == ended]
         message = (
-            f"{join_names(m.name for m in old)} {form(len(old), 'runs', 'run')} MongoDB "
+            f"{join_names(m.name for m in old)} {inflect(len(old), 'runs', 'run')} MongoDB "
             f"{join_names(m.version for m in old)}, "
             f"whose series reached its end of life on {ended}: it gets no regular security fixes. Upgrade one series "
             "at a time, and raise the feature compatibility version after each."
@@ -52,6 +52,6 @@ def version_end_of_life(snapshot: Snapshot) -> Iterator[Finding]:
         yield warning(snapshot.replica_set.title, message)
 
 
-def _series(version: str) -> tuple[int, int] | None:
+def _parse_series(version: str) -> tuple[int, int] | None:
     major, minor = map(parse_digits, f"{version}.".split(".")[:2])
     return None if major is None or minor is None else (major, minor)

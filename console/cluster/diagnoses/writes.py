@@ -3,16 +3,16 @@
 from collections.abc import Iterator
 from datetime import timedelta
 
-from console.cluster.analysis.redundancy import quorum
-from console.cluster.base.duration import span
+from console.cluster.analysis.redundancy import measure_quorum
+from console.cluster.base.duration import format_span
 from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
-from console.cluster.service.writes import needs_majority, stalled_s
+from console.cluster.service.writes import measure_stall_s, needs_majority
 from console.cluster.snapshot import Finding, Health, Rollback, Snapshot
-from console.cluster.text import count, join_names
+from console.cluster.text import join_names, pluralize
 
 SECTION = "Replica set"
-ROLLBACK_WARNS_FOR, ROLLBACK_SHOWN_FOR = timedelta(hours=1), timedelta(days=7)
+ROLLBACK_WARNING_PERIOD, ROLLBACK_INFO_PERIOD = timedelta(hours=1), timedelta(days=7)
 
 
 @diagnosis(
@@ -22,7 +22,7 @@ ROLLBACK_WARNS_FOR, ROLLBACK_SHOWN_FOR = timedelta(hours=1), timedelta(days=7)
     info=Rank.WAITING + 45,
     step="after the backup, run `db.fsyncUnlock()` on {subject}",
 )
-def backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
     """A member is locked with `db.fsyncLock()`. Critical if writes wait for it; info for a member without a vote."""
     replica_set = snapshot.replica_set
     for member in replica_set.members:
@@ -34,7 +34,7 @@ def backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
         needed = member.voting or (default is not None and default.w != "majority")
         if member.writable:
             yield critical(member.name, f"{locked}: it is Primary, so all writes are blocked. {fix}")
-        elif needed and quorum(replica_set).default_acknowledged is False:
+        elif needed and measure_quorum(replica_set).concern_acknowledged is False:
             yield critical(member.name, f"{locked}: too few members are left to acknowledge writes. {fix}")
         else:
             yield (warning if member.voting else info)(member.name, f"{locked}: it copies no writes. {fix}")
@@ -46,22 +46,23 @@ def backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
     warning=Rank.REDUNDANCY + 170,
     step="check the disks, the network and the logs of the secondaries",
 )
-def writes_stalled(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_stalled_writes(snapshot: Snapshot) -> Iterator[Finding]:
     """A write has waited 5 s for the secondaries. A warning if the default write concern needs no majority."""
     replica_set = snapshot.replica_set
-    if not (wait_s := stalled_s(replica_set)):
+    if not (wait_s := measure_stall_s(replica_set)):
         return
     causes = "; ".join(_list_causes(snapshot))
-    members = f"{causes}. " if causes else ""
+    prefix = f"{causes}. " if causes else ""
     if needs_majority(replica_set):
-        message = f"Writes are not acknowledged: they have waited {span(wait_s)} for the secondaries."
-        yield critical(replica_set.title, members + message)
+        message = f"Writes are not acknowledged: they have waited {format_span(wait_s)} for the secondaries."
+        yield critical(replica_set.title, prefix + message)
     else:
         message = (
-            f"The majority commit point is {span(wait_s)} behind: newer writes are lost if the Primary fails, and "
+            f"The majority commit point is {format_span(wait_s)} behind: "
+            "newer writes are lost if the Primary fails, and "
             'clients that ask for w: "majority" wait.'
         )
-        yield warning(replica_set.title, members + message)
+        yield warning(replica_set.title, prefix + message)
 
 
 def _list_causes(snapshot: Snapshot) -> Iterator[str]:
@@ -82,12 +83,12 @@ def _list_causes(snapshot: Snapshot) -> Iterator[str]:
     critical=Rank.OUTAGE + 37,
     step="read the log of {subject}",
     advice="read its log",
-    from_silence=True,
+    from_timeouts=True,
 )
-def write_probe_failing(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_failing_write_probe(snapshot: Snapshot) -> Iterator[Finding]:
     """The write probe has failed at least twice in a row on the Primary."""
     primary, probe = snapshot.replica_set.primary, snapshot.replica_set.facts.write_probe
-    if primary and probe and probe.repeated:
+    if primary and probe and probe.failed_twice:
         yield critical(primary.name, f"The write probe fails on {primary.name}: {probe.error.rstrip('.')}.")
 
 
@@ -98,7 +99,7 @@ def write_probe_failing(snapshot: Snapshot) -> Iterator[Finding]:
     step="read the rollback files on {subject}",
     advice='read the saved documents with `bsondump`, and use the write concern `w: "majority"`',
 )
-def writes_rolled_back(snapshot: Snapshot) -> Iterator[Finding]:
+def detect_rolled_back_writes(snapshot: Snapshot) -> Iterator[Finding]:
     """A member has discarded writes after an election.
 
     A warning for one hour if the default write concern needs no majority; otherwise info, for a week or until the
@@ -109,7 +110,7 @@ def writes_rolled_back(snapshot: Snapshot) -> Iterator[Finding]:
         if rollback is None or rollback.writes == 0:
             continue
         age = snapshot.at - rollback.at
-        if rollback.time_known and age > ROLLBACK_SHOWN_FOR:
+        if rollback.time_known and age > ROLLBACK_INFO_PERIOD:
             continue
         protected = needs_majority(snapshot.replica_set)
         loss = (
@@ -120,13 +121,14 @@ def writes_rolled_back(snapshot: Snapshot) -> Iterator[Finding]:
         )
         directory = rollback.directory or "the folder `rollback` of its data directory"
         message = (
-            f"{member.name} {_describe(rollback)}. {loss} Read the saved documents with `bsondump` in {directory}."
+            f"{member.name} {_describe_rollback(rollback)}. "
+            f"{loss} Read the saved documents with `bsondump` in {directory}."
         )
-        yield (info if protected or age > ROLLBACK_WARNS_FOR else warning)(member.name, message)
+        yield (info if protected or age > ROLLBACK_WARNING_PERIOD else warning)(member.name, message)
 
 
-def _describe(rollback: Rollback) -> str:
-    writes = "writes" if rollback.writes is None else count(rollback.writes, "write operation")
+def _describe_rollback(rollback: Rollback) -> str:
+    writes = "writes" if rollback.writes is None else pluralize(rollback.writes, "write operation")
     collections = f" on {join_names(rollback.collections)}" if rollback.collections else ""
     when = "at" if rollback.time_known else "since its start at"
     return f"rolled back {writes}{collections} {when} {format_time(rollback.at, 'minutes')}"

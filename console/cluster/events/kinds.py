@@ -7,9 +7,9 @@ Of a balancer: `reload`. Of a member: `state`. Of the set: `primary`, `term`, `c
 `tolerates` (its subject is `app_servers` or `members`) and `finding` (before or after is its code).
 """
 
-LATE = ("hold", "finding", "lease")
+LONG_LIVED_KINDS = ("hold", "finding", "lease")
 """Kinds that may belong to an event of any age."""
-RANK = (
+KINDS_BY_PRIORITY = (
     "added",
     "removed",
     "hold",
@@ -25,7 +25,7 @@ RANK = (
     "term",
 )
 """The kind that describes an event best comes first."""
-SYMPTOMS = ("finding", "tolerates", "term", "config")
+SYMPTOM_KINDS = ("finding", "tolerates", "term", "config")
 """These follow from another change in the same snapshot, if there is one."""
-SERVING = ("PRIMARY", "SECONDARY", "ARBITER")
+SERVING_STATES = ("PRIMARY", "SECONDARY", "ARBITER")
 """States of members; a starting member passes through several others."""

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator, Sequence
 
-from console.cluster.events.timeline_entry import GONE, Entry
+from console.cluster.events.timeline_entry import LOSS_STATES_BY_KIND, TimelineEntry
 
-WHOLE = {
+RECOVERY_TEXTS = {
     "app": "application servers and pools recovered",
     "balancer": "load balancers recovered",
     "replica_set": "replica set recovered",
@@ -12,50 +12,51 @@ WHOLE = {
 }
 
 
-def milestones(entries: Sequence[Entry]) -> Iterator[tuple[Entry, str]]:
+def find_milestones(entries: Sequence[TimelineEntry]) -> Iterator[tuple[TimelineEntry, str]]:
     """The main events, each in a few words."""
     lost: dict[str, set[str]] = {}
-    named: set[str] = set()
+    reported: set[str] = set()
     for entry in entries:
-        if entry.kind in GONE:
-            name, there = entry.about, lost.setdefault(entry.tier, set())
-            if entry.gone and name not in named:
-                named.add(name)
+        if entry.kind in LOSS_STATES_BY_KIND:
+            name, losses = entry.node_name, lost.setdefault(entry.tier, set())
+            if entry.is_loss and name not in reported:
+                reported.add(name)
                 yield (
                     entry,
-                    f"{name} {'stopped' if entry.by else 'unknown' if entry.after == 'unknown' else 'lost'}",
+                    f"{name} {'stopped' if entry.stopped_by else 'unknown' if entry.after == 'unknown' else 'lost'}",
                 )
-            if entry.gone:
-                there.add(f"{entry.kind} {entry.subject}")
-            elif f"{entry.kind} {entry.subject}" in there:
-                there.remove(f"{entry.kind} {entry.subject}")
-                if not there and entry.tier in WHOLE:
-                    yield entry, WHOLE[entry.tier]
+            if entry.is_loss:
+                losses.add(f"{entry.kind} {entry.subject}")
+            elif f"{entry.kind} {entry.subject}" in losses:
+                losses.remove(f"{entry.kind} {entry.subject}")
+                if not losses and entry.tier in RECOVERY_TEXTS:
+                    yield entry, RECOVERY_TEXTS[entry.tier]
         elif entry.kind == "primary":
             yield entry, f"{entry.after} is Primary" if entry.after else "no Primary"
         elif entry.kind == "action":
             yield entry, f"{entry.title} {entry.after}"
 
 
-def writes(entries: Sequence[Entry]) -> str:
+def describe_write_outages(entries: Sequence[TimelineEntry]) -> str:
     """How long writes were stopped, and how that was measured; empty when they were not."""
-    stood: list[str] = []
-    since: Entry | None = None
+    outages: list[str] = []
+    since: TimelineEntry | None = None
     for entry in entries:
         if entry.kind != "primary":
             continue
         if entry.after is None:
             since = entry
-        elif entry.gap_s is not None:
-            if entry.gap_s > 0:
-                stood.append(
-                    f"for {entry.gap_s:.1f} s (from the last report of the old Primary to the first of the new one)"
+        elif entry.primary_gap_s is not None:
+            if entry.primary_gap_s > 0:
+                outages.append(
+                    f"for {entry.primary_gap_s:.1f} s (from the last "
+                    "report of the old Primary to the first of the new one)"
                 )
             since = None
         elif since is not None:
-            lasted_s = (entry.at - since.at).total_seconds()
-            stood.append(f"for about {lasted_s:.1f} s (between two snapshots of this console)")
+            duration_s = (entry.at - since.at).total_seconds()
+            outages.append(f"for about {duration_s:.1f} s (between two snapshots of this console)")
             since = None
     if since is not None:
-        stood.append(f"from t+{(since.at - entries[0].at).total_seconds():.1f} s on, no end seen")
-    return f"writes stopped {', then '.join(stood)}" if stood else ""
+        outages.append(f"from t+{(since.at - entries[0].at).total_seconds():.1f} s on, no end seen")
+    return f"writes stopped {', then '.join(outages)}" if outages else ""

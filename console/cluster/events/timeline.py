@@ -6,35 +6,35 @@ from datetime import datetime, timedelta
 import msgspec
 from msgspec.structs import replace
 
-from console.cluster.base.duration import span
+from console.cluster.base.duration import format_span
 from console.cluster.base.immutable import Immutable
-from console.cluster.events.grouping import summary
-from console.cluster.events.kinds import SERVING, SYMPTOMS
-from console.cluster.events.milestones import milestones, writes
-from console.cluster.events.timeline_entry import GONE, Entry, seen
+from console.cluster.events.grouping import summarize
+from console.cluster.events.kinds import SERVING_STATES, SYMPTOM_KINDS
+from console.cluster.events.milestones import describe_write_outages, find_milestones
+from console.cluster.events.timeline_entry import LOSS_STATES_BY_KIND, TimelineEntry, to_timeline_entry
 from console.cluster.snapshot.activity import Activity
 
-__all__ = ["APART_S", "Entry", "Incident", "incidents", "seen"]
+__all__ = ["INCIDENT_GAP_S", "Incident", "TimelineEntry", "group_incidents", "to_timeline_entry"]
 
-APART_S = 30.0
+INCIDENT_GAP_S = 30.0
 """An event later than this after the previous one starts a new incident, unless it ends an earlier loss."""
-SETTLES_S = 15.0
+EFFECT_WINDOW_S = 15.0
 """How long after the end of a change its effects are still seen."""
-OPEN_S = 600.0
+UNFINISHED_WINDOW_S = 600.0
 """The same, for a change without an end in the journal."""
 
 
 class Incident(Immutable, kw_only=True):
     """A failure with all its events, or a change of an operator with all its effects; the oldest event first."""
 
-    entries: tuple[Entry, ...]
-    recoveries: tuple[Entry, ...] = ()
+    entries: tuple[TimelineEntry, ...]
+    recoveries: tuple[TimelineEntry, ...] = ()
     """Events of later changes that ended a loss of this incident, such as the start of a node by an operator."""
 
     @property
-    def change(self) -> Entry | None:
+    def change(self) -> TimelineEntry | None:
         """The first record of the change; None for a failure and for other events."""
-        return next((entry for entry in self.entries if entry.who), None)
+        return next((entry for entry in self.entries if entry.operator), None)
 
     @property
     def run(self) -> str:
@@ -42,188 +42,205 @@ class Incident(Immutable, kw_only=True):
         return self.change.run if self.change else ""
 
     @property
-    def failure(self) -> bool:
+    def is_failure(self) -> bool:
         """Something was lost that no change of an operator has stopped."""
-        return self.change is None and any(map(_loss, self.entries))
+        return self.change is None and any(map(_is_unplanned_loss, self.entries))
 
     @property
-    def begin(self) -> datetime:
-        """The time of the first event."""
+    def started_at(self) -> datetime:
         return self.entries[0].at
 
     @property
-    def lasted_s(self) -> float:
+    def duration_s(self) -> float:
         """Seconds from the first to the last event."""
-        return self.after_s(self.entries[-1])
+        return self.get_offset_s(self.entries[-1])
 
-    def after_s(self, entry: Entry) -> float:
+    def get_offset_s(self, entry: TimelineEntry) -> float:
         """Seconds from the first event to this one."""
-        return (entry.at - self.begin).total_seconds()
+        return (entry.at - self.started_at).total_seconds()
 
     @property
     def milestones(self) -> tuple[str, ...]:
         """The main events, each with its time: `t+2.1 s db2 is Primary`."""
-        return tuple(f"t+{self.after_s(entry):.1f} s {says}" for entry, says in milestones(self.entries))
+        return tuple(f"t+{self.get_offset_s(entry):.1f} s {text}" for entry, text in find_milestones(self.entries))
 
     @property
-    def not_back(self) -> str:
+    def unrecovered_text(self) -> str:
         """What was lost or unknown and had not recovered at the end; empty when everything recovered."""
-        gone = self._not_back
-        stopped = ", ".join(dict.fromkeys(entry.about for entry in gone if entry.by))
-        lost = ", ".join(dict.fromkeys(entry.about for entry in gone if not entry.by))
+        losses = self._open_losses
+        stopped = ", ".join(dict.fromkeys(entry.node_name for entry in losses if entry.stopped_by))
+        lost = ", ".join(dict.fromkeys(entry.node_name for entry in losses if not entry.stopped_by))
         parts = (f"not recovered: {lost}" if lost else "", f"still stopped: {stopped}" if stopped else "")
         return "; ".join(filter(None, parts))
 
     @property
-    def recovered(self) -> str:
+    def recovery_text(self) -> str:
         """What a later change has recovered, and how long after its loss; empty if there is none."""
-        ended = {entry.about: entry for entry in self.recoveries}  # the latest for each node
-        lost = {entry.about: entry for entry in reversed(self.entries) if entry.gone}  # the first for each node
+        ended = {entry.node_name: entry for entry in self.recoveries}  # the latest for each node
+        lost = {entry.node_name: entry for entry in reversed(self.entries) if entry.is_loss}  # the first for each node
         return ", ".join(
-            f"{name} recovered after {span((end.at - lost[name].at).total_seconds())}"
+            f"{name} recovered after {format_span((end.at - lost[name].at).total_seconds())}"
             for name, end in ended.items()
-            if name not in {entry.about for entry in self._not_back}
+            if name not in {entry.node_name for entry in self._open_losses}
         )
 
     @property
-    def _not_back(self) -> list[Entry]:
-        return [entry for entry in _open(self.entries) if not any(_same(entry, end) for end in self.recoveries)]
+    def _open_losses(self) -> list[TimelineEntry]:
+        return [
+            entry
+            for entry in _list_open_losses(self.entries)
+            if not any(_has_same_subject(entry, end) for end in self.recoveries)
+        ]
 
     @property
-    def writes(self) -> str:
+    def write_outage_text(self) -> str:
         """How long writes were stopped, and how that was measured; empty when they were not."""
-        return writes(self.entries)
+        return describe_write_outages(self.entries)
 
     @property
     def title(self) -> str:
         """What happened first, or who changed what, and why."""
         if change := self.change:
-            why = f" ({change.why})" if change.why else ""
-            return f"{change.title} by {change.who}: {change.outcome or 'running'}{why}"
-        first = next((says for _, says in milestones(self.entries)), "")
-        return first or summary(self.entries).says
+            reason = f" ({change.reason})" if change.reason else ""
+            return f"{change.title} by {change.operator}: {change.outcome or 'running'}{reason}"
+        first = next((text for _, text in find_milestones(self.entries)), "")
+        return first or summarize(self.entries).message
 
     @property
     def kind(self) -> str:
         """`change`, `incident`, or `event` if nothing was lost."""
-        return "change" if self.change else "incident" if self.failure else "event"
+        return "change" if self.change else "incident" if self.is_failure else "event"
 
     @property
-    def short(self) -> str:
-        """The same as `says`, without times and results."""
+    def short_summary(self) -> str:
+        """The same as `summary`, without times and results."""
         if change := self.change:
-            what = f"{change.title} by {change.who}{f' ({change.why})' if change.why else ''}"
+            headline = f"{change.title} by {change.operator}{f' ({change.reason})' if change.reason else ''}"
         else:
-            what = ", ".join(says for _, says in milestones(self.entries)) or self.title
-        return "; ".join(filter(None, (what, self.recovered, self.not_back)))
+            headline = ", ".join(text for _, text in find_milestones(self.entries)) or self.title
+        return "; ".join(filter(None, (headline, self.recovery_text, self.unrecovered_text)))
 
     @property
-    def says(self) -> str:
+    def summary(self) -> str:
         """The incident or the change in one sentence."""
-        what = self.title if self.change else ", ".join(self.milestones) or self.title
-        return "; ".join(filter(None, (what, self.recovered, self.not_back, self.writes)))
+        headline = self.title if self.change else ", ".join(self.milestones) or self.title
+        return "; ".join(filter(None, (headline, self.recovery_text, self.unrecovered_text, self.write_outage_text)))
 
 
-class _Work(msgspec.Struct):
+class _OperatorRun(msgspec.Struct):
     """A change of an operator: events of its target are its effects while it runs."""
 
     target: str
     activity: Activity | None
     begin: datetime
     end: datetime
-    entries: list[Entry] = msgspec.field(default_factory=list)
+    entries: list[TimelineEntry] = msgspec.field(default_factory=list)
 
 
-def incidents(entries: Iterable[Entry]) -> tuple[Incident, ...]:
+def group_incidents(entries: Iterable[TimelineEntry]) -> tuple[Incident, ...]:
     """Failures and changes, the newest first."""
     ordered = sorted(entries, key=lambda entry: entry.at)
-    works = _works(ordered)
-    failures: list[list[Entry]] = []
+    runs = _collect_runs(ordered)
+    failures: list[list[TimelineEntry]] = []
     for entry in ordered:
-        if entry.who:
-            works[_run(entry)].entries.append(entry)
+        if entry.operator:
+            runs[_get_run_key(entry)].entries.append(entry)
             continue
-        there = _failure(failures, entry)
-        work = _cause(works.values(), entry, there is not None)
-        if work is not None:
-            work.entries.append(_planned(entry, work))
-        elif there is not None:
-            there.append(entry)
+        failure = _find_failure(failures, entry)
+        run = _find_cause(runs.values(), entry, failure is not None)
+        if run is not None:
+            run.entries.append(_mark_planned(entry, run))
+        elif failure is not None:
+            failure.append(entry)
         else:
             failures.append([entry])
-    groups = [*failures, *(work.entries for work in works.values())]
+    groups = [*failures, *(run.entries for run in runs.values())]
     return tuple(
-        Incident(entries=tuple(group), recoveries=_recoveries(group, ordered))
+        Incident(entries=tuple(group), recoveries=_find_recoveries(group, ordered))
         for group in sorted(groups, key=lambda group: group[0].at, reverse=True)
     )
 
 
-def _open(entries: Iterable[Entry]) -> list[Entry]:
+def _list_open_losses(entries: Iterable[TimelineEntry]) -> list[TimelineEntry]:
     """The losses that no later event of the same incident has ended."""
-    last = {(entry.kind, entry.subject): entry for entry in entries if entry.kind in GONE}
-    return [entry for entry in last.values() if entry.gone]
+    last = {(entry.kind, entry.subject): entry for entry in entries if entry.kind in LOSS_STATES_BY_KIND}
+    return [entry for entry in last.values() if entry.is_loss]
 
 
-def _recoveries(group: Iterable[Entry], ordered: Iterable[Entry]) -> tuple[Entry, ...]:
+def _find_recoveries(group: Iterable[TimelineEntry], ordered: Iterable[TimelineEntry]) -> tuple[TimelineEntry, ...]:
     """For each open loss of a group the first later event that ended it, in order of time."""
     ends = (
-        next((entry for entry in ordered if entry.at > lost.at and _same(entry, lost) and _back(entry)), None)
-        for lost in _open(group)
+        next(
+            (
+                entry
+                for entry in ordered
+                if entry.at > lost.at and _has_same_subject(entry, lost) and _is_recovery(entry)
+            ),
+            None,
+        )
+        for lost in _list_open_losses(group)
     )
     return tuple(sorted(filter(None, ends), key=lambda entry: entry.at))
 
 
-def _back(entry: Entry) -> bool:
+def _is_recovery(entry: TimelineEntry) -> bool:
     """A starting member passes through states in which it does not serve."""
-    return entry.after in SERVING if entry.kind == "state" else not entry.gone
+    return entry.after in SERVING_STATES if entry.kind == "state" else not entry.is_loss
 
 
-def _run(entry: Entry) -> str:
+def _get_run_key(entry: TimelineEntry) -> str:
     return entry.run or f"{entry.at.timestamp()} {entry.title}"
 
 
-def _works(entries: Iterable[Entry]) -> dict[str, _Work]:
-    works: dict[str, _Work] = {}
+def _collect_runs(entries: Iterable[TimelineEntry]) -> dict[str, _OperatorRun]:
+    runs: dict[str, _OperatorRun] = {}
     for entry in entries:
-        if entry.who:
+        if entry.operator:
             target = (entry.activity and entry.activity.target) or entry.subject
-            work = works.setdefault(_run(entry), _Work(target, entry.activity, entry.at, entry.at))
-            over = entry.outcome not in ("", "interrupted")
-            work.end = entry.at + timedelta(seconds=SETTLES_S if over else OPEN_S)
-    return works
+            run = runs.setdefault(_get_run_key(entry), _OperatorRun(target, entry.activity, entry.at, entry.at))
+            ended = entry.outcome not in ("", "interrupted")
+            run.end = entry.at + timedelta(seconds=EFFECT_WINDOW_S if ended else UNFINISHED_WINDOW_S)
+    return runs
 
 
-def _cause(works: Iterable[_Work], entry: Entry, failing: bool) -> _Work | None:
+def _find_cause(runs: Iterable[_OperatorRun], entry: TimelineEntry, failing: bool) -> _OperatorRun | None:
     """The change that has caused an event: of its target, or of the whole cluster while nothing else fails."""
-    running = [work for work in works if work.begin <= entry.at <= work.end]
-    own = (work for work in running if work.target and work.target == entry.about)
-    follows = entry.kind in (*SYMPTOMS, "primary", "hold", "lease") or {entry.before, entry.after} <= set(SERVING)
-    return next(own, running[-1] if running and follows and not failing else None)
+    running = [run for run in runs if run.begin <= entry.at <= run.end]
+    own = (run for run in running if run.target and run.target == entry.node_name)
+    is_symptom = entry.kind in (*SYMPTOM_KINDS, "primary", "hold", "lease") or {entry.before, entry.after} <= set(
+        SERVING_STATES
+    )
+    return next(own, running[-1] if running and is_symptom and not failing else None)
 
 
-def _planned(entry: Entry, work: _Work) -> Entry:
-    activity = work.activity
-    if not (activity and activity.effect.stops_service) or not entry.gone or entry.about != work.target or entry.by:
+def _mark_planned(entry: TimelineEntry, run: _OperatorRun) -> TimelineEntry:
+    activity = run.activity
+    if (
+        not (activity and activity.effect.stops_service)
+        or not entry.is_loss
+        or entry.node_name != run.target
+        or entry.stopped_by
+    ):
         return entry
-    return replace(entry, by=activity.action, says=f"{entry.about}: stopped by {activity.action}")
+    return replace(entry, stopped_by=activity.action, message=f"{entry.node_name}: stopped by {activity.action}")
 
 
-def _failure(failures: list[list[Entry]], entry: Entry) -> list[Entry] | None:
+def _find_failure(failures: list[list[TimelineEntry]], entry: TimelineEntry) -> list[TimelineEntry] | None:
     """The failure that an event belongs to: the one that it ends, or the one with the latest event."""
     for group in reversed(failures):
-        last = next((other for other in reversed(group) if _same(other, entry)), None)
-        if last is not None and _loss(last) and not _loss(entry):
+        last = next((other for other in reversed(group) if _has_same_subject(other, entry)), None)
+        if last is not None and _is_unplanned_loss(last) and not _is_unplanned_loss(entry):
             return group
     latest = max(failures, key=lambda group: group[-1].at, default=None)
-    if latest is None or (entry.at - latest[-1].at).total_seconds() > APART_S:
+    if latest is None or (entry.at - latest[-1].at).total_seconds() > INCIDENT_GAP_S:
         return None
-    begins = _loss(entry) and not any(map(_loss, latest)) and entry.at != latest[-1].at
+    begins = _is_unplanned_loss(entry) and not any(map(_is_unplanned_loss, latest)) and entry.at != latest[-1].at
     return None if begins else latest
 
 
-def _same(one: Entry, other: Entry) -> bool:
-    return (one.kind, one.subject) == (other.kind, other.subject)
+def _has_same_subject(entry: TimelineEntry, other: TimelineEntry) -> bool:
+    return (entry.kind, entry.subject) == (other.kind, other.subject)
 
 
-def _loss(entry: Entry) -> bool:
-    return (entry.gone and not entry.by) or (entry.kind == "primary" and entry.after is None)
+def _is_unplanned_loss(entry: TimelineEntry) -> bool:
+    return (entry.is_loss and not entry.stopped_by) or (entry.kind == "primary" and entry.after is None)

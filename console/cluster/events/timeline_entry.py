@@ -6,11 +6,15 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.events.changes import Change
 from console.cluster.snapshot.activity import Activity
 
-GONE = {"health": ("down", "unknown"), "check": ("down", "unknown"), "state": ("DOWN", "UNKNOWN", "REMOVED")}
+LOSS_STATES_BY_KIND = {
+    "health": ("down", "unknown"),
+    "check": ("down", "unknown"),
+    "state": ("DOWN", "UNKNOWN", "REMOVED"),
+}
 """Kinds of change that report a loss, and their values for it."""
 
 
-class Entry(Immutable, kw_only=True):
+class TimelineEntry(Immutable, kw_only=True):
     """One event: a change that was seen, or a record of what an operator did."""
 
     at: datetime
@@ -18,46 +22,44 @@ class Entry(Immutable, kw_only=True):
     """As in `kinds`; or `action`, `step`, `runbook` or `journal` for what was done."""
     tier: str
     subject: str
-    says: str
+    message: str
     before: str | None = None
     after: str | None = None
     """The new value; of what was done, its result: begun, doing, proved, done, failed …"""
-    gap_s: float | None = None
+    primary_gap_s: float | None = None
     """Seconds without a Primary before the present one."""
-    by: str = ""
+    stopped_by: str = ""
     """Of a planned stop: the change that has stopped the node."""
-    who: str = ""
-    """Who did it; empty for what was seen."""
+    operator: str = ""
+    """Empty for a change that was only observed."""
     run: str = ""
     title: str = ""
     """What was done: `drain app2`."""
     activity: Activity | None = None
-    why: str = ""
+    reason: str = ""
     """The operator's reason."""
     outcome: str = ""
     """How the change ended as a whole: done, failed, refused, interrupted …; empty while it runs."""
 
     @property
-    def about(self) -> str:
+    def node_name(self) -> str:
         """The name of the node; a pool entry is `balancer/backend/server`."""
         return self.subject.rpartition("/")[2]
 
     @property
-    def gone(self) -> bool:
-        """It reports a loss."""
-        return self.after in GONE.get(self.kind, ())
+    def is_loss(self) -> bool:
+        return self.after in LOSS_STATES_BY_KIND.get(self.kind, ())
 
 
-def seen(at: datetime, change: Change) -> Entry:
-    """The entry of a change that this console saw."""
-    return Entry(
+def to_timeline_entry(at: datetime, change: Change) -> TimelineEntry:
+    return TimelineEntry(
         at=at,
         kind=change.kind,
         tier=change.tier,
         subject=change.subject,
-        says=change.says,
+        message=change.message,
         before=change.before,
         after=change.after,
-        gap_s=change.gap_s,
-        by=change.by,
+        primary_gap_s=change.primary_gap_s,
+        stopped_by=change.stopped_by,
     )

@@ -5,81 +5,81 @@ from collections.abc import Iterable
 
 from console.cluster.snapshot import Load, ServerLoad
 
-Loaded = tuple[str, float | None, int | None]
+ServerReading = tuple[str, float | None, int | None]
 """The name of an application server, its requests per second, and its sessions."""
 
 
-class Peak:
-    """The highest of some values with their times."""
+class SlidingMaximum:
+    """The maximum of the values in a sliding window of time."""
 
-    __slots__ = ("_falling",)
+    __slots__ = ("_candidates",)
 
     def __init__(self) -> None:
-        self._falling: deque[tuple[float, float]] = deque()
+        self._candidates: deque[tuple[float, float]] = deque()
         """Each value that is higher than all later ones: one of them is the highest when older ones are dropped."""
 
     def add(self, at_s: float, value: float | None) -> None:
         """Add the newest value; None is no value."""
         if value is None:
             return
-        while self._falling and self._falling[-1][1] <= value:
-            self._falling.pop()
-        self._falling.append((at_s, value))
+        while self._candidates and self._candidates[-1][1] <= value:
+            self._candidates.pop()
+        self._candidates.append((at_s, value))
 
-    def highest(self, since_s: float) -> float | None:
+    def find_max(self, since_s: float) -> float | None:
         """The highest value since then, and forget the older ones; None if there is none."""
-        while self._falling and self._falling[0][0] < since_s:
-            self._falling.popleft()
-        return self._falling[0][1] if self._falling else None
+        while self._candidates and self._candidates[0][0] < since_s:
+            self._candidates.popleft()
+        return self._candidates[0][1] if self._candidates else None
 
 
-class _Server:
+class _ServerPeaks:
     """The peaks of one application server."""
 
     __slots__ = ("requests", "seen_s", "sessions")
 
     def __init__(self) -> None:
-        self.requests = Peak()
-        self.sessions = Peak()
+        self.requests = SlidingMaximum()
+        self.sessions = SlidingMaximum()
         self.seen_s = 0.0
         """When it was last in a sample."""
 
 
-class Peaks:
+class PeakTracker:
     """The peaks of the whole cluster, and of each application server."""
 
     def __init__(self) -> None:
-        self._requests = Peak()
-        self._sessions = Peak()
-        self._servers: dict[str, _Server] = {}
+        self._requests = SlidingMaximum()
+        self._sessions = SlidingMaximum()
+        self._servers: dict[str, _ServerPeaks] = {}
 
-    def add(self, at_s: float, requests_s: float | None, sessions: int | None, servers: Iterable[Loaded]) -> None:
+    def add(self, at_s: float, rate: float | None, sessions: int | None, servers: Iterable[ServerReading]) -> None:
         """Add the newest sample: of the whole cluster, and of each server."""
-        self._requests.add(at_s, requests_s)
+        self._requests.add(at_s, rate)
         self._sessions.add(at_s, sessions)
-        for name, its_requests_s, its_sessions in servers:
-            server = self._servers.get(name) or self._servers.setdefault(name, _Server())
+        for name, server_rate, server_sessions in servers:
+            server = self._servers.get(name) or self._servers.setdefault(name, _ServerPeaks())
             server.seen_s = at_s
-            server.requests.add(at_s, its_requests_s)
-            server.sessions.add(at_s, its_sessions)
+            server.requests.add(at_s, server_rate)
+            server.sessions.add(at_s, server_sessions)
 
-    def load(self, since_s: float, over_s: float) -> Load:
+    def to_load(self, since_s: float, window_s: float) -> Load:
         """The peaks of all samples since then."""
         self._servers = {name: peaks for name, peaks in self._servers.items() if peaks.seen_s >= since_s}
         return Load(
-            over_s=over_s,
-            peak_requests_s=self._requests.highest(since_s),
-            peak_sessions=_whole(self._sessions.highest(since_s)),
+            window_s=window_s,
+            peak_requests_per_s=self._requests.find_max(since_s),
+            peak_sessions=_to_int(self._sessions.find_max(since_s)),
             servers=tuple(
                 ServerLoad(
                     server=name,
-                    peak_requests_s=peaks.requests.highest(since_s),
-                    peak_sessions=_whole(peaks.sessions.highest(since_s)),
+                    peak_requests_per_s=peaks.requests.find_max(since_s),
+                    peak_sessions=_to_int(peaks.sessions.find_max(since_s)),
                 )
                 for name, peaks in self._servers.items()
             ),
         )
 
 
-def _whole(number: float | None) -> int | None:
+def _to_int(number: float | None) -> int | None:
     return None if number is None else int(number)

@@ -10,7 +10,7 @@ from console.cluster.snapshot import Fault, Health, PoolMember, Route
 from console.cluster.views import BalancerView
 
 
-class _Process:
+class _ProcessMeters:
     """The meters of one load balancer process."""
 
     def __init__(self, process_id: int | None) -> None:
@@ -21,13 +21,13 @@ class _Process:
         self.out_of_service: set[tuple[str, str]] = set()
 
 
-class Rates:
+class RateTracker:
     """The meters of all load balancers; a failed read or a new process starts them anew."""
 
     def __init__(self) -> None:
-        self._processes: dict[str, _Process] = {}
+        self._processes: dict[str, _ProcessMeters] = {}
 
-    def rated(self, view: BalancerView, at_s: float) -> BalancerView:
+    def measure(self, view: BalancerView, at_s: float) -> BalancerView:
         """The view with the rates and faults of its frontends, backends and servers."""
         if view.health is not Health.UP:
             self._processes.pop(view.balancer, None)
@@ -52,7 +52,7 @@ class Rates:
         """The same for frontends and backends only."""
         process = self._processes.get(view.balancer)
         if process is None or process.id != view.process_id:
-            process = self._processes[view.balancer] = _Process(view.process_id)
+            process = self._processes[view.balancer] = _ProcessMeters(view.process_id)
         backends = view.facts.backends or _sum_servers(view)
         facts = replace(
             view.facts,

@@ -4,21 +4,21 @@ One machine has many names: FQDN, short name, IP address, other letter case, a t
 can also mean two machines, in two backends. What could mean several nodes is not matched, and is reported.
 """
 
-from console.cluster.identity.address import Resolved, canonical, is_ip, split
-from console.cluster.identity.members import Roster, roster
-from console.cluster.identity.nodes import Nodes
-from console.cluster.identity.servers import TWIN, Pools, find_neighbours, pools
+from console.cluster.identity.address import ResolvedHosts, is_ip, normalize_host, split
+from console.cluster.identity.members import Roster, make_roster
+from console.cluster.identity.nodes import NodeIndex
+from console.cluster.identity.servers import DUPLICATE_ADDRESS_MESSAGE, MatchedEntries, find_neighbours, match_entries
 
 __all__ = [
-    "TWIN",
-    "Nodes",
-    "Pools",
-    "Resolved",
+    "DUPLICATE_ADDRESS_MESSAGE",
+    "MatchedEntries",
+    "NodeIndex",
+    "ResolvedHosts",
     "Roster",
-    "canonical",
     "find_neighbours",
     "is_ip",
-    "pools",
-    "roster",
+    "make_roster",
+    "match_entries",
+    "normalize_host",
     "split",
 ]

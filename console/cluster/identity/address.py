@@ -6,11 +6,11 @@ from ipaddress import IPv6Address, ip_address
 
 from console.cluster.text import parse_digits
 
-Resolved = Mapping[str, frozenset[str]]
+ResolvedHosts = Mapping[str, frozenset[str]]
 """The IP addresses of each host name, resolved here; names that were not resolved are missing."""
-CACHED = 50_000
-"""Hosts whose notation is remembered: the same ones come with every snapshot."""
-LOCAL: Resolved = {"localhost": frozenset({"127.0.0.1", "::1"})}
+HOST_CACHE_SIZE = 50_000
+"""The same hosts occur in every snapshot."""
+LOCALHOST_IPS: ResolvedHosts = {"localhost": frozenset({"127.0.0.1", "::1"})}
 
 
 def split(address: str) -> tuple[str, int | None]:
@@ -28,8 +28,8 @@ def join_address(host: str, port: int | None) -> str:
     return f"[{host.strip('[]')}]:{port}" if ":" in host else f"{host}:{port}"
 
 
-@lru_cache(maxsize=CACHED)
-def canonical(host: str) -> str:
+@lru_cache(maxsize=HOST_CACHE_SIZE)
+def normalize_host(host: str) -> str:
     """Lower case, without brackets and trailing dot; an IP address in its shortest form."""
     host = host.strip("[]").rstrip(".").lower()
     try:
@@ -40,7 +40,7 @@ def canonical(host: str) -> str:
     return str(mapped or ip)
 
 
-@lru_cache(maxsize=CACHED)
+@lru_cache(maxsize=HOST_CACHE_SIZE)
 def is_ip(host: str) -> bool:
     """Whether a canonical host is an IP address."""
     try:
@@ -50,12 +50,12 @@ def is_ip(host: str) -> bool:
     return True
 
 
-def ips(host: str, resolved: Resolved) -> frozenset[str]:
+def get_ips(host: str, resolved: ResolvedHosts) -> frozenset[str]:
     """The IP addresses of a canonical host, as far as they are known."""
-    return frozenset({host}) if is_ip(host) else resolved.get(host) or LOCAL.get(host, frozenset())
+    return frozenset({host}) if is_ip(host) else resolved.get(host) or LOCALHOST_IPS.get(host, frozenset())
 
 
-def to_add(addresses: Iterable[str]) -> str:
+def suggest_also_setting(addresses: Iterable[str]) -> str:
     """The line of the cluster file that adds one of these addresses to a node."""
     hosts = dict.fromkeys(split(address)[0] for address in addresses)
     return " or ".join(f'`also = ["{host}"]`' for host in hosts)

@@ -4,78 +4,82 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache
 
-from console.cluster.identity.address import CACHED, Resolved, canonical, ips, is_ip, split
+from console.cluster.identity.address import HOST_CACHE_SIZE, ResolvedHosts, get_ips, is_ip, normalize_host, split
 from console.cluster.layout import NodeLine
 
-_Place = tuple[NodeLine, int | None]
+_Endpoint = tuple[NodeLine, int | None]
 """A node, and the port that the cluster file gives with one of its names."""
 
 
-class Nodes:
+class NodeIndex:
     """Some nodes of the cluster file, found by every known way to write them."""
 
-    at: Callable[[str], NodeLine | None]
+    find: Callable[[str], NodeLine | None]
     """The node at `host` or `host:port`; None where it is none of them, or could be several."""
-    machine: Callable[[str], str]
-    """One text for every known way to write the host of an address."""
+    identify_host: Callable[[str], str]
+    """A key that is the same for all known names of an address's host."""
 
-    def __init__(self, nodes: Iterable[NodeLine], resolved: Resolved | None = None) -> None:
+    def __init__(self, nodes: Iterable[NodeLine], resolved: ResolvedHosts | None = None) -> None:
         self._nodes = tuple(nodes)
         self._resolved = resolved or {}
-        self._written: defaultdict[str, list[_Place]] = defaultdict(list)
-        self._led_to: defaultdict[str, list[_Place]] = defaultdict(list)
-        self._short: defaultdict[str, list[_Place]] = defaultdict(list)
-        self._named: defaultdict[str, dict[str, NodeLine]] = defaultdict(dict)
+        self._by_host: defaultdict[str, list[_Endpoint]] = defaultdict(list)
+        self._by_ip: defaultdict[str, list[_Endpoint]] = defaultdict(list)
+        self._by_short_name: defaultdict[str, list[_Endpoint]] = defaultdict(list)
+        self._by_name: defaultdict[str, dict[str, NodeLine]] = defaultdict(dict)
         for node in self._nodes:
             for name in (node.address, node.name, *node.also):
                 self._add(node, name)
             for name in (node.name, *node.also):
-                self._named[canonical(name)][node.name] = node
+                self._by_name[normalize_host(name)][node.name] = node
         # Each snapshot asks for the same addresses: one for each server on each load balancer.
-        self.at = lru_cache(CACHED)(self._at)
-        self.machine = lru_cache(CACHED)(self._machine)
+        self.find = lru_cache(HOST_CACHE_SIZE)(self._find)
+        self.identify_host = lru_cache(HOST_CACHE_SIZE)(self._identify_host)
 
     def __iter__(self) -> Iterator[NodeLine]:
         return iter(self._nodes)
 
-    def _at(self, address: str) -> NodeLine | None:
+    def _find(self, address: str) -> NodeLine | None:
         name, port = split(address)
-        host = canonical(name)
-        led_to = (place for ip in sorted(ips(host, self._resolved)) for place in self._led_to.get(ip, ()))
-        return _only(self._written.get(host, ()), port) or _only(led_to, port)
+        host = normalize_host(name)
+        by_ip = (endpoint for ip in sorted(get_ips(host, self._resolved)) for endpoint in self._by_ip.get(ip, ()))
+        return _pick_unique(self._by_host.get(host, ()), port) or _pick_unique(by_ip, port)
 
-    def alone_on(self, address: str) -> NodeLine | None:
+    def find_by_host(self, address: str) -> NodeLine | None:
         """The only node on the host of an address, whatever its port is."""
-        return self.at(split(address)[0])
+        return self.find(split(address)[0])
 
-    def near(self, address: str) -> NodeLine | None:
+    def find_by_short_name(self, address: str) -> NodeLine | None:
         """The node whose name is `db1` where the address says `db1.corp.example`, or the other way round."""
         name, port = split(address)
-        short, dot, _ = canonical(name).partition(".")
-        return None if is_ip(canonical(name)) else _only((self._written if dot else self._short).get(short, ()), port)
+        short, dot, _ = normalize_host(name).partition(".")
+        return (
+            None
+            if is_ip(normalize_host(name))
+            else _pick_unique((self._by_host if dot else self._by_short_name).get(short, ()), port)
+        )
 
-    def named(self, name: str) -> NodeLine | None:
+    def find_by_name(self, name: str) -> NodeLine | None:
         """The node that has this name in the cluster file, whatever its address is."""
-        same = self._named.get(canonical(name), {})
-        return next(iter(same.values())) if len(same) == 1 else None
+        matches = self._by_name.get(normalize_host(name), {})
+        return next(iter(matches.values())) if len(matches) == 1 else None
 
-    def _machine(self, address: str) -> str:
-        host = canonical(split(address)[0])
-        return min(ips(host, self._resolved), default=host)
+    def _identify_host(self, address: str) -> str:
+        host = normalize_host(split(address)[0])
+        return min(get_ips(host, self._resolved), default=host)
 
     def _add(self, node: NodeLine, name: str) -> None:
-        written, own_port = split(name)
-        host, place = canonical(written), (node, own_port or node.port)
-        self._written[host].append(place)
-        for ip in ips(host, self._resolved):
-            self._led_to[ip].append(place)
+        raw_host, own_port = split(name)
+        host, endpoint = normalize_host(raw_host), (node, own_port or node.port)
+        self._by_host[host].append(endpoint)
+        for ip in get_ips(host, self._resolved):
+            self._by_ip[ip].append(endpoint)
         if not is_ip(host):
-            self._short[host.partition(".")[0]].append(place)
+            self._by_short_name[host.partition(".")[0]].append(endpoint)
 
 
-def _only(places: Iterable[_Place], port: int | None) -> NodeLine | None:
+def _pick_unique(endpoints: Iterable[_Endpoint], port: int | None) -> NodeLine | None:
     """The one node with this port, else the one for which one of the two ports is unknown."""
-    there = list(places)
-    exact = {node.name: node for node, own in there if port is not None and own == port}
-    fitting = exact or {node.name: node for node, own in there if port is None or own is None}
+    candidates = list(endpoints)
+    exact = {node.name: node for node, own_port in candidates if port is not None and own_port == port}
+    fitting = exact or {node.name: node for node, own_port in candidates if port is None or own_port is None}
     return next(iter(fitting.values())) if len(fitting) == 1 else None

@@ -5,17 +5,17 @@ from collections import deque
 from console.cluster.snapshot import ReplicaSet
 from console.cluster.views import MemberView
 
-LATELY_S = 60.0
+ELECTION_WINDOW_S = 60.0
 
 
-class Elections:
+class ElectionCounter:
     """The terms that were seen to begin."""
 
     def __init__(self) -> None:
         self._term: int | None = None
         self._began_s: deque[float] = deque(maxlen=100)
 
-    def note(self, term: int | None, at_s: float) -> None:
+    def record(self, term: int | None, at_s: float) -> None:
         """Record a member's term, at a second of the monotonic clock; the first one is not an election."""
         if term is None:
             return
@@ -23,39 +23,38 @@ class Elections:
             self._began_s.extend([at_s] * min(term - self._term, 100))
         self._term = max(term, self._term or 0)
 
-    def lately(self, now_s: float) -> int:
-        """How many terms began in the last LATELY_S."""
-        return sum(now_s - began_s <= LATELY_S for began_s in self._began_s)
+    def count_recent(self, now_s: float) -> int:
+        return sum(now_s - began_s <= ELECTION_WINDOW_S for began_s in self._began_s)
 
 
-class Handovers:
+class HandoverTimer:
     """Measures the time between the last report of the old Primary and the first one of the new Primary."""
 
     def __init__(self) -> None:
-        self._leading: frozenset[str] = frozenset()
+        self._primaries: frozenset[str] = frozenset()
         """The addresses that accept writes."""
         self._ended_s: float | None = None
-        self._newest: tuple[int | None, float] | None = None
+        self._last_gap: tuple[int | None, float] | None = None
         """(term, seconds without a Primary before it)."""
 
-    def hear(self, view: MemberView, at_s: float) -> None:
+    def record(self, view: MemberView, at_s: float) -> None:
         """Record a member's report, at a second of the monotonic clock."""
-        before, itself = self._leading, {view.address}
-        self._leading = before | itself if view.itself.writable else before - itself
-        if before and not self._leading:
+        before, reporter = self._primaries, {view.address}
+        self._primaries = before | reporter if view.itself.writable else before - reporter
+        if before and not self._primaries:
             self._ended_s = at_s
-        elif not before and self._leading and self._ended_s is not None:
-            self._newest = (view.itself.term, max(0.0, at_s - self._ended_s))
-        elif before and self._leading - before:
-            self._newest = (view.itself.term, 0.0)  # it reported before the old one stepped down
+        elif not before and self._primaries and self._ended_s is not None:
+            self._last_gap = (view.itself.term, max(0.0, at_s - self._ended_s))
+        elif before and self._primaries - before:
+            self._last_gap = (view.itself.term, 0.0)  # it reported before the old one stepped down
 
-    def gap_s(self, term: int | None) -> float | None:
+    def get_gap_s(self, term: int | None) -> float | None:
         """Seconds without a Primary before that of this term; None when the handover was not seen."""
-        return self._newest[1] if self._newest and self._newest[0] == term else None
+        return self._last_gap[1] if self._last_gap and self._last_gap[0] == term else None
 
 
-def gap_words(replica_set: ReplicaSet) -> str:
+def describe_primary_gap(replica_set: ReplicaSet) -> str:
     """The end of a sentence: how long there was no Primary before; empty when that was not seen."""
-    if replica_set.gap_s is None:
+    if replica_set.primary_gap_s is None:
         return ""
-    return f"; no Primary for {replica_set.gap_s * 1000:.0f} ms as seen from here"
+    return f"; no Primary for {replica_set.primary_gap_s * 1000:.0f} ms as seen from here"

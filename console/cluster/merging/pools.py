@@ -5,93 +5,102 @@ from itertools import chain
 
 from msgspec.structs import replace
 
-from console.cluster.identity import Pools
+from console.cluster.identity import MatchedEntries
 from console.cluster.identity.address import join_address
 from console.cluster.layout import BalancerLine, Layout, NodeLine
-from console.cluster.observed import Known, Observed, known
-from console.cluster.service.meter import UNMEASURED
-from console.cluster.snapshot import Admin, AppServer, Balancer, BalancerFacts, Health, PoolMember, renewed
+from console.cluster.observed import AgedHealth, Observed, judge_health
+from console.cluster.service.meter import UNMEASURED_FIELDS
+from console.cluster.snapshot import Admin, AppServer, Balancer, BalancerFacts, Health, PoolMember, reuse_entries
 from console.cluster.views import BalancerView, HealthView
 
-Looks = Mapping[str, Observed[BalancerView]]
-PoolPlace = tuple[str, str, str]
+BalancerReads = Mapping[str, Observed[BalancerView]]
+EntryKey = tuple[str, str, str]
 """(balancer, backend, the server's name there)."""
-Lost = Mapping[PoolPlace, Admin]
+LostAdminStates = Mapping[EntryKey, Admin]
 """The states that entries had before a reload of their load balancer made them ready."""
 
 
-def entries(looks: Looks, lost: Lost, now_s: float, stale_after_s: float) -> tuple[PoolMember, ...]:
+def merge_entries(
+    reads: BalancerReads, lost: LostAdminStates, now_s: float, stale_after_s: float
+) -> tuple[PoolMember, ...]:
     """Every server entry of every pool, with what its load balancer lost at a reload."""
-    found = chain.from_iterable(_entries(looks[balancer], now_s, stale_after_s) for balancer in sorted(looks))
+    entries = chain.from_iterable(_list_entries(reads[balancer], now_s, stale_after_s) for balancer in sorted(reads))
     if not lost:
-        return tuple(found)
-    return tuple(replace(e, lost=lost[pool_place(e)]) if pool_place(e) in lost else e for e in found)
+        return tuple(entries)
+    return tuple(replace(e, lost=lost[get_entry_key(e)]) if get_entry_key(e) in lost else e for e in entries)
 
 
-class AppServers:
+class AppServerMerger:
     """Merges application servers, and repeats only those whose observations have changed."""
 
     def __init__(self) -> None:
-        self._before: dict[str, tuple[Observed[HealthView] | None, AppServer]] = {}
+        self._cache: dict[str, tuple[Observed[HealthView] | None, AppServer]] = {}
 
-    def merged(
-        self, layout: Layout, health: Mapping[str, Observed[HealthView]], pools: Pools, now_s: float
+    def merge(
+        self, layout: Layout, health: Mapping[str, Observed[HealthView]], matched: MatchedEntries, now_s: float
     ) -> tuple[AppServer, ...]:
         """Every node with the role `app`, then every server that is only in a load balancer's pools."""
         apps, stale_after_s = {node.name: node for node in layout.role("app")}, layout.stale_after_s
         merged: dict[str, tuple[Observed[HealthView] | None, AppServer]] = {}
-        for name, its in pools.entries.items():
-            seen, (known, before) = health.get(name), self._before.get(name, (None, None))
-            fresh = seen if seen and not seen.stale(now_s, stale_after_s) else None
-            entries = renewed(before.pools if before else (), its)
-            if before and fresh and known is fresh and entries is before.pools:
+        for name, new_entries in matched.entries.items():
+            seen, (cached, before) = health.get(name), self._cache.get(name, (None, None))
+            fresh = seen if seen and not seen.is_stale(now_s, stale_after_s) else None
+            entries = reuse_entries(before.entries if before else (), new_entries)
+            if before and fresh and cached is fresh and entries is before.entries:
                 server = replace(before, age_s=fresh.age_s(now_s))
             else:
-                server = _app_server(apps.get(name), seen, entries, name, now_s, stale_after_s)
+                server = _merge_server(apps.get(name), seen, entries, name, now_s, stale_after_s)
             merged[name] = fresh, server
-        self._before = merged
+        self._cache = merged
         return tuple(server for _, server in merged.values())
 
 
-def balancers(layout: Layout, looks: Looks, reloads: Mapping[str, int], now_s: float) -> tuple[Balancer, ...]:
+def merge_balancers(
+    layout: Layout, reads: BalancerReads, reloads: Mapping[str, int], now_s: float
+) -> tuple[Balancer, ...]:
     """Every load balancer of the cluster file, and any other that was read."""
-    lines = {line.name: line for line in layout.balancers}
-    for name in looks:
-        lines.setdefault(name, BalancerLine(name=name, plugin=""))
+    configs = {config.name: config for config in layout.balancers}
+    for name in reads:
+        configs.setdefault(name, BalancerLine(name=name, plugin=""))
     nodes = {node.name: node for node in layout.nodes}
-    twins = {name: look.view.twin(other.view for other in looks.values()) for name, look in looks.items()}
+    twins = {name: read.view.twin(other.view for other in reads.values()) for name, read in reads.items()}
     return tuple(
-        _balancer(
-            line,
+        _merge_balancer(
+            config,
             nodes.get(name),
-            looks.get(name),
+            reads.get(name),
             reloads.get(name, 0),
             twins.get(name, ""),
             now_s,
             layout.stale_after_s,
         )
-        for name, line in lines.items()
+        for name, config in configs.items()
     )
 
 
-def pool_place(entry: PoolMember) -> PoolPlace:
-    """The place of an entry."""
+def get_entry_key(entry: PoolMember) -> EntryKey:
     return entry.balancer, entry.backend, entry.server
 
 
-def kept_lost(lost: Lost, before: BalancerView, view: BalancerView, reloaded: bool) -> Lost:
+def update_lost_states(
+    lost: LostAdminStates, before: BalancerView, view: BalancerView, reloaded: bool
+) -> LostAdminStates:
     """The lost states after one more read: those lost in this reload, and earlier ones not set again."""
     if view.health is not Health.UP or not (lost or reloaded):
         return lost
-    now = {pool_place(entry): entry.admin for entry in view.servers}
-    taken = {pool_place(e): e.admin for e in before.servers if e.admin is not Admin.READY} if reloaded else {}
-    missed = {**lost, **taken}
+    states = {get_entry_key(entry): entry.admin for entry in view.servers}
+    before_reload = (
+        {get_entry_key(e): e.admin for e in before.servers if e.admin is not Admin.READY} if reloaded else {}
+    )
+    candidates = {**lost, **before_reload}
     return {
-        place: admin for place, admin in missed.items() if place[0] != view.balancer or now.get(place) is Admin.READY
+        key: admin for key, admin in candidates.items() if key[0] != view.balancer or states.get(key) is Admin.READY
     }
 
 
-def drop_outdated(lost: Lost, before: BalancerView, view: BalancerView, looks: Looks) -> Lost:
+def drop_outdated_states(
+    lost: LostAdminStates, before: BalancerView, view: BalancerView, reads: BalancerReads
+) -> LostAdminStates:
     """The lost states without those of servers that an operator has made ready on another load balancer.
 
     That is seen either as it happens, or when a load balancer returns that was down meanwhile.
@@ -100,87 +109,88 @@ def drop_outdated(lost: Lost, before: BalancerView, view: BalancerView, looks: L
         return lost
 
     def find_ready(read: BalancerView) -> set[tuple[str, str]]:
-        return {(e.backend, e.server) for e in read.servers if e.admin is Admin.READY and pool_place(e) not in lost}
+        return {(e.backend, e.server) for e in read.servers if e.admin is Admin.READY and get_entry_key(e) not in lost}
 
     ready = find_ready(view) & {(e.backend, e.server) for e in before.servers if e.admin is not Admin.READY}
     if before.health is not Health.UP:
-        ready = ready.union(*(find_ready(look.view) for look in looks.values() if look.view.health is Health.UP))
-    return {place: admin for place, admin in lost.items() if place[1:] not in ready}
+        ready = ready.union(*(find_ready(other.view) for other in reads.values() if other.view.health is Health.UP))
+    return {key: admin for key, admin in lost.items() if key[1:] not in ready}
 
 
-def _entries(look: Observed[BalancerView], now_s: float, stale_after_s: float) -> tuple[PoolMember, ...]:
-    now = _known(look, now_s, stale_after_s)
-    if now.health is Health.UP:
-        return look.view.servers
+def _list_entries(read: Observed[BalancerView], now_s: float, stale_after_s: float) -> tuple[PoolMember, ...]:
+    aged = _judge_balancer_health(read, now_s, stale_after_s)
+    if aged.health is Health.UP:
+        return read.view.servers
     # The last known list of servers; their health is unknown.
-    says = f"{look.view.balancer}: {now.reason or now.health}"
+    message = f"{read.view.balancer}: {aged.reason or aged.health}"
     return tuple(
-        replace(entry, check=Health.UNKNOWN, check_says=says, known=False, **UNMEASURED) for entry in look.view.servers
+        replace(entry, check=Health.UNKNOWN, check_says=message, known=False, **UNMEASURED_FIELDS)
+        for entry in read.view.servers
     )
 
 
-def _app_server(
+def _merge_server(
     node: NodeLine | None,
     seen: Observed[HealthView] | None,
-    pools: tuple[PoolMember, ...],
+    entries: tuple[PoolMember, ...],
     name: str,
     now_s: float,
     stale_after_s: float,
 ) -> AppServer:
     if node is None:
-        address = next((pool.address for pool in pools if pool.address), "")
-        return AppServer(name=name, address=address, reason="not in the cluster file", pools=pools)
+        address = next((entry.address for entry in entries if entry.address), "")
+        return AppServer(name=name, address=address, reason="not in the cluster file", entries=entries)
     view = seen.view if seen else HealthView(server=name, health=Health.UNKNOWN)
-    now = known(seen, view.health, view.reason, now_s, stale_after_s)
+    aged = judge_health(seen, view.health, view.reason, now_s, stale_after_s)
     return AppServer(
         name=name,
         address=join_address(node.address, node.port),
         domain=node.domain,
-        health=now.health,
-        reason=now.reason,
-        latency_ms=view.latency_ms if now.health is Health.UP else None,
-        age_s=now.age_s,
-        every_s=seen.every_s if seen else 0.0,
-        database=view.database and (Health.UNKNOWN if now.health is Health.UNKNOWN else view.database),
-        pools=pools,
+        health=aged.health,
+        reason=aged.reason,
+        latency_ms=view.latency_ms if aged.health is Health.UP else None,
+        age_s=aged.age_s,
+        poll_interval_s=seen.interval_s if seen else 0.0,
+        database_health=view.database and (Health.UNKNOWN if aged.health is Health.UNKNOWN else view.database),
+        entries=entries,
     )
 
 
-def _balancer(
-    line: BalancerLine,
+def _merge_balancer(
+    config: BalancerLine,
     node: NodeLine | None,
-    look: Observed[BalancerView] | None,
+    read: Observed[BalancerView] | None,
     reloads: int,
     twin: str,
     now_s: float,
     stale_after_s: float,
 ) -> Balancer:
-    view = look.view if look else BalancerView(balancer=line.name, health=Health.UNKNOWN)
-    now = _known(look, now_s, stale_after_s)
-    up = now.health is Health.UP
+    view = read.view if read else BalancerView(balancer=config.name, health=Health.UNKNOWN)
+    aged = _judge_balancer_health(read, now_s, stale_after_s)
+    up = aged.health is Health.UP
     writable, reason = view.writable, view.writable_reason
     if writable and twin:
         writable, reason = False, f"it has the same address as {twin} in the cluster file"
     return Balancer(
-        name=line.name,
-        plugin=line.plugin,
+        name=config.name,
+        plugin=config.plugin,
         address=node.address if node else "",
         domain=node.domain if node else "",
-        health=now.health,
-        reason=now.reason,
+        health=aged.health,
+        reason=aged.reason,
         version=view.version,
         uptime_s=view.uptime_s if up else None,
         process_id=view.process_id,
         reloads=reloads,
         writable=writable if up else None,
-        writable_reason=reason if up else "",
+        read_only_reason=reason if up else "",
         backends=view.backends,
         pools=view.pools,
         facts=view.facts if up else BalancerFacts(),
-        age_s=now.age_s,
+        age_s=aged.age_s,
     )
 
 
-def _known(look: Observed[BalancerView] | None, now_s: float, stale_after_s: float) -> Known:
-    health = look.view.health if look else Health.UNKNOWN
-    return known(look, health, look.view.reason if look else "", now_s, stale_after_s)
+def _judge_balancer_health(read: Observed[BalancerView] | None, now_s: float, stale_after_s: float) -> AgedHealth:
+    health = read.view.health if read else Health.UNKNOWN
+    return judge_health(read, health, read.view.reason if read else "", now_s, stale_after_s)

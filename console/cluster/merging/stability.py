@@ -7,32 +7,32 @@ from msgspec.structs import replace
 from console.cluster.snapshot import Health
 from console.cluster.views import HealthView, MemberView
 
-FAILURES = 3
-WITHIN_S = 60.0
-"""A server that began to fail FAILURES times within this time is unstable."""
+FLAP_THRESHOLD = 3
+FLAP_WINDOW_S = 60.0
+"""A server that began to fail FLAP_THRESHOLD times within this time is unstable."""
 
 
-class Stability:
+class FlapDetector:
     """When each server began to fail."""
 
     def __init__(self) -> None:
         self._failing: set[str] = set()
         self._failed_s: dict[str, deque[float]] = {}
 
-    def judged(self, view: HealthView, at_s: float) -> HealthView:
+    def judge(self, view: HealthView, at_s: float) -> HealthView:
         """The result of a health check at a second of the monotonic clock; an unstable server stays down."""
-        failed_s = self._failed_s.setdefault(view.server, deque(maxlen=FAILURES))
+        failed_s = self._failed_s.setdefault(view.server, deque(maxlen=FLAP_THRESHOLD))
         if view.health is Health.DOWN and view.server not in self._failing:
             self._failing.add(view.server)
             failed_s.append(at_s)
         elif view.health is Health.UP:
             self._failing.discard(view.server)
-            if len(failed_s) == FAILURES and at_s - failed_s[0] <= WITHIN_S:
-                return replace(view, health=Health.DOWN, reason=f"unstable: {FAILURES} failures within a minute")
+            if len(failed_s) == FLAP_THRESHOLD and at_s - failed_s[0] <= FLAP_WINDOW_S:
+                return replace(view, health=Health.DOWN, reason=f"unstable: {FLAP_THRESHOLD} failures within a minute")
         return view
 
 
-class Returns:
+class UptimeCorrector:
     """A member that was paused does not know that, and reports that it has seen its peers all the time."""
 
     def __init__(self) -> None:
@@ -49,6 +49,6 @@ class Returns:
             self._processes[view.address], self._returned_s[view.address] = process, at_s
         if view.address not in self._returned_s:
             return view
-        back_s = at_s - self._returned_s[view.address]
-        peers = (replace(peer, up_s=min(peer.up_s, back_s)) if peer.up_s else peer for peer in view.peers)
+        uptime_s = at_s - self._returned_s[view.address]
+        peers = (replace(peer, up_s=min(peer.up_s, uptime_s)) if peer.up_s else peer for peer in view.peers)
         return replace(view, peers=tuple(peers))

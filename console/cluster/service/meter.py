@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from console.cluster.snapshot import Fault, PoolMember, Route, Traffic
 
-WINDOW_S = 5.0
+RATE_WINDOW_S = 5.0
 """A rate is the mean over about this time."""
 MIN_WINDOW_S = 1.0
 """Two readings closer together than this give no rate: a single request would change it too much."""
@@ -19,10 +19,16 @@ SATURATED_AFTER_S = 2.0
 SPARSE_WINDOW_S = 3.0
 """How long a first judgement waits for MIN_REQUESTS, if there have been errors at any time."""
 
-UNMEASURED: dict[str, Any] = {"requests_s": None, "errors_s": None, "traffic": None, "fault": None, "saturated": False}
+UNMEASURED_FIELDS: dict[str, Any] = {
+    "requests_s": None,
+    "errors_s": None,
+    "traffic": None,
+    "fault": None,
+    "saturated": False,
+}
 """The fields that a meter sets, with their values before that."""
 
-Metered = TypeVar("Metered", PoolMember, Route)
+MeteredT = TypeVar("MeteredT", PoolMember, Route)
 
 
 class _Reading(NamedTuple):
@@ -54,17 +60,17 @@ class Meter:
         """Judge only what happens from now on."""
         self._judged_since_s, self._unanswered = at_s, 0
 
-    def measure(self, part: Metered, at_s: float) -> Metered:
+    def measure(self, part: MeteredT, at_s: float) -> MeteredT:
         """The part with its rates and its fault, read at a second of the monotonic clock."""
         full = part.queue > 0 or (part.limit is not None and (part.sessions or 0) >= part.limit)
         if not full or self._full_since_s is None:
             self._full_since_s = at_s if full else None
         saturated = self._full_since_s is not None and at_s - self._full_since_s >= SATURATED_AFTER_S
-        values = UNMEASURED | {"saturated": saturated}
+        values = UNMEASURED_FIELDS | {"saturated": saturated}
         traffic = None
         if part.requests is not None and part.errors is not None:
             self._add(_Reading(at_s, part.requests, part.errors, part.arrivals or 0), idle=not part.sessions)
-            values["requests_s"], values["errors_s"] = self._compute_rates(WINDOW_S) or (None, None)
+            values["requests_s"], values["errors_s"] = self._compute_rates(RATE_WINDOW_S) or (None, None)
             traffic, values["fault"] = self._judge()
         values["traffic"] = replace(traffic or Traffic(), pending=True) if full and not saturated else traffic
         return replace(part, **values)
@@ -80,10 +86,10 @@ class Meter:
             self._first_arrival_s = self._first_arrival_s if self._unanswered else at_s
             self._last_arrival_s = at_s
             self._unanswered += reading.arrivals - last.arrivals
-        elif at_s - self._last_arrival_s > (WINDOW_S if idle else MAX_WINDOW_S):
+        elif at_s - self._last_arrival_s > (RATE_WINDOW_S if idle else MAX_WINDOW_S):
             self._unanswered = 0
         readings.append(reading)
-        while len(readings) > 2 and readings[1].at_s <= at_s - WINDOW_S:
+        while len(readings) > 2 and readings[1].at_s <= at_s - RATE_WINDOW_S:
             if reading.requests - readings[1].requests < MIN_REQUESTS and readings[0].at_s >= at_s - MAX_WINDOW_S:
                 break
             del readings[0]
@@ -94,10 +100,10 @@ class Meter:
         for oldest in reversed(self._readings):
             if oldest.at_s <= newest.at_s - window_s:
                 break
-        over_s = newest.at_s - oldest.at_s
-        if over_s < MIN_WINDOW_S:
+        elapsed_s = newest.at_s - oldest.at_s
+        if elapsed_s < MIN_WINDOW_S:
             return None
-        return (newest.requests - oldest.requests) / over_s, (newest.errors - oldest.errors) / over_s
+        return (newest.requests - oldest.requests) / elapsed_s, (newest.errors - oldest.errors) / elapsed_s
 
     def _judge(self) -> tuple[Traffic, Fault | None]:
         newest = self._readings[-1]
@@ -107,7 +113,7 @@ class Meter:
         traffic = Traffic(
             succeeded=max(0, requests - failed),
             failed=failed,
-            over_s=newest.at_s - oldest.at_s,
+            window_s=newest.at_s - oldest.at_s,
             unanswered=self._unanswered,
             succeeded_per_s=max(0.0, requests_s - errors_s),
         )
@@ -118,6 +124,6 @@ class Meter:
         if piling_up and newest.at_s - self._first_arrival_s >= STALLED_AFTER_S:
             return traffic, Fault.STALLED
         needed_s = SPARSE_WINDOW_S if newest.errors and requests < MIN_REQUESTS else MIN_WINDOW_S
-        too_early = traffic.over_s < needed_s and bool(newest.requests or newest.arrivals)
-        waiting = self._unanswered > (0 if traffic.over_s < WINDOW_S else 1)
+        too_early = traffic.window_s < needed_s and bool(newest.requests or newest.arrivals)
+        waiting = self._unanswered > (0 if traffic.window_s < RATE_WINDOW_S else 1)
         return replace(traffic, pending=too_early or waiting or traffic.failed_share >= FAILURE_LIMITS[1][1]), None

@@ -4,10 +4,10 @@ from collections.abc import Iterable, Iterator
 
 from msgspec.structs import replace
 
-from console.cluster.analysis.serving import alike, pools_known, serving_in
-from console.cluster.base.freshness import NOT_LOOKED_AT, awaited
+from console.cluster.analysis.serving import count_by_backend, group_by_backend, group_by_state
+from console.cluster.base.freshness import NOT_READ_YET, is_unread
 from console.cluster.service.meter import MIN_REQUESTS
-from console.cluster.service.visibility import is_cut_off, is_disturbed
+from console.cluster.service.visibility import is_console_cut_off, is_console_impaired
 from console.cluster.snapshot import (
     Answer,
     Balancer,
@@ -20,7 +20,7 @@ from console.cluster.snapshot import (
     Route,
     Snapshot,
 )
-from console.cluster.text import count, join_names
+from console.cluster.text import join_names, pluralize
 
 MIN_CLIENT_REQUESTS_PER_S = 2.0
 """Fewer answers than this, beside those of its own probes, may all be for other consoles and for monitoring."""
@@ -33,7 +33,7 @@ def judge_requests(snapshot: Snapshot) -> Answer:
     return replace(answer, pending=_is_pending(snapshot))
 
 
-def fails_clients(entry: PoolMember, snapshot: Snapshot) -> bool:
+def affects_clients(entry: PoolMember, snapshot: Snapshot) -> bool:
     """The fault of a server reaches clients now: its requests are not repeated on another server."""
     balancer = snapshot.balancer(entry.balancer) if entry.fault else None
     backend = balancer.facts.find_backend(entry.backend) if balancer else None
@@ -66,8 +66,8 @@ def _judge_states(snapshot: Snapshot) -> Iterator[Answer]:
         yield _make_answer(result, "no load balancer accepts new clients on all its frontends", balancers)
     elif full := [b.name for b in balancers if any(route.saturated for route in b.facts.frontends)]:
         yield _make_answer(Result.PARTLY, f"new clients wait at {join_names(full)}", balancers)
-    counts = serving_in(snapshot)
-    if empty := [where for where, serving in counts.items() if not serving and _has_no_server(snapshot, *where)]:
+    counts = count_by_backend(snapshot)
+    if empty := [key for key, serving in counts.items() if not serving and _has_no_server(snapshot, *key)]:
         everywhere = len(empty) == len(counts) and all(b.health is not Health.UNKNOWN for b in balancers)
         evidence = f"no server of {join_names(backend for _, backend in empty)} is in service"
         yield _make_answer(Result.NO if everywhere else Result.PARTLY, evidence, balancers)
@@ -77,7 +77,7 @@ def _has_no_server(snapshot: Snapshot, balancer: str, backend: str) -> bool:
     """No server gets requests, or only ones that fail their own health check and answer nobody."""
     return not any(
         entry.serving and (server.health is not Health.DOWN or (entry.traffic and entry.traffic.succeeded))
-        for server, entry in pools_known(snapshot)[balancer, backend]
+        for server, entry in group_by_backend(snapshot)[balancer, backend]
     )
 
 
@@ -85,19 +85,22 @@ def _judge_counters(snapshot: Snapshot) -> Iterator[Answer]:
     balancers = snapshot.balancers
     routes = [route for route in _list_routes(balancers) if route.fault]
     entries = [
-        entry for group in alike(snapshot.app_servers) for entry in group[0].pools if fails_clients(entry, snapshot)
+        entry
+        for group in group_by_state(snapshot.app_servers)
+        for entry in group[0].entries
+        if affects_clients(entry, snapshot)
     ]
     faulty: list[Route | PoolMember] = [*routes, *entries]
     if not faulty:
         return
-    successes_s = _count_successes_per_s(route for balancer in balancers for route in balancer.facts.backends)
+    success_rate = _count_successes_per_s(route for balancer in balancers for route in balancer.facts.backends)
     answering = any(route.fault is Fault.ERRORS and route.traffic and route.traffic.succeeded for route in routes)
-    result = Result.PARTLY if successes_s or answering or not routes else Result.NO
+    result = Result.PARTLY if success_rate or answering or not routes else Result.NO
     if all(part.fault is Fault.STALLED for part in faulty):
         yield _make_answer(result, "the load balancers count requests that get no answer", balancers)
         return
-    errors_s = sum(count_errors_per_s(balancer) or 0.0 for balancer in balancers)
-    figure = f"{100 * errors_s / (errors_s + successes_s):.0f} %" if errors_s and successes_s else ""
+    error_rate = sum(count_errors_per_s(balancer) or 0.0 for balancer in balancers)
+    figure = f"{100 * error_rate / (error_rate + success_rate):.0f} %" if error_rate and success_rate else ""
     share = figure or ("all" if result is Result.NO else "some")
     yield _make_answer(result, f"the load balancers count errors for {share} of the requests", balancers, figure)
 
@@ -115,16 +118,16 @@ def _find_success(snapshot: Snapshot) -> Answer:
     probed = {probe.balancer for probe in snapshot.probes if probe.result is Result.YES}
     unseen = {b.name for b in snapshot.balancers if b.health is not Health.UP or not b.accepts_clients} - probed
     if unseen and "" not in probed:
-        unread = any(map(awaited, snapshot.balancers))
-        return Answer(evidence=NOT_LOOKED_AT if unread else f"what the clients of {join_names(unseen)} get is unknown")
+        unread = any(map(is_unread, snapshot.balancers))
+        return Answer(evidence=NOT_READ_YET if unread else f"what the clients of {join_names(unseen)} get is unknown")
     balancers = [balancer for balancer in snapshot.balancers if balancer.health is Health.UP]
     backends = [route for balancer in balancers for route in balancer.facts.backends if route.counts_answers]
     traffic = [route.traffic for route in backends if route.traffic and route.requests_s is not None]
     succeeded, failed = sum(part.succeeded for part in traffic), sum(part.failed for part in traffic)
     if succeeded > failed:
-        over_s, rate = max(part.over_s for part in traffic), _count_successes_per_s(backends)
+        window_s, rate = max(part.window_s for part in traffic), _count_successes_per_s(backends)
         evidence = (
-            f"the load balancers counted {count(succeeded + failed, 'answer')} in {over_s:.0f} s, {failed} failed"
+            f"the load balancers counted {pluralize(succeeded + failed, 'answer')} in {window_s:.0f} s, {failed} failed"
         )
         return _make_answer(Result.YES, evidence, balancers, f"{rate:.0f}/s" if rate >= 1 else "")
     if probes := [probe for probe in snapshot.probes if probe.result is Result.YES]:
@@ -150,13 +153,13 @@ def _has_current_success(balancers: Iterable[Balancer]) -> bool:
 
 def _make_answer(result: Result, evidence: str, sources: Iterable[Balancer | Probe], figure: str = "") -> Answer:
     age_s = max((source.age_s for source in sources if source.age_s is not None), default=None)
-    return Answer(result=result, evidence=evidence, figure=figure, age_s=age_s)
+    return Answer(result=result, evidence=evidence, headline_value=figure, age_s=age_s)
 
 
 def list_failing_probes(snapshot: Snapshot) -> list[Probe]:
     """The probes that fail for a reason outside this machine and its network."""
-    failing = [probe for probe in snapshot.probes if probe.failure and not is_blocked(probe, snapshot)]
-    if failing and (is_cut_off(snapshot) or is_disturbed(snapshot)):
+    failing = [probe for probe in snapshot.probes if probe.failure and not is_probe_blocked(probe, snapshot)]
+    if failing and (is_console_cut_off(snapshot) or is_console_impaired(snapshot)):
         return [probe for probe in failing if probe.failure is not ProbeFailure.UNREACHED]
     return failing
 
@@ -167,12 +170,12 @@ def list_failing_addresses(snapshot: Snapshot) -> list[Probe]:
     return [probe for probe in list_failing_probes(snapshot) if not (probe.balancer and site_answers)]
 
 
-def loses_clients(balancer: str, snapshot: Snapshot) -> bool:
+def has_failing_address(balancer: str, snapshot: Snapshot) -> bool:
     """Whether an address fails that may lead to this load balancer."""
     return any(probe.balancer in ("", balancer) for probe in list_failing_addresses(snapshot))
 
 
-def is_blocked(probe: Probe, snapshot: Snapshot) -> bool:
+def is_probe_blocked(probe: Probe, snapshot: Snapshot) -> bool:
     """The probe gets no answer at all, while the counters show that clients are served at its address."""
     if probe.failure is not ProbeFailure.UNREACHED or probe.result is not Result.NO:
         return False

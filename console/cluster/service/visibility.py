@@ -1,10 +1,10 @@
 """Whether missing answers are a problem of this console, and not of the cluster."""
 
-from console.cluster.analysis.primary import refused_login
+from console.cluster.analysis.primary import find_login_refusal
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, ProbeFailure, Snapshot
 
 
-def is_disturbed(snapshot: Snapshot) -> bool:
+def is_console_impaired(snapshot: Snapshot) -> bool:
     """It has just been suspended, or it misses answers while it gets too little CPU time."""
     if not snapshot.console.starved:
         return snapshot.console.suspended_s > 0
@@ -12,12 +12,12 @@ def is_disturbed(snapshot: Snapshot) -> bool:
     return any(map(is_silent, parts)) or any(probe.failure is ProbeFailure.UNREACHED for probe in snapshot.probes)
 
 
-def is_cut_off(snapshot: Snapshot) -> bool:
+def is_console_cut_off(snapshot: Snapshot) -> bool:
     """Nothing answers in several tiers, not even with a refusal."""
     tiers = _list_tiers(snapshot)
     if len(tiers) < 2 or not all(is_silent(part) for tier in tiers for part in tier):
         return False
-    return not refused_login(snapshot.replica_set)
+    return not find_login_refusal(snapshot.replica_set)
 
 
 def is_silent(part: AppServer | Balancer | Member) -> bool:

@@ -4,13 +4,13 @@ from collections.abc import Iterator
 
 from msgspec.structs import replace
 
-from console.cluster.analysis.redundancy import quorum
-from console.cluster.analysis.write_concern import unmet_reason
-from console.cluster.base.duration import span
-from console.cluster.service.visibility import is_disturbed
+from console.cluster.analysis.redundancy import measure_quorum
+from console.cluster.analysis.write_concern import explain_unmet_concern
+from console.cluster.base.duration import format_span
+from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import Answer, Health, Member, MemberState, ReplicaSet, Result, Snapshot
 
-STALLED_S = 5.0
+STALLED_AFTER_S = 5.0
 """A write that waits this long for other members counts as failed; after an election, 2 to 4 s are normal."""
 
 
@@ -18,23 +18,25 @@ def judge_writes(snapshot: Snapshot) -> Answer:
     """The answer for clients that use the default write concern."""
     replica_set = snapshot.replica_set
     if not replica_set.members:
-        return Answer(evidence="no replica set is configured") if snapshot.looked_at else Answer()
+        return Answer(evidence="no replica set is configured") if snapshot.has_been_read else Answer()
     primary, probe = replica_set.primary, replica_set.facts.write_probe
-    answer = next(_failures(snapshot), None) or _without_failure(replica_set)
+    answer = next(_find_failures(snapshot), None) or _judge_without_failure(replica_set)
     ages = [m.age_s for m in ((primary,) if primary else replica_set.members) if m.age_s is not None]
     suspected = (
-        0 < (replica_set.facts.commit_wait_s or 0) < STALLED_S
+        0 < (replica_set.facts.commit_wait_s or 0) < STALLED_AFTER_S
         or bool(probe and probe.error)
-        or any(member.closing_s is not None and member.may_vote and member.seen_by for member in replica_set.members)
+        or any(
+            member.rejecting_for_s is not None and member.may_vote and member.seen_by for member in replica_set.members
+        )
     )
     age_s = min(ages) + (answer.age_s or 0.0) if ages else None
     return replace(answer, age_s=age_s, pending=suspected and not answer.failing)
 
 
-def stalled_s(replica_set: ReplicaSet) -> float:
+def measure_stall_s(replica_set: ReplicaSet) -> float:
     """How long writes have waited for other members, if that is too long; otherwise 0."""
     wait_s = replica_set.facts.commit_wait_s or 0.0
-    return wait_s if replica_set.primary and wait_s >= STALLED_S else 0.0
+    return wait_s if replica_set.primary and wait_s >= STALLED_AFTER_S else 0.0
 
 
 def needs_majority(replica_set: ReplicaSet) -> bool:
@@ -54,17 +56,17 @@ def may_be_primary(replica_set: ReplicaSet, member: Member) -> bool:
 
 def refuses_connections(replica_set: ReplicaSet, member: Member) -> bool:
     """Its connections are used up; or it closes every new one, and has sent a heartbeat since that began."""
-    if member.closing_s is None:
+    if member.rejecting_for_s is None:
         return member.connections is not None and member.connections.used_up
     ages = {other.name: other.age_s or 0.0 for other in replica_set.members}
     return any(
-        peer.heartbeat_age_s + ages.get(name, 0.0) < member.closing_s
+        peer.heartbeat_age_s + ages.get(name, 0.0) < member.rejecting_for_s
         for name, peer in member.seen_by
         if peer.health is Health.UP and peer.heartbeat_age_s is not None
     )
 
 
-def _failures(snapshot: Snapshot) -> Iterator[Answer]:
+def _find_failures(snapshot: Snapshot) -> Iterator[Answer]:
     """Causes before their symptoms."""
     replica_set = snapshot.replica_set
     primary, facts = replica_set.primary, replica_set.facts
@@ -74,35 +76,35 @@ def _failures(snapshot: Snapshot) -> Iterator[Answer]:
         yield Answer(result=Result.NO, evidence="there is no Primary")
     if primary and primary.backup_lock:
         yield Answer(result=Result.NO, evidence=f"{primary.name} is locked for a backup")
-    if quorum(replica_set).default_acknowledged is False:
-        yield Answer(result=Result.NO, evidence=unmet_reason(replica_set))
-    if (wait_s := stalled_s(replica_set)) and needs_majority(replica_set):
+    if measure_quorum(replica_set).concern_acknowledged is False:
+        yield Answer(result=Result.NO, evidence=explain_unmet_concern(replica_set))
+    if (wait_s := measure_stall_s(replica_set)) and needs_majority(replica_set):
         result = Result.PARTLY if facts.commit_advances else Result.NO
-        yield Answer(result=result, evidence=f"writes have waited {span(wait_s)} for the secondaries")
+        yield Answer(result=result, evidence=f"writes have waited {format_span(wait_s)} for the secondaries")
     for member in replica_set.members:
         if member.certificate_expired and may_be_primary(replica_set, member):
             yield Answer(result=Result.PARTLY, evidence=f"the certificate of {member.name} has expired")
         if refuses_connections(replica_set, member) and may_be_primary(replica_set, member):
             yield Answer(result=Result.PARTLY, evidence=f"{member.name} accepts no new connections")
-    if primary and (probe := facts.write_probe) and probe.repeated and not is_disturbed(snapshot):
+    if primary and (probe := facts.write_probe) and probe.failed_twice and not is_console_impaired(snapshot):
         yield Answer(result=Result.NO, evidence=f"the write probe fails: {probe.error}", age_s=probe.age_s)
 
 
-def _without_failure(replica_set: ReplicaSet) -> Answer:
+def _judge_without_failure(replica_set: ReplicaSet) -> Answer:
     primary, facts = replica_set.primary, replica_set.facts
     if primary is None:
-        asked = all(member.age_s is not None for member in replica_set.members)
-        return Answer(evidence="no Primary can be read from here") if asked else Answer()
+        all_read = all(member.age_s is not None for member in replica_set.members)
+        return Answer(evidence="no Primary can be read from here") if all_read else Answer()
     if (probe := facts.write_probe) and probe.latency_ms is not None:
         latency = f"{max(1.0, probe.latency_ms):.0f} ms"
         evidence = f"{primary.name} acknowledged the write probe in {latency}"
-        return Answer(result=Result.YES, evidence=evidence, figure=latency, age_s=probe.age_s)
+        return Answer(result=Result.YES, evidence=evidence, headline_value=latency, age_s=probe.age_s)
     if facts.commit_wait_s is None:
         return Answer(evidence=f"the majority commit point of {primary.name} has not been read")
     if not facts.commit_wait_s:
         return Answer(result=Result.YES, evidence=f"the majority commit point of {primary.name} is up to date")
-    behind = f"replication is {span(facts.commit_wait_s)} behind"
+    behind = f"replication is {format_span(facts.commit_wait_s)} behind"
     if replica_set.write_concern and replica_set.write_concern.w == 1:
         return Answer(result=Result.YES, evidence=f"{primary.name} acknowledges writes alone (w: 1); {behind}")
-    acknowledged = facts.commit_advances and not stalled_s(replica_set)
+    acknowledged = facts.commit_advances and not measure_stall_s(replica_set)
     return Answer(result=Result.YES if acknowledged else Result.NOT_MEASURED, evidence=behind)

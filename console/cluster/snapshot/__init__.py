@@ -3,10 +3,10 @@
 Ages and other values that change all the time are not compared, so equal snapshots cause no redraw.
 """
 
-from console.cluster.snapshot.cluster import Approval, Bar, Finding, Hold, Lease, SetChange, Snapshot, Tolerates
-from console.cluster.snapshot.entries import Entries, renewed, state_of
+from console.cluster.snapshot.cluster import Approval, Bar, FaultTolerance, Finding, Hold, Lease, SetChange, Snapshot
+from console.cluster.snapshot.entries import ServerEntries, get_state_key, reuse_entries
 from console.cluster.snapshot.node import Node, Size
-from console.cluster.snapshot.pools import AppServer, Backend, Balancer, PoolMember, WrittenLine, all_sessions
+from console.cluster.snapshot.pools import AppServer, Backend, Balancer, PoolMember, WrittenLine, sum_sessions
 from console.cluster.snapshot.replica_set import (
     Connections,
     Member,
@@ -35,8 +35,8 @@ __all__ = [
     "Bar",
     "Connections",
     "ConsoleState",
-    "Entries",
     "Fault",
+    "FaultTolerance",
     "Finding",
     "Health",
     "Hold",
@@ -54,6 +54,7 @@ __all__ = [
     "Result",
     "Rollback",
     "Route",
+    "ServerEntries",
     "ServerLoad",
     "Service",
     "ServiceState",
@@ -64,12 +65,11 @@ __all__ = [
     "Snapshot",
     "SpareMember",
     "SyncProgress",
-    "Tolerates",
     "Traffic",
     "WriteConcern",
     "WriteProbe",
     "WrittenLine",
-    "all_sessions",
-    "renewed",
-    "state_of",
+    "get_state_key",
+    "reuse_entries",
+    "sum_sessions",
 ]

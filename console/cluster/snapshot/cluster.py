@@ -13,7 +13,7 @@ from console.cluster.snapshot.replica_set import Member, ReplicaSet, SpareMember
 from console.cluster.snapshot.service import ConsoleState, Service
 from console.cluster.snapshot.states import Admin, Severity
 from console.cluster.snapshot.traffic import Load, Probe
-from console.cluster.text import count
+from console.cluster.text import pluralize
 
 
 class Finding(Immutable, kw_only=True):
@@ -22,12 +22,12 @@ class Finding(Immutable, kw_only=True):
     code: str
     severity: Severity
     subject: str
-    says: str
-    mend: str = ""
+    message: str
+    fix: str = ""
     """The action that fixes it, e.g. `drain app2`; empty if there is none."""
 
 
-class Tolerates(Immutable, kw_only=True):
+class FaultTolerance(Immutable, kw_only=True):
     """How many more losses service and writes tolerate."""
 
     app_servers: int = 0
@@ -35,19 +35,17 @@ class Tolerates(Immutable, kw_only=True):
     balancers: int = 0
 
     @property
-    def says(self) -> str:
-        """All numbers as text."""
+    def description(self) -> str:
         return ", ".join(
             (
-                count(self.app_servers, "application server"),
-                count(self.members, "member"),
-                count(self.balancers, "load balancer"),
+                pluralize(self.app_servers, "application server"),
+                pluralize(self.members, "member"),
+                pluralize(self.balancers, "load balancer"),
             )
         )
 
     @property
-    def abbreviated(self) -> str:
-        """The same where there is little room."""
+    def short_description(self) -> str:
         return f"{self.balancers} lb, {self.app_servers} app, {self.members} db"
 
 
@@ -141,7 +139,7 @@ class Snapshot(Immutable, kw_only=True):
     balancers: tuple[Balancer, ...] = ()
     replica_set: ReplicaSet = field(default_factory=ReplicaSet)
     nodes: tuple[Node, ...] = ()
-    tolerates: Tolerates = Tolerates()
+    tolerance: FaultTolerance = FaultTolerance()
     service: Service = Service()
     probes: tuple[Probe, ...] = ()
     console: ConsoleState = ConsoleState()
@@ -150,52 +148,48 @@ class Snapshot(Immutable, kw_only=True):
     """Application servers that are prepared and in no pool."""
     spare_members: tuple[SpareMember, ...] = ()
     lease: Lease | None = None
-    """None if it is free, or unknown: see `lease_reason`."""
+    """None if it is free, or unknown: see `lease_error`."""
     expired_lease: Lease | None = None
     """Not released by its holder, whose change may be unfinished."""
-    lease_reason: str = ""
+    lease_error: str = ""
     """Why the lease cannot be read; empty if it can."""
     holds: tuple[Hold, ...] = ()
-    bars: tuple[Bar, ...] = ()
+    election_bars: tuple[Bar, ...] = ()
     approvals: tuple[Approval, ...] = ()
     load: Uncompared[Load] = Load()
-    set_change: SetChange | None = None
+    last_set_change: SetChange | None = None
 
     @property
-    def looked_at(self) -> bool:
+    def has_been_read(self) -> bool:
         """Whether anything has been read at least once."""
         tiers = (self.app_servers, self.balancers, self.replica_set.members, self.nodes)
-        return not any(tiers) or any(thing.age_s is not None for tier in tiers for thing in tier)
+        return not any(tiers) or any(part.age_s is not None for tier in tiers for part in tier)
 
     @property
-    def lease_says(self) -> str:
+    def lease_expiry_text(self) -> str:
         """Until when the lease is valid; empty if it is free."""
         if self.lease is None:
             return ""
         return f"lease until {format_clock(self.at + timedelta(seconds=self.lease.left_s))} unless renewed"
 
     def app_server(self, name: str) -> AppServer | None:
-        """The application server of that name, or None."""
         return next((server for server in self.app_servers if server.name == name), None)
 
     def member(self, name: str) -> Member | None:
         """The member of that name or address, or None."""
         return next((m for m in self.replica_set.members if name in (m.name, m.address)), None)
 
-    def member_name(self, address: str) -> str:
+    def get_member_name(self, address: str) -> str:
         """The name of the member at an address; the address itself if there is none."""
         member = self.member(address)
         return member.name if member else address
 
     def balancer(self, name: str) -> Balancer | None:
-        """The load balancer of that name, or None."""
         return next((balancer for balancer in self.balancers if balancer.name == name), None)
 
     def backend(self, balancer: str, name: str) -> Backend | None:
-        """How servers join a backend of a load balancer, or None if unknown."""
         found = self.balancer(balancer)
-        return found.pool(name) if found else None
+        return found.find_backend(name) if found else None
 
     def node(self, name: str) -> Node | None:
-        """The node of that name, or None."""
         return next((node for node in self.nodes if node.name == name), None)

@@ -7,40 +7,38 @@ from operator import attrgetter, is_
 from console.cluster.base.immutable import list_compared_fields
 from console.cluster.snapshot.pools import PoolMember
 
-STATES = 10_000
-"""The most states that are remembered."""
+STATE_CACHE_SIZE = 10_000
 
-_NOT_STATE = {"server", "address", "position", "options", "sessions", "queue"}
+_IGNORED_FIELDS = {"server", "address", "position", "options", "sessions", "queue"}
 """Fields that differ between servers in the same state. Every other compared field is part of the state."""
-_state_of_entry = attrgetter(*(name for name in list_compared_fields(PoolMember) if name not in _NOT_STATE))
+_get_entry_state = attrgetter(*(name for name in list_compared_fields(PoolMember) if name not in _IGNORED_FIELDS))
 
 
-class Entries(tuple[PoolMember, ...]):
+class ServerEntries(tuple[PoolMember, ...]):
     """The entries of one server in all pools; their state is determined only once."""
 
     @cached_property
     def state(self) -> object:
-        """As `state_of`."""
-        return _state(tuple(map(_state_of_entry, self)))
+        return _intern_state(tuple(map(_get_entry_state, self)))
 
 
-def renewed(before: tuple[PoolMember, ...], entries: Sequence[PoolMember]) -> Entries:
-    """The entries of a server, with what is known of them from the snapshot before."""
-    if not isinstance(before, Entries) or len(before) != len(entries):
-        return Entries(entries)
+def reuse_entries(before: tuple[PoolMember, ...], entries: Sequence[PoolMember]) -> ServerEntries:
+    """The new entries of a server; if they equal the previous ones, their cached state is kept."""
+    if not isinstance(before, ServerEntries) or len(before) != len(entries):
+        return ServerEntries(entries)
     if all(map(is_, before, entries)):
         return before
-    after = Entries(entries)
+    after = ServerEntries(entries)
     if "state" in vars(before) and after == before:
         vars(after)["state"] = before.state
     return after
 
 
-def state_of(entries: Sequence[PoolMember]) -> object:
+def get_state_key(entries: Sequence[PoolMember]) -> object:
     """The same object for entries that differ only in the server's name and address, and in numbers."""
-    return entries.state if isinstance(entries, Entries) else Entries(entries).state
+    return entries.state if isinstance(entries, ServerEntries) else ServerEntries(entries).state
 
 
-@lru_cache(maxsize=STATES)
-def _state(_: tuple[object, ...]) -> object:
+@lru_cache(maxsize=STATE_CACHE_SIZE)
+def _intern_state(_: tuple[object, ...]) -> object:
     return object()

@@ -22,7 +22,7 @@ class Size(Immutable, kw_only=True):
         return {name: value for name in Size.__struct_fields__ if (value := getattr(self, name)) is not None}
 
     def only(self, named: "Size") -> "Size":
-        """The values that another size names; None for the others."""
+        """A copy with only the fields that are set in `named`."""
         return Size(**{name: getattr(self, name) for name in named.known})
 
 
@@ -38,7 +38,7 @@ class Node(Immutable, kw_only=True):
     memory_used_bytes: Uncompared[int | None] = None
     disk_bytes: int | None = None
     disk_used_bytes: Uncompared[int | None] = None
-    data_disk: Uncompared[bool] = False
+    is_data_disk: Uncompared[bool] = False
     """The disk is that of its member's data directory, because the root disk is less full or unknown."""
     load1: Uncompared[float | None] = None
     cpus_used: Uncompared[float | None] = None
@@ -49,19 +49,19 @@ class Node(Immutable, kw_only=True):
     """Changes when the host is rebooted; empty while unknown."""
     health: Health = Health.UNKNOWN
     reason: str = ""
-    shell: bool = True
+    has_shell: bool = True
     """The cluster file configures a shell for it; without one the host itself is not read."""
     spare: bool = False
     """Prepared but not in use: in no pool and in no replica set, and not counted."""
-    unclear: str = ""
+    identity_problem: str = ""
     """Why it is unknown which member or pool server it is; changes to it are refused meanwhile."""
     has_service: bool = False
     """The cluster file configures its service."""
     service: ServiceState = ServiceState.UNKNOWN
     service_reason: str = ""
-    service_forbidden: str = ""
+    service_denial_reason: str = ""
     """Why the user may not start and stop it."""
-    service_stop_s: float | None = None
+    stop_timeout_s: float | None = None
     """The longest that a stop may take, where its service manager has such a limit."""
     service_restarting: bool = False
     """It has exited, and the service manager will start it again."""
@@ -71,19 +71,16 @@ class Node(Immutable, kw_only=True):
     size: Size | None = None
     """None if it could not be read."""
     size_reason: str = ""
-    size_forbidden: str = ""
-    """Why the user may not change it."""
+    resize_denial_reason: str = ""
     size_age_s: Uncompared[float | None] = None
-    size_live: bool = False
+    can_resize_live: bool = False
     """A new size takes effect at once; otherwise at the next start of the service."""
-    size_most: Size = Size()
-    """The largest possible size, if known."""
-    in_use_bytes: Uncompared[int | None] = None
-    """Memory that its service holds now."""
+    max_size: Size = Size()
+    service_memory_bytes: Uncompared[int | None] = None
     age_s: Uncompared[float | None] = None
 
     @property
-    def service_says(self) -> str:
+    def service_status(self) -> str:
         """The state of its service, with the reason if there is one."""
         if not self.has_service:
             return "not configured"

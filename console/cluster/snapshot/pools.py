@@ -158,9 +158,9 @@ class Backend(Immutable, kw_only=True):
         return self.line.replace("{server}", server).replace("{address}", address).replace("{weight}", str(weight))
 
 
-def all_sessions(pools: Iterable[PoolMember]) -> int | None:
-    """All sessions of these entries; None if one of them is unknown."""
-    counts = [pool.sessions for pool in pools]
+def sum_sessions(entries: Iterable[PoolMember]) -> int | None:
+    """None if the sessions of any entry are unknown."""
+    counts = [entry.sessions for entry in entries]
     return None if None in counts else sum(count or 0 for count in counts)
 
 
@@ -175,32 +175,32 @@ class AppServer(Immutable, kw_only=True):
     latency_ms: Uncompared[float | None] = None
     age_s: Uncompared[float | None] = None
     """Seconds since its own health check was last read; None if never."""
-    every_s: Uncompared[float] = 0.0
+    poll_interval_s: Uncompared[float] = 0.0
     """The longest interval at which it is read, in seconds: longer if there are many servers."""
-    database: Health | None = None
+    database_health: Health | None = None
     """The state of its database connection, as it reports it; None if it does not."""
-    pools: tuple[PoolMember, ...] = ()
+    entries: tuple[PoolMember, ...] = ()
 
     @property
     def serving(self) -> bool:
         """It passes its own health check, takes clients from at least one load balancer, and answers them."""
-        serving = [pool for pool in self.pools if pool.serving]
-        return self.health is Health.UP and bool(serving) and not any(pool.fault for pool in serving)
+        serving = [entry for entry in self.entries if entry.serving]
+        return self.health is Health.UP and bool(serving) and not any(entry.fault for entry in serving)
 
     @property
-    def known_pools(self) -> list[PoolMember]:
+    def known_entries(self) -> list[PoolMember]:
         """Its entries on the load balancers that answer."""
-        return [pool for pool in self.pools if pool.known]
+        return [entry for entry in self.entries if entry.known]
 
     @property
     def sessions(self) -> int | None:
         """Sessions on all load balancers and backends; None if one of them is unknown."""
-        return all_sessions(self.pools)
+        return sum_sessions(self.entries)
 
     @property
-    def admins(self) -> frozenset[Admin]:
+    def admin_states(self) -> frozenset[Admin]:
         """Its administrative states; more than one means that the load balancers differ."""
-        return frozenset(pool.admin for pool in self.pools)
+        return frozenset(entry.admin for entry in self.entries)
 
 
 class Balancer(Immutable, kw_only=True):
@@ -220,8 +220,7 @@ class Balancer(Immutable, kw_only=True):
     """Reloads and restarts since this console started."""
     writable: bool | None = None
     """This console's connection may make changes; None if unknown."""
-    writable_reason: str = ""
-    """Why it may not, if known."""
+    read_only_reason: str = ""
     backends: tuple[str, ...] = ()
     pools: tuple[Backend, ...] = ()
     """The same backends, and how servers join them."""
@@ -233,6 +232,5 @@ class Balancer(Immutable, kw_only=True):
         """It is not known to be down, or to have a closed or full frontend."""
         return self.health is not Health.DOWN and not any(route.blocked for route in self.facts.frontends)
 
-    def pool(self, backend: str) -> Backend | None:
-        """How servers are added to that backend, or None if unknown."""
+    def find_backend(self, backend: str) -> Backend | None:
         return next((pool for pool in self.pools if pool.name == backend), None)

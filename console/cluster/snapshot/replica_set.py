@@ -39,8 +39,8 @@ class Connections(Immutable, kw_only=True):
     used_up: bool
 
     @classmethod
-    def of(cls, used: int, limit: int, *, rejects: bool = False) -> "Connections":
-        """With its level; a client needs two connections, one of them to monitor the member."""
+    def from_usage(cls, used: int, limit: int, *, rejects: bool = False) -> "Connections":
+        """Compute the level from the numbers; a client needs two connections, one of them to monitor the member."""
         nearly_used = used >= NEARLY_FULL_SHARE * limit
         return cls(
             used=used, limit=limit, nearly_used=nearly_used, used_up=nearly_used and (rejects or limit - used < 2)
@@ -64,11 +64,11 @@ class MissingPrivilege(Immutable, kw_only=True):
     """Something that is not measured because the user may not read it."""
 
     subject: str
-    grant: str
+    grant_command: str
     """The command that allows it."""
 
 
-_VOTES_IN = (
+_VOTING_STATES = (
     MemberState.PRIMARY,
     MemberState.SECONDARY,
     MemberState.RECOVERING,
@@ -136,7 +136,7 @@ class Member(Immutable, kw_only=True):
     index_builds: tuple[str, ...] | None = None
     """The collections on which it is building an index; None if not measured."""
     connections: Connections | None = None
-    closing_s: Uncompared[float | None] = None
+    rejecting_for_s: Uncompared[float | None] = None
     """For how long it has closed each new connection without an answer, as it does at its connection limit."""
     end_of_life: date | None = None
     """When the series of its version gets its last fixes, if known."""
@@ -147,7 +147,7 @@ class Member(Immutable, kw_only=True):
     """The size of the file system of its data directory."""
     disk_used_bytes: Uncompared[int | None] = None
     rollback: Rollback | None = None
-    """The latest one of its process."""
+    """The latest rollback since its process started."""
     missing_privileges: tuple[MissingPrivilege, ...] = ()
     age_s: Uncompared[float | None] = None
 
@@ -159,7 +159,7 @@ class Member(Immutable, kw_only=True):
     @property
     def up(self) -> bool:
         """It answers, and its state lets it vote; for whether it has a vote see `voting`."""
-        return self.health is Health.UP and self.state in _VOTES_IN
+        return self.health is Health.UP and self.state in _VOTING_STATES
 
     @property
     def may_vote(self) -> bool:
@@ -181,7 +181,7 @@ class Member(Immutable, kw_only=True):
 
     @property
     def data_bearing(self) -> bool:
-        """Holds a copy of the data."""
+        """It holds a copy of the data."""
         return not self.arbiter
 
     @property
@@ -233,7 +233,7 @@ class WriteProbe(Immutable, kw_only=True):
     latency_ms: Uncompared[float | None] = None
     """None unless it was acknowledged."""
     error: str = ""
-    repeated: bool = False
+    failed_twice: bool = False
     """The write before it failed too."""
     refusal: str = ""
     """Why this console may not write; that says nothing about clients."""
@@ -271,11 +271,11 @@ class ReplicaSet(Immutable, kw_only=True):
     heartbeat_s: float = 2.0
     election_timeout_s: float = 10.0
     members: tuple[Member, ...] = ()
-    gap_s: Uncompared[float | None] = None
+    primary_gap_s: Uncompared[float | None] = None
     """Seconds without a Primary before the present one, as seen from here; None if that was not seen."""
-    operable: bool | None = None
+    can_operate: bool | None = None
     """The configured operator's user may change the set; None if unknown, False if there is none."""
-    configurable: bool = True
+    can_reconfigure: bool = True
     """False if that user may step down the Primary, but not change the configuration."""
     access_control: bool | None = None
     """False if members accept commands without a login; None if unknown."""
@@ -307,15 +307,15 @@ class ReplicaSet(Immutable, kw_only=True):
             return True
         if not self.known or not self.votes:
             return None
-        denying = sum(m.voting and m.up and self._sees_none(m) for m in self.members)
-        answers = any(m.health is Health.UP for m in self.members)
-        stopped = answers and sum(m.voting and m.may_vote for m in self.members) < self.majority
-        return False if stopped or self.majority <= denying else None
+        without_primary = sum(m.voting and m.up and self._sees_no_primary(m) for m in self.members)
+        any_up = any(m.health is Health.UP for m in self.members)
+        too_few = any_up and sum(m.voting and m.may_vote for m in self.members) < self.majority
+        return False if too_few or self.majority <= without_primary else None
 
-    def _sees_none(self, member: Member) -> bool:
+    def _sees_no_primary(self, member: Member) -> bool:
         """It reports no Primary, or one that answers and does not accept writes."""
-        named = next((m for m in self.members if m.address == member.believes_primary), None)
-        return member.believes_primary is None or (named is not None and named.health is Health.UP)
+        reported = next((m for m in self.members if m.address == member.believes_primary), None)
+        return member.believes_primary is None or (reported is not None and reported.health is Health.UP)
 
     @property
     def voters_up(self) -> int:

@@ -7,7 +7,7 @@ from console.cluster.base.immutable import Immutable, Uncompared
 
 NEARLY_FULL_SHARE = 0.8
 """The share of a connection limit from which there is a warning."""
-RENEW_WITHIN = timedelta(days=14)
+CERT_WARNING_PERIOD = timedelta(days=14)
 """The automatic renewal of a certificate usually begins 30 days before its end, so it has failed by then."""
 
 
@@ -26,7 +26,7 @@ class Answer(Immutable, kw_only=True):
     result: Result = Result.NOT_MEASURED
     evidence: Uncompared[str] = "not read yet"
     """What shows it, or why it is not measured; a phrase without a full stop."""
-    figure: Uncompared[str] = ""
+    headline_value: Uncompared[str] = ""
     """One number for the first line of the screen: `238/s`, `4 ms`, or the share that fails, `66 %`."""
     age_s: Uncompared[float | None] = None
     """Seconds since the evidence was read."""
@@ -52,7 +52,6 @@ class Service(Immutable, kw_only=True):
 
     @property
     def failing(self) -> bool:
-        """Some or all requests or writes fail."""
         return self.requests.failing or self.writes.failing
 
     @property

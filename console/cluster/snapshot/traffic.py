@@ -20,7 +20,7 @@ class Traffic(Immutable, kw_only=True):
 
     succeeded: int = 0
     failed: int = 0
-    over_s: float = 0.0
+    window_s: float = 0.0
     unanswered: int = 0
     """Requests that arrived since the last answer."""
     succeeded_per_s: float = 0.0
@@ -44,7 +44,7 @@ class Route(Immutable, kw_only=True):
     """False if only connections are counted: errors inside them cannot be seen."""
     sessions: Uncompared[int | None] = None
     limit: Uncompared[int | None] = None
-    """The most sessions that it can have now."""
+    """Its current limit of sessions."""
     queue: Uncompared[int] = 0
     requests: Uncompared[int | None] = None
     """This field and the following ones are as in `PoolMember`."""
@@ -114,7 +114,7 @@ class ServerLoad(Immutable, kw_only=True):
     """The highest load seen on one application server."""
 
     server: str
-    peak_requests_s: float | None = None
+    peak_requests_per_s: float | None = None
     """None if no rate was seen."""
     peak_sessions: int | None = None
     """None if it was never known."""
@@ -123,18 +123,18 @@ class ServerLoad(Immutable, kw_only=True):
 class Load(Immutable, kw_only=True):
     """The load of all load balancers together while this console was running."""
 
-    over_s: float = 0.0
+    window_s: float = 0.0
     """Seconds of observation; a peak over a few seconds is not reliable."""
-    requests_s: float | None = None
+    requests_per_s: float | None = None
     """Now; None until there are two reads."""
-    errors_s: float | None = None
-    peak_requests_s: float | None = None
+    errors_per_s: float | None = None
+    peak_requests_per_s: float | None = None
     peak_sessions: int | None = None
     """The highest number at once, read every few seconds; None if it was never known."""
     servers: tuple[ServerLoad, ...] = ()
 
     @property
-    def peak_of_one_s(self) -> float | None:
+    def server_peak_per_s(self) -> float | None:
         """The highest requests per second seen on one server."""
-        seen = [one.peak_requests_s for one in self.servers if one.peak_requests_s is not None]
-        return max(seen, default=None)
+        peaks = [server.peak_requests_per_s for server in self.servers if server.peak_requests_per_s is not None]
+        return max(peaks, default=None)

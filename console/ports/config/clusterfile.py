@@ -10,19 +10,19 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeVar
 import msgspec
 
 from console.cluster.layout import BalancerLine, Layout, NodeLine
-from console.cluster.text import cleaned
-from console.ports.plugins import Context, PluginError, Plugins
-from console.ports.secrets import Secret, resolve
+from console.cluster.text import sanitize
+from console.ports.plugins import Context, PluginError, PluginLoader
+from console.ports.secrets import Secret, resolve_secret
 from console.ports.system.error import OperatorError
-from console.ports.system.files import changeable_by_anyone, read_limited
+from console.ports.system.files import check_world_writable, read_limited
 from console.ports.system.query_secrets import find_query_secrets
-from console.ports.toml.decode import Mistake, convert
-from console.ports.toml.textfile import decode_text, parsed
+from console.ports.toml.decode import InvalidValueError, decode_table
+from console.ports.toml.textfile import decode_text, parse_toml
 
 if TYPE_CHECKING:
     from console.ports.protocols import Shells
 
-SIZE_LIMIT_BYTES = 4 * 2**20
+MAX_FILE_BYTES = 4 * 2**20
 """Enough for 5,000 nodes with 800 bytes each."""
 
 
@@ -98,23 +98,28 @@ class ClusterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     safety: SafetyTable = msgspec.field(default_factory=SafetyTable)
 
     @property
-    def twins(self) -> dict[str, str]:
+    def duplicate_servers(self) -> dict[str, str]:
         """Application servers whose health checks test the same server, each with the name of another one."""
-        from console.cluster.identity import canonical  # here, to show the first frame earlier
+        from console.cluster.identity import normalize_host  # here, to show the first frame earlier
 
-        same: defaultdict[tuple[object, ...], list[str]] = defaultdict(list)
+        groups: defaultdict[tuple[object, ...], list[str]] = defaultdict(list)
         for node in self.nodes:
             own = node.health or {}
             port = own.get("port") or node.port or (self.health or {}).get("port")
             if "app" in node.roles and (port or own or self.health):
-                same[canonical(node.address), node.port or port, str({**own, "port": port})].append(node.name)
-        return {name: next(one for one in its if one != name) for its in same.values() if len(its) > 1 for name in its}
+                groups[normalize_host(node.address), node.port or port, str({**own, "port": port})].append(node.name)
+        return {
+            name: next(other for other in names if other != name)
+            for names in groups.values()
+            if len(names) > 1
+            for name in names
+        }
 
 
 class ClusterFile:
     """A valid cluster file, from which layout and plugins are made."""
 
-    def __init__(self, table: ClusterTable, path: Path, plugins: Plugins) -> None:
+    def __init__(self, table: ClusterTable, path: Path, plugins: PluginLoader) -> None:
         self.table = table
         self.path = path
         self.secrets: list[Secret] = []
@@ -124,12 +129,12 @@ class ClusterFile:
         self._text = ""
 
     @classmethod
-    def read(cls, path: Path, plugins: Plugins) -> "ClusterFile":
+    def read(cls, path: Path, plugins: PluginLoader) -> "ClusterFile":
         """Read and validate everything that can be validated without connecting. Raises ClusterFileError."""
         try:
-            if insecure := changeable_by_anyone(path):
+            if insecure := check_world_writable(path):
                 raise ClusterFileError(f"{path} names commands to execute, but {insecure}")
-            text = decode_text(read_limited(path, SIZE_LIMIT_BYTES))
+            text = decode_text(read_limited(path, MAX_FILE_BYTES))
         except OSError as error:
             raise ClusterFileError(f"cluster file {path} cannot be read: {error.strerror}") from None
         except ValueError as error:
@@ -141,27 +146,27 @@ class ClusterFile:
     def has_changed(self) -> bool:
         """Whether the file now has another text than when it was read; a file that is missing for a moment has not."""
         try:
-            return bool(self._text) and decode_text(read_limited(self.path, SIZE_LIMIT_BYTES)) != self._text
+            return bool(self._text) and decode_text(read_limited(self.path, MAX_FILE_BYTES)) != self._text
         except OSError:
             return False
         except ValueError:
             return True
 
     @classmethod
-    def decode(cls, text: str, path: Path, plugins: Plugins) -> "ClusterFile":
+    def decode(cls, text: str, path: Path, plugins: PluginLoader) -> "ClusterFile":
         """Validate the text of a cluster file. Raises ClusterFileError."""
         try:
-            raw = parsed(text)
+            raw = parse_toml(text)
         except ValueError as error:
             raise ClusterFileError(f"{path}: {error}") from None
         try:
             if not str(raw.get("name", "x")).strip():
                 raw["name"] = path.stem  # unsafe changes are confirmed with the name
             table = _convert(raw, ClusterTable, "$", [])
-            _unique("$.nodes", [node.name for node in table.nodes])
-            _unique("$.balancers", [str(balancer.get("name", "")) for balancer in table.balancers])
+            _require_unique("$.nodes", [node.name for node in table.nodes])
+            _require_unique("$.balancers", [str(balancer.get("name", "")) for balancer in table.balancers])
             _check_probes(table)
-            _unique("$.journal", [str(copy.get("name") or copy.get("plugin", "")) for copy in table.journal])
+            _require_unique("$.journal", [str(copy.get("name") or copy.get("plugin", "")) for copy in table.journal])
         except ClusterFileError as error:
             raise ClusterFileError(f"{path}: {error}") from None
         return cls(table, path, plugins)
@@ -173,36 +178,36 @@ class ClusterFile:
     @cached_property
     def layout(self) -> Layout:
         """The configured nodes and load balancers, in text that is safe to show."""
-        twins = self.table.twins
+        duplicates = self.table.duplicate_servers
         layout = Layout(
             cluster=self.table.name,
             environment=self.table.environment,
             nodes=tuple(
                 NodeLine(
-                    name=n.name,
-                    address=n.address,
-                    domain=n.domain,
-                    roles=tuple(n.roles),
-                    port=n.port,
-                    own_check_port="port" in (n.health or {}),
-                    shell=self.has_shell(n),
-                    service=n.service is not None,
-                    size=n.size is not None,
-                    spare=n.spare,
-                    also=tuple(n.also),
-                    twin=twins.get(n.name, ""),
+                    name=node.name,
+                    address=node.address,
+                    domain=node.domain,
+                    roles=tuple(node.roles),
+                    port=node.port,
+                    own_check_port="port" in (node.health or {}),
+                    shell=self.has_shell(node),
+                    service=node.service is not None,
+                    size=node.size is not None,
+                    spare=node.spare,
+                    also=tuple(node.also),
+                    twin=duplicates.get(node.name, ""),
                 )
-                for n in self.table.nodes
+                for node in self.table.nodes
             ),
             balancers=tuple(
                 BalancerLine(name=str(b.get("name", "")), plugin=str(b.get("plugin", ""))) for b in self.table.balancers
             ),
             stale_after_s=self.table.watch.stale_after_s,
         )
-        return cleaned(layout)
+        return sanitize(layout)
 
     @cached_property
-    def hosts(self) -> dict[str, str]:
+    def shell_names(self) -> dict[str, str]:
         """The shell name of each node that has a shell."""
         return {node.name: node.ssh or node.name for node in self.table.nodes if self.has_shell(node)}
 
@@ -210,9 +215,9 @@ class ClusterFile:
     def _addresses(self) -> dict[str, str]:
         return {node.name: node.address for node in self.table.nodes}
 
-    def make(self, port: str, table: Mapping[str, Any], at: str, name: str, shells: "Shells | None") -> Any:
+    def make_plugin(self, port: str, table: Mapping[str, Any], at: str, name: str, shells: "Shells | None") -> Any:
         """The plugin that a table names, with its settings decoded. Raises ClusterFileError with the path."""
-        from console.ports.interface import checked  # here, to show the first frame earlier
+        from console.ports.interface import with_result_check  # here, to show the first frame earlier
 
         settings = {key: value for key, value in table.items() if key not in ("plugin", "name")}
         self.secrets += map(Secret, find_query_secrets(settings))
@@ -228,10 +233,12 @@ class ClusterFile:
             shells=shells,
             nodes=self._addresses,
             lines=self.layout.nodes,
-            hosts=self.hosts if shells else {},
+            hosts=self.shell_names if shells else {},
         )
         try:
-            return checked(provider(_convert(settings, provider.Settings, at, self.secrets), context), port, plugin)
+            return with_result_check(
+                provider(_convert(settings, provider.Settings, at, self.secrets), context), port, plugin
+            )
         except ClusterFileError as error:
             raise ClusterFileError(f"{self.path}: {error}") from None
         except ValueError as error:
@@ -241,20 +248,20 @@ class ClusterFile:
 T = TypeVar("T")
 
 
-def _convert(raw: object, into: type[T], at: str, secrets: list[Secret]) -> T:
+def _convert(raw: object, target: type[T], key_path: str, secrets: list[Secret]) -> T:
     def decode_secret(kind: type, value: object) -> Secret:
         if kind is not Secret:
             raise NotImplementedError(f"no rule to decode {kind}")
-        secrets.append(resolve(value))
+        secrets.append(resolve_secret(value))
         return secrets[-1]
 
     try:
-        return convert(raw, into, at, decode_secret)
-    except Mistake as mistake:
-        raise ClusterFileError(str(mistake)) from None
+        return decode_table(raw, target, key_path, decode_secret)
+    except InvalidValueError as error:
+        raise ClusterFileError(str(error)) from None
 
 
-def name_probe(probe: Mapping[str, Any]) -> str:
+def get_probe_name(probe: Mapping[str, Any]) -> str:
     """Its name, or else its URL without the parts that may be secret."""
     return str(probe.get("name") or re.sub(r"(?<=//)[^/]*@|[?#].*", "", str(probe.get("url", ""))))
 
@@ -262,15 +269,15 @@ def name_probe(probe: Mapping[str, Any]) -> str:
 def _check_probes(table: ClusterTable) -> None:
     balancers = [str(balancer["name"]) for balancer in table.balancers]
     for index, probe in enumerate(table.probes):
-        if not name_probe(probe):
+        if not get_probe_name(probe):
             raise ClusterFileError(f"$.probes[{index}].url: missing; it is required")
         if (balancer := probe.get("balancer", "")) not in ("", *balancers):
             known = ", ".join(balancers) or "none"
             raise ClusterFileError(f"$.probes[{index}].balancer: no load balancer '{balancer}'; there are: {known}")
-    _unique("$.probes", [name_probe(probe) for probe in table.probes])
+    _require_unique("$.probes", [get_probe_name(probe) for probe in table.probes])
 
 
-def _unique(at: str, names: list[str]) -> None:
+def _require_unique(at: str, names: list[str]) -> None:
     first_index: dict[str, int] = {}
     for index, name in enumerate(names):
         if not name:

@@ -10,19 +10,19 @@ from console.cluster.text import clean, parse_digits
 from console.ports.protocols import Shell, ShellError
 from console.ports.protocols.written import CONFIG_LIMIT_BYTES, Unread
 from console.ports.system.files import read_limited
-from console.ports.toml.textfile import MARKS, TextError, decode_text
+from console.ports.toml.textfile import BYTE_ORDER_MARKS, TextError, decode_text
 
-MATCHING = 'IFS=; for file in $1; do if [ -f "$file" ]; then printf "%s\\n" "$file"; fi; done'
+GLOB_SCRIPT = 'IFS=; for file in $1; do if [ -f "$file" ]; then printf "%s\\n" "$file"; fi; done'
 """Unquoted, `$1` is only matched against file names: nothing in it is run, and it is not split at spaces."""
-PART = 'exec <"$1" || exit; tail -c "+$2" | head -c "$3" | base64'
+READ_CHUNK_SCRIPT = 'exec <"$1" || exit; tail -c "+$2" | head -c "$3" | base64'
 """Prints some bytes of a file, from a position that counts from 1."""
-PART_BYTES = 180_000
+CHUNK_BYTES = 180_000
 """Shells return at most 256 KiB, and base64 needs a third more."""
-COPY_IT = "copy it to this machine, and give the path of the copy"
-TOO_LARGE = f"larger than {CONFIG_LIMIT_BYTES // 1024} KiB: check that this is the right file, or shorten it"
-MENDS = {
+COPY_HINT = "copy it to this machine, and give the path of the copy"
+TOO_LARGE_MESSAGE = f"larger than {CONFIG_LIMIT_BYTES // 1024} KiB: check that this is the right file, or shorten it"
+FIX_BY_ERROR = {
     "No such file or directory": "check the path on that host",
-    "Permission denied": f"make it readable for this user there, or {COPY_IT}",
+    "Permission denied": f"make it readable for this user there, or {COPY_HINT}",
 }
 
 
@@ -33,18 +33,16 @@ class LocalFiles:
     address = "127.0.0.1"
 
     async def read(self, path: str) -> str:
-        """All of one. Raises Unread."""
         try:
             raw = await asyncio.to_thread(read_limited, Path(path), CONFIG_LIMIT_BYTES)
         except OSError as error:
             raise Unread(f"{path} cannot be read: {error.strerror}") from None
         except ValueError as error:
             raise Unread(f"{path}: {error}") from None
-        return _text(path, raw)
+        return _decode(path, raw)
 
     async def matching(self, pattern: str) -> Sequence[str]:
-        """As a shell matches."""
-        return await asyncio.to_thread(_matching, pattern)
+        return await asyncio.to_thread(_glob, pattern)
 
 
 class RemoteFiles:
@@ -56,49 +54,49 @@ class RemoteFiles:
         self._shell = shell
 
     async def read(self, path: str) -> str:
-        """All of one. Raises Unread."""
-        size = parse_digits((await self._said(path, "stat", "-L", "-c", "%s", "--", path)).strip())
+        size = parse_digits((await self._run(path, "stat", "-L", "-c", "%s", "--", path)).strip())
         if size is None:
-            raise Unread(f"{path} on {self.host} cannot be read: `stat` printed no size there; {COPY_IT}")
+            raise Unread(f"{path} on {self.host} cannot be read: `stat` printed no size there; {COPY_HINT}")
         if size > CONFIG_LIMIT_BYTES:
-            raise Unread(f"{path} on {self.host}: {TOO_LARGE}")
+            raise Unread(f"{path} on {self.host}: {TOO_LARGE_MESSAGE}")
         raw = bytearray()
         while len(raw) < size:
-            part = await self._said(path, "sh", "-c", PART, "sh", path, str(len(raw) + 1), str(PART_BYTES))
+            encoded = await self._run(
+                path, "sh", "-c", READ_CHUNK_SCRIPT, "sh", path, str(len(raw) + 1), str(CHUNK_BYTES)
+            )
             try:
-                found = b64decode(part)
+                chunk = b64decode(encoded)
             except ValueError:
-                found = b""
-            if not found:
-                raise Unread(f"{path} on {self.host} was only read in part: {COPY_IT}")
-            raw += found
-        return _text(f"{path} on {self.host}", bytes(raw))
+                chunk = b""
+            if not chunk:
+                raise Unread(f"{path} on {self.host} was only read in part: {COPY_HINT}")
+            raw += chunk
+        return _decode(f"{path} on {self.host}", bytes(raw))
 
     async def matching(self, pattern: str) -> Sequence[str]:
-        """As a shell matches. Raises Unread."""
-        return sorted((await self._said(pattern, "sh", "-c", MATCHING, "sh", pattern)).splitlines())
+        return sorted((await self._run(pattern, "sh", "-c", GLOB_SCRIPT, "sh", pattern)).splitlines())
 
-    async def _said(self, path: str, *argv: str) -> str:
+    async def _run(self, path: str, *argv: str) -> str:
         try:
-            done = await self._shell.run(argv)
-        except ShellError as problem:
-            raise Unread(str(problem)) from None
-        if done.status:
-            why = clean(done.stderr.strip().rpartition(": ")[2] or f"{argv[0]} ended with status {done.status}")
-            raise Unread(f"{path} on {self.host} cannot be read: {why}; {MENDS.get(why, COPY_IT)}")
-        return done.stdout
+            result = await self._shell.run(argv)
+        except ShellError as error:
+            raise Unread(str(error)) from None
+        if result.status:
+            reason = clean(result.stderr.strip().rpartition(": ")[2] or f"{argv[0]} ended with status {result.status}")
+            raise Unread(f"{path} on {self.host} cannot be read: {reason}; {FIX_BY_ERROR.get(reason, COPY_HINT)}")
+        return result.stdout
 
 
-def _matching(pattern: str) -> Sequence[str]:
+def _glob(pattern: str) -> Sequence[str]:
     path = Path(pattern)
-    found = Path(path.anchor or ".").glob(str(path.relative_to(path.anchor)))
+    files = Path(path.anchor or ".").glob(str(path.relative_to(path.anchor)))
     hidden = path.name.startswith(".")
-    return sorted(str(one) for one in found if one.is_file() and (hidden or not one.name.startswith(".")))
+    return sorted(str(file) for file in files if file.is_file() and (hidden or not file.name.startswith(".")))
 
 
-def _text(path: str, raw: bytes) -> str:
+def _decode(path: str, raw: bytes) -> str:
     """Raises Unread. Bytes that are not UTF-8 are replaced: load balancers accept them in comments and texts."""
-    if b"\0" in raw or any(raw.startswith(mark) for mark, _ in MARKS):
+    if b"\0" in raw or any(raw.startswith(bom) for bom, _ in BYTE_ORDER_MARKS):
         try:
             return decode_text(raw)
         except TextError as error:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
-from console.cluster.identity import canonical
+from console.cluster.identity import normalize_host
 from console.ports.protocols.written import WrittenServer
 
 
@@ -22,12 +22,12 @@ class Machine(Immutable):
 
 def group_servers(servers: Iterable[WrittenServer]) -> Iterator[Machine]:
     """One node for each address; two ports in the same backend are two instances, which are told apart by name."""
-    for on_host in _group_by(servers, lambda server: canonical(server.address)):
+    for on_host in _group_by(servers, lambda server: normalize_host(server.address)):
         if not _share_backend(on_host):
             yield _merge(on_host, all_ports=len(on_host) > 1)
             continue
-        for named in _group_by(on_host, lambda server: server.name):
-            yield from map(Machine, named) if _share_backend(named) else [_merge(named, all_ports=False)]
+        for group in _group_by(on_host, lambda server: server.name):
+            yield from map(Machine, group) if _share_backend(group) else [_merge(group, all_ports=False)]
 
 
 def _group_by(servers: Iterable[WrittenServer], key: Callable[[WrittenServer], str]) -> Iterable[list[WrittenServer]]:

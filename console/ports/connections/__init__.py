@@ -5,73 +5,84 @@ from collections.abc import AsyncGenerator
 from functools import partial
 from pathlib import Path
 
-from console.ports.connections.balancers import servers_and_balancers, try_probes
-from console.ports.connections.file import Found, JournalCheck, named_secrets, resolved, try_journal, writable
-from console.ports.connections.hosts import hosts
-from console.ports.connections.replica_set import replica_set
-from console.ports.connections.row import Row, Trial, TrialResult
-from console.ports.plugins import Plugins
+from console.ports.connections.balancers import make_probe_tests, make_server_and_balancer_tests
+from console.ports.connections.file import (
+    ClusterLoader,
+    JournalCheck,
+    check_journal_records,
+    check_secret,
+    check_state_dir,
+    list_secret_references,
+)
+from console.ports.connections.hosts import make_host_tests
+from console.ports.connections.replica_set import make_replica_set_tests
+from console.ports.connections.row import ConnectionRow, ConnectionTester, RowStatus
+from console.ports.plugins import PluginLoader
 from console.ports.system.resolver import Resolver
 
-__all__ = ["Row", "TrialResult", "connection_test"]
+__all__ = ["ConnectionRow", "RowStatus", "run_connection_test"]
 
-LOADING_S = 60.0
+LOAD_TIMEOUT_S = 60.0
 """The longest that loading the plugins or the journal may take: no network is involved, but the machine may be busy."""
 
 
-async def connection_test(
-    path: Path, plugins: Plugins, state_dir: Path, check_journal: JournalCheck | None = None
-) -> AsyncGenerator[Row]:
+async def run_connection_test(
+    path: Path, plugins: PluginLoader, state_dir: Path, check_journal: JournalCheck | None = None
+) -> AsyncGenerator[ConnectionRow]:
     """Yield every row when its test begins and when it ends.
 
     It changes nothing. Closing the generator stops the test at once.
     """
     Resolver.install()
-    news: asyncio.Queue[Row | None] = asyncio.Queue()
+    rows: asyncio.Queue[ConnectionRow | None] = asyncio.Queue()
 
-    async def go_through() -> None:
+    async def run_all() -> None:
         try:
-            await _go_through(Trial(news.put_nowait), Found(path, plugins), state_dir, check_journal)
+            await _run_tests(ConnectionTester(rows.put_nowait), ClusterLoader(path, plugins), state_dir, check_journal)
         finally:
-            news.put_nowait(None)
+            rows.put_nowait(None)
 
-    going = asyncio.create_task(go_through())
+    task = asyncio.create_task(run_all())
     try:
-        while (row := await news.get()) is not None:
+        while (row := await rows.get()) is not None:
             yield row
-        await going
+        await task
     finally:
-        going.cancel()
-        await asyncio.gather(going, return_exceptions=True)
+        task.cancel()
+        await asyncio.gather(task, return_exceptions=True)
 
 
-async def _go_through(trial: Trial, found: Found, state_dir: Path, check_journal: JournalCheck | None) -> None:
-    await trial.tried("cluster file", "valid", found.valid)
-    directory = await trial.tried("journal", "directory", partial(writable, state_dir))
-    if check_journal and directory.verdict is TrialResult.OK:
-        await trial.tried("journal", "records", partial(try_journal, check_journal, state_dir), LOADING_S)
-    if found.file is None:
+async def _run_tests(
+    runner: ConnectionTester, loader: ClusterLoader, state_dir: Path, check_journal: JournalCheck | None
+) -> None:
+    await runner.run("cluster file", "valid", loader.load_file)
+    directory = await runner.run("journal", "directory", partial(check_state_dir, state_dir))
+    if check_journal and directory.status is RowStatus.OK:
+        await runner.run("journal", "records", partial(check_journal_records, check_journal, state_dir), LOAD_TIMEOUT_S)
+    if loader.file is None:
         return
     missing = 0
-    for at, reference in named_secrets(found.file):
-        row = await trial.tried(at, "secret", partial(resolved, reference))
-        missing += row.verdict is TrialResult.FAILED
+    for key_path, reference in list_secret_references(loader.file):
+        row = await runner.run(key_path, "secret", partial(check_secret, reference))
+        missing += row.status is RowStatus.FAILED
     if missing:
-        says = f"not tested: {'a secret is' if missing == 1 else f'{missing} secrets are'} missing"
-        trial.tell(Row(subject="cluster file", what="connections", verdict=TrialResult.SKIPPED, says=says))
+        message = f"not tested: {'a secret is' if missing == 1 else f'{missing} secrets are'} missing"
+        runner.emit(
+            ConnectionRow(subject="cluster file", test="connections", status=RowStatus.SKIPPED, message=message)
+        )
         return
-    await trial.tried("cluster file", "plugins", found.usable, LOADING_S)
-    if (reach := found.reach) is None:
+    await runner.run("cluster file", "plugins", loader.load_plugins, LOAD_TIMEOUT_S)
+    if (plugins := loader.plugins) is None:
         return
     try:
-        at_once = [
-            *await hosts(trial, reach),
-            *servers_and_balancers(trial, found.file, reach),
-            *try_probes(trial, reach),
-            *replica_set(trial, found.file, reach),
+        tests = [
+            *await make_host_tests(runner, plugins),
+            *make_server_and_balancer_tests(runner, loader.file, plugins),
+            *make_probe_tests(runner, plugins),
+            *make_replica_set_tests(runner, loader.file, plugins),
         ]
         async with asyncio.TaskGroup() as group:
-            for tries in at_once:
-                group.create_task(tries)
+            for test in tests:
+                group.create_task(test)
     finally:
-        await reach.close()
+        await plugins.close()

@@ -10,96 +10,96 @@ import msgspec
 
 from console.cluster.base.reason import classify
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
-from console.ports.connections.row import Failed
+from console.ports.connections.row import CheckFailed
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins
-from console.ports.secrets import KINDS, resolve
+from console.ports.plugins import PluginLoader
+from console.ports.secrets import SECRET_SOURCES, resolve_secret
 from console.ports.system.error import OperatorError
 
-LEAST_BYTES = 64 * 2**20
+MIN_FREE_BYTES = 64 * 2**20
 """Free space that the journal should have."""
 JournalCheck = Callable[[Path], str]
 """Tests the journal of a state directory, and returns the text of a success. Raises OperatorError."""
 
 
-class Found:
+class ClusterLoader:
     """The cluster file and its plugins, once they have proved valid."""
 
-    def __init__(self, path: Path, plugins: Plugins) -> None:
+    def __init__(self, path: Path, loader: PluginLoader) -> None:
         self.file: ClusterFile | None = None
-        self.reach: PluginInstances | None = None
+        self.plugins: PluginInstances | None = None
         self._path = path
-        self._plugins = plugins
+        self._loader = loader
 
-    async def valid(self) -> str:
-        """Read the cluster file again, because an operator may have corrected it. Raises Failed."""
+    async def load_file(self) -> str:
+        """Read the cluster file again, because an operator may have corrected it. Raises CheckFailed."""
         try:
-            self.file = await asyncio.to_thread(ClusterFile.read, self._path, self._plugins)
-        except ClusterFileError as mistake:
+            self.file = await asyncio.to_thread(ClusterFile.read, self._path, self._loader)
+        except ClusterFileError as error:
             if os.access(self._path, os.R_OK):
-                raise Failed(str(mistake), f"Edit {self._path}", command="watchkeeper config check") from None
-            back = f"Restore {self._path} and make it readable for this user, or give another file with --cluster"
-            raise Failed(str(mistake), back) from None
+                raise CheckFailed(str(error), f"Edit {self._path}", command="watchkeeper config check") from None
+            fix = f"Restore {self._path} and make it readable for this user, or give another file with --cluster"
+            raise CheckFailed(str(error), fix) from None
         return f"{self._path} is valid"
 
-    async def usable(self) -> str:
-        """Create every plugin with its settings. Raises Failed."""
+    async def load_plugins(self) -> str:
+        """Create every plugin with its settings. Raises CheckFailed."""
         assert self.file is not None
         try:
-            self.reach = await asyncio.to_thread(PluginInstances.of, self.file)
-        except ClusterFileError as mistake:
-            raise Failed(str(mistake), f"Edit {self._path}", command="watchkeeper config check") from None
+            self.plugins = await asyncio.to_thread(PluginInstances.from_file, self.file)
+        except ClusterFileError as error:
+            raise CheckFailed(str(error), f"Edit {self._path}", command="watchkeeper config check") from None
         return "the settings of every plugin are valid"
 
 
-def named_secrets(file: ClusterFile) -> Iterator[tuple[str, object]]:
+def list_secret_references(file: ClusterFile) -> Iterator[tuple[str, object]]:
     """Every reference to a secret, with its path into the file."""
     table: Any = msgspec.to_builtins(file.table)
-    yield from _secrets(table, "$")
+    yield from _find_secrets(table, "$")
 
 
-def _secrets(value: object, at: str) -> Iterator[tuple[str, object]]:
+def _find_secrets(value: object, path: str) -> Iterator[tuple[str, object]]:
     match value:
-        case dict() if len(value) == 1 and next(iter(value)) in KINDS:
-            yield at, value
+        case dict() if len(value) == 1 and next(iter(value)) in SECRET_SOURCES:
+            yield path, value
         case dict():
             for key, inner in value.items():
-                yield from _secrets(inner, f"{at}.{key}")
+                yield from _find_secrets(inner, f"{path}.{key}")
         case list() | tuple():
             for index, inner in enumerate(value):
-                yield from _secrets(inner, f"{at}[{index}]")
+                yield from _find_secrets(inner, f"{path}[{index}]")
 
 
-async def resolved(reference: object) -> str:
-    """Read the secret that a reference names. Raises Failed."""
+async def check_secret(reference: object) -> str:
+    """Read the secret that a reference names. Raises CheckFailed."""
     try:
-        await asyncio.to_thread(resolve, reference)
-    except ValueError as problem:
-        reason = classify(str(problem))
+        await asyncio.to_thread(resolve_secret, reference)
+    except ValueError as error:
+        reason = classify(str(error))
         fix = f"{reason.fix[:1].upper()}{reason.fix[1:]}" or "Create it, or refer to another secret in the cluster file"
-        raise Failed(reason.problem, fix) from None
+        raise CheckFailed(reason.problem, fix) from None
     return "found (not shown)"
 
 
-async def writable(state_dir: Path) -> str:
-    """Test whether the journal can be written. Raises Failed."""
-    there = next(folder for folder in (state_dir, *state_dir.parents) if folder.exists())
+async def check_state_dir(state_dir: Path) -> str:
+    """Test whether the journal can be written. Raises CheckFailed."""
+    existing = next(folder for folder in (state_dir, *state_dir.parents) if folder.exists())
     journal = state_dir / "journal.sqlite3"
-    for path, may in ((there, os.W_OK | os.X_OK), (journal, os.R_OK | os.W_OK)):
-        if path.exists() and not os.access(path, may):
-            raise Failed(
+    for path, mode in ((existing, os.W_OK | os.X_OK), (journal, os.R_OK | os.W_OK)):
+        if path.exists() and not os.access(path, mode):
+            raise CheckFailed(
                 f"this user cannot write to {path}: changes need a journal",
                 f"Change its owner with chown, or give another directory with --state-dir (now {state_dir})",
             )
-    disk = os.statvfs(there)
-    if disk.f_bavail * disk.f_frsize < LEAST_BYTES:
-        raise Failed(f"the disk of {there} is full", f"Free at least {LEAST_BYTES // 2**20} MiB")
+    disk = os.statvfs(existing)
+    if disk.f_bavail * disk.f_frsize < MIN_FREE_BYTES:
+        raise CheckFailed(f"the disk of {existing} is full", f"Free at least {MIN_FREE_BYTES // 2**20} MiB")
     return f"{state_dir} is writable"
 
 
-async def try_journal(check: JournalCheck, state_dir: Path) -> str:
-    """Test whether the journal accepts records. Raises Failed."""
+async def check_journal_records(check: JournalCheck, state_dir: Path) -> str:
+    """Test whether the journal accepts records. Raises CheckFailed."""
     try:
         return await asyncio.to_thread(check, state_dir)
     except OperatorError as error:
-        raise Failed(str(error), "Changes need a journal: repair it, or use another with --state-dir") from None
+        raise CheckFailed(str(error), "Changes need a journal: repair it, or use another with --state-dir") from None

@@ -8,129 +8,140 @@ from functools import partial
 
 from console.cluster.base.reason import Reason, ReasonCode, classify
 from console.cluster.text import parse_digits
-from console.ports.connections.row import Attempt, Failed, Skipped, Trial, TrialResult, Tries
-from console.ports.inspection.hosts import Hops, forbidden, hops, round_trip_ms
+from console.ports.connections.row import (
+    CheckFailed,
+    CheckSkipped,
+    ConnectionCheck,
+    ConnectionTester,
+    PendingTests,
+    RowStatus,
+)
+from console.ports.inspection.hosts import HostList, find_missing_rights, list_hosts, measure_round_trip_ms
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Route, Shell, ShellError, Shells, TrustsHosts
 from console.ports.system.resolver import open_connection
 
-CLOCK_LIMIT_S = 3.0
+MAX_CLOCK_SKEW_S = 3.0
 """Clocks further apart make logs hard to compare and leases unreliable."""
 
 
-async def hosts(trial: Trial, reach: PluginInstances) -> list[Tries]:
+async def make_host_tests(runner: ConnectionTester, plugins: PluginInstances) -> list[PendingTests]:
     """One test for each host, jump hosts included."""
-    if reach.shells is None:
+    if plugins.shells is None:
         return []
-    found = await hops(reach)
-    return [_host(trial, reach, reach.shells, found, host) for host in found.order]
+    hosts = await list_hosts(plugins)
+    return [_test_host(runner, plugins, plugins.shells, hosts, host) for host in hosts.connection_order]
 
 
-async def _host(trial: Trial, reach: PluginInstances, shells: Shells, found: Hops, host: str) -> None:
-    name, shell = found.name(host), shells.on(host)
-    attempts: dict[str, Attempt] = {}
+async def _test_host(
+    runner: ConnectionTester, plugins: PluginInstances, shells: Shells, hosts: HostList, host: str
+) -> None:
+    name, shell = hosts.get_label(host), shells.on(host)
+    checks: dict[str, ConnectionCheck] = {}
     if isinstance(shells, TrustsHosts):
         routes: list[Route] = []
-        row = await trial.tried(name, "route", partial(_route, shells, host, routes))
-        if row.verdict is TrialResult.FAILED:
+        row = await runner.run(name, "route", partial(_check_route, shells, host, routes))
+        if row.status is RowStatus.FAILED:
             return
         if not routes[0].jumps:
-            direct = reached(routes[0].address, routes[0].port)
-            attempts |= {what: partial(_direct, shells, host, attempt) for what, attempt in direct.items()}
-        attempts["host key"] = partial(_key, shells, host, name)
-    attempts["login"] = partial(_login, shell)
-    attempts["clock"] = partial(_clock, shell)
-    attempts["rights"] = partial(_rights, reach, found.nodes.get(host, ()))
-    await trial.one_by_one(name, attempts)
+            direct = make_network_tests(routes[0].address, routes[0].port)
+            checks |= {test: partial(_check_direct, shells, host, check) for test, check in direct.items()}
+        checks["host key"] = partial(_check_key, shells, host, name)
+    checks["login"] = partial(_check_login, shell)
+    checks["clock"] = partial(_check_clock, shell)
+    checks["rights"] = partial(_check_rights, plugins, hosts.nodes.get(host, ()))
+    await runner.run_until_failure(name, checks)
 
 
-def reached(address: str, port: int) -> Mapping[str, Attempt]:
-    """Whether a name resolves, and a port answers."""
-    return {"name": partial(_resolves, address), "port": partial(_listens, address, port)}
+def make_network_tests(address: str, port: int) -> Mapping[str, ConnectionCheck]:
+    """The tests that the name resolves and the port answers."""
+    return {"name": partial(_check_name, address), "port": partial(_check_port, address, port)}
 
 
-async def _direct(shells: TrustsHosts, host: str, attempt: Attempt) -> str:
+async def _check_direct(shells: TrustsHosts, host: str, check: ConnectionCheck) -> str:
     """Test a direct connection; skip it if the shell's plugin reaches the host through a proxy."""
     try:
-        return await attempt()
-    except Failed as failure:
+        return await check()
+    except CheckFailed as failure:
         try:
             await shells.shown(host)
         except ShellError:
             raise failure from None
-        raise Skipped("not tested: the SSH configuration reaches it through a proxy") from None
+        raise CheckSkipped("not tested: the SSH configuration reaches it through a proxy") from None
 
 
-async def _route(shells: TrustsHosts, host: str, routes: list[Route]) -> str:
+async def _check_route(shells: TrustsHosts, host: str, routes: list[Route]) -> str:
     try:
         routes.append(await shells.route(host))
-    except ShellError as problem:
-        raise Failed(str(problem), "Correct the SSH configuration") from None
+    except ShellError as error:
+        raise CheckFailed(str(error), "Correct the SSH configuration") from None
     route = routes[0]
     through = f" through {', '.join(jump.rpartition(',')[2] for jump in route.jumps)}" if route.jumps else ""
     return f"{route.user}@{route.address}:{route.port}{through}"
 
 
-async def _resolves(address: str) -> str:
+async def _check_name(address: str) -> str:
     try:
-        found = await asyncio.get_running_loop().getaddrinfo(address, None, type=socket.SOCK_STREAM)
+        results = await asyncio.get_running_loop().getaddrinfo(address, None, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError):
-        raise Failed(Reason(f"name {address} cannot be resolved", ReasonCode.UNRESOLVED_NAME)) from None
-    return ", ".join(dict.fromkeys(str(one[4][0]) for one in found))
+        raise CheckFailed(Reason(f"name {address} cannot be resolved", ReasonCode.UNRESOLVED_NAME)) from None
+    return ", ".join(dict.fromkeys(str(result[4][0]) for result in results))
 
 
-async def _listens(address: str, port: int) -> str:
+async def _check_port(address: str, port: int) -> str:
     try:
         _, writer = await open_connection(address, port)
     except OSError as error:
         refused = Reason("connection refused", ReasonCode.CONNECTION_REFUSED)
         cause = refused if isinstance(error, ConnectionRefusedError) else classify(error.strerror or str(error))
         reason = cause.add_context(f"port {port} of {address}")
-        raise Failed(reason, otherwise="Check the firewalls in between") from None
+        raise CheckFailed(reason, default_fix="Check the firewalls in between") from None
     writer.close()
     return f"port {port} answers"
 
 
-async def _key(shells: TrustsHosts, host: str, name: str) -> str:
+async def _check_key(shells: TrustsHosts, host: str, name: str) -> str:
     try:
         key = await shells.shown(host)
-    except ShellError as problem:
-        raise Failed(str(problem)) from None
+    except ShellError as error:
+        raise CheckFailed(str(error)) from None
     if key.trust == "unknown":
-        raise Failed(f"not trusted yet: {key.kind} {key.fingerprint}", f"watchkeeper hosts trust {name.split(',')[0]}")
+        raise CheckFailed(
+            f"not trusted yet: {key.kind} {key.fingerprint}", f"watchkeeper hosts trust {name.split(',')[0]}"
+        )
     if key.trust == "changed":
-        raise Failed(
+        raise CheckFailed(
             "the host key CHANGED: the host was reinstalled, it is another machine, or an attacker intercepts", key.says
         )
     return f"trusted: {key.kind} {key.fingerprint}"
 
 
-async def _login(shell: Shell) -> str:
+async def _check_login(shell: Shell) -> str:
     try:
-        return f"answers in {await round_trip_ms(shell):.0f} ms"
-    except ShellError as problem:
-        reason = classify(str(problem))
-        otherwise = "Add this user's key there, or set another username in the [shell] table"
-        raise Failed(Reason(reason.problem, reason.code), reason.fix, otherwise) from None
+        return f"answers in {await measure_round_trip_ms(shell):.0f} ms"
+    except ShellError as error:
+        reason = classify(str(error))
+        default_fix = "Add this user's key there, or set another username in the [shell] table"
+        raise CheckFailed(Reason(reason.problem, reason.code), reason.fix, default_fix) from None
 
 
-async def _clock(shell: Shell) -> str:
-    asked_s = time.time()
-    said = parse_digits((await shell.run(["date", "+%s"])).stdout.strip())
-    if said is None:
-        raise Skipped("not tested: `date +%s` prints no time there")
-    off_s = said + 0.5 - (asked_s + time.time()) / 2
-    if abs(off_s) > CLOCK_LIMIT_S:
-        raise Failed(
-            f"its clock is {abs(off_s):.0f} s {'ahead of' if off_s > 0 else 'behind'} this machine's",
+async def _check_clock(shell: Shell) -> str:
+    start_s = time.time()
+    remote_s = parse_digits((await shell.run(["date", "+%s"])).stdout.strip())
+    if remote_s is None:
+        raise CheckSkipped("not tested: `date +%s` prints no time there")
+    skew_s = remote_s + 0.5 - (start_s + time.time()) / 2
+    if abs(skew_s) > MAX_CLOCK_SKEW_S:
+        raise CheckFailed(
+            f"its clock is {abs(skew_s):.0f} s {'ahead of' if skew_s > 0 else 'behind'} this machine's",
             "Synchronize both with a time server (chrony, systemd-timesyncd)",
         )
-    return f"within {CLOCK_LIMIT_S:g} s of this machine's"
+    return f"within {MAX_CLOCK_SKEW_S:g} s of this machine's"
 
 
-async def _rights(reach: PluginInstances, nodes: tuple[str, ...]) -> str:
-    if not any(node in reach.services or node in reach.sizes for node in nodes):
-        raise Skipped("not needed: the cluster file has no `service` and no `size` for it")
-    if may_not := await forbidden(reach, nodes):
-        raise Failed("; ".join(may_not), "Add exactly these lines to sudoers there, with visudo")
+async def _check_rights(plugins: PluginInstances, nodes: tuple[str, ...]) -> str:
+    if not any(node in plugins.services or node in plugins.sizes for node in nodes):
+        raise CheckSkipped("not needed: the cluster file has no `service` and no `size` for it")
+    if missing := await find_missing_rights(plugins, nodes):
+        raise CheckFailed("; ".join(missing), "Add exactly these lines to sudoers there, with visudo")
     return "the user can run every command that plans need"

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from enum import StrEnum
 from typing import Any
 
+from msgspec import field
 from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
@@ -13,14 +14,13 @@ from console.cluster.base.reason import ReasonCode, classify, describe_timeout
 from console.cluster.text import clean
 from console.ports.secrets import describe_error
 
-DEADLINE_S = 10.0
-"""The longest that a connection may take."""
-LOOK_AT_IT = "Check its log, and test the connection by hand from this machine"
-START_SERVICE = "Start the service there, or correct address and port in the cluster file"
-FIXES = {
+TEST_TIMEOUT_S = 10.0
+DEFAULT_FIX = "Check its log, and test the connection by hand from this machine"
+START_SERVICE_FIX = "Start the service there, or correct address and port in the cluster file"
+FIX_BY_REASON = {
     ReasonCode.UNRESOLVED_NAME: "Correct the name in the cluster file, or add it to DNS",
-    ReasonCode.CONNECTION_REFUSED: START_SERVICE,
-    ReasonCode.CONNECTION_CLOSED: START_SERVICE,
+    ReasonCode.CONNECTION_REFUSED: START_SERVICE_FIX,
+    ReasonCode.CONNECTION_CLOSED: START_SERVICE_FIX,
     ReasonCode.NO_ANSWER: "Check the firewalls in between, and the load of the host",
     ReasonCode.TLS: "Set the CA that signed the certificate, and use a name that the certificate contains",
     ReasonCode.CERTIFICATE_EXPIRED: "Renew the certificate",
@@ -39,7 +39,7 @@ FIXES = {
 }
 
 
-class TrialResult(StrEnum):
+class RowStatus(StrEnum):
     """The progress and the result of a row."""
 
     TRYING = "trying"
@@ -50,77 +50,79 @@ class TrialResult(StrEnum):
     """Not tested, with the reason."""
 
 
-class Row(Immutable, kw_only=True):
+class ConnectionRow(Immutable, kw_only=True):
     """One test."""
 
     subject: str
     """A node, a load balancer, or a part of the cluster file."""
-    what: str
-    verdict: TrialResult
-    says: str
-    mend: str = ""
-    """What to do about a failure."""
+    test: str = field(name="what")
+    status: RowStatus = field(name="verdict")
+    message: str = field(name="says")
+    fix: str = field(name="mend", default="")
     command: str = ""
     """The command at the end of the fix, to be copied."""
-    took_s: float = 0.0
+    duration_s: float = field(name="took_s", default=0.0)
 
 
-class Failed(Exception):
-    """A test failed; without a given fix, `mend` is found by the code of the reason."""
+class CheckFailed(Exception):
+    """A test failed; without a given fix, `fix` is found by the code of the reason."""
 
-    def __init__(self, says: str, mends: str = "", otherwise: str = LOOK_AT_IT, *, command: str = "") -> None:
-        super().__init__(says)
-        fix = mends or FIXES.get(classify(says).code, otherwise)
-        self.mend, self.command = f"{fix}, then: {command}" if command else fix, command
+    def __init__(self, message: str, fix: str = "", default_fix: str = DEFAULT_FIX, *, command: str = "") -> None:
+        super().__init__(message)
+        text = fix or FIX_BY_REASON.get(classify(message).code, default_fix)
+        self.fix, self.command = f"{text}, then: {command}" if command else text, command
 
 
-class Skipped(Exception):
+class CheckSkipped(Exception):
     """There is nothing to test; the message is the reason."""
 
 
-Attempt = Callable[[], Awaitable[str]]
-"""Returns the text of a success. Raises Failed or Skipped."""
-Tries = Coroutine[Any, Any, object]
+ConnectionCheck = Callable[[], Awaitable[str]]
+"""Returns the text of a success. Raises CheckFailed or CheckSkipped."""
+PendingTests = Coroutine[Any, Any, object]
 """All tests of one row subject; never raises."""
 
 
-class Trial:
+class ConnectionTester:
     """Runs tests, and reports each row when it begins and when it ends."""
 
-    def __init__(self, tell: Callable[[Row], object]) -> None:
-        self.tell = tell
+    def __init__(self, emit: Callable[[ConnectionRow], object]) -> None:
+        self.emit = emit
 
-    async def tried(self, subject: str, what: str, attempt: Attempt, deadline_s: float = DEADLINE_S) -> Row:
-        """One attempt as a row."""
-        row = Row(subject=clean(subject, limit=80), what=what, verdict=TrialResult.TRYING, says="")
-        self.tell(row)
-        row = await _ended(row, attempt, deadline_s)
-        self.tell(row)
+    async def run(
+        self, subject: str, test: str, check: ConnectionCheck, timeout_s: float = TEST_TIMEOUT_S
+    ) -> ConnectionRow:
+        """Run one check, and return its final row."""
+        row = ConnectionRow(subject=clean(subject, limit=80), test=test, status=RowStatus.TRYING, message="")
+        self.emit(row)
+        row = await _run_check(row, check, timeout_s)
+        self.emit(row)
         return row
 
-    async def one_by_one(self, subject: str, attempts: Mapping[str, Attempt]) -> None:
-        """Each attempt as a row, up to the first that fails."""
-        for what, attempt in attempts.items():
-            if (await self.tried(subject, what, attempt)).verdict is TrialResult.FAILED:
+    async def run_until_failure(self, subject: str, checks: Mapping[str, ConnectionCheck]) -> None:
+        for test, check in checks.items():
+            if (await self.run(subject, test, check)).status is RowStatus.FAILED:
                 return
 
 
-async def _ended(row: Row, attempt: Attempt, deadline_s: float) -> Row:
-    began_s = time.monotonic()
-    mends = ""
+async def _run_check(row: ConnectionRow, check: ConnectionCheck, timeout_s: float) -> ConnectionRow:
+    start_s = time.monotonic()
+    fix = ""
     try:
-        async with asyncio.timeout(deadline_s):
-            verdict, says = TrialResult.OK, await attempt()
-    except Skipped as why:
-        verdict, says = TrialResult.SKIPPED, str(why)
-    except Failed as why:
-        verdict, says, mends = TrialResult.FAILED, str(why), why.mend
-        row = replace(row, command=why.command)
+        async with asyncio.timeout(timeout_s):
+            status, message = RowStatus.OK, await check()
+    except CheckSkipped as outcome:
+        status, message = RowStatus.SKIPPED, str(outcome)
+    except CheckFailed as outcome:
+        status, message, fix = RowStatus.FAILED, str(outcome), outcome.fix
+        row = replace(row, command=outcome.command)
     except TimeoutError:
-        verdict, says = TrialResult.FAILED, describe_timeout(deadline_s)
-        mends = FIXES[ReasonCode.NO_ANSWER]
-    except Exception as broken:  # noqa: BLE001 - a plugin may raise anything; the other rows must continue
-        verdict, says = TrialResult.FAILED, f"its plugin failed: {describe_error(broken)}"
-        mends = "Run `watchkeeper plugins` to see where the plugin is installed"
-    took_s = time.monotonic() - began_s
-    return replace(row, verdict=verdict, says=clean(says, limit=1000), mend=clean(mends, limit=400), took_s=took_s)
+        status, message = RowStatus.FAILED, describe_timeout(timeout_s)
+        fix = FIX_BY_REASON[ReasonCode.NO_ANSWER]
+    except Exception as error:  # noqa: BLE001 - a plugin may raise anything; the other rows must continue
+        status, message = RowStatus.FAILED, f"its plugin failed: {describe_error(error)}"
+        fix = "Run `watchkeeper plugins` to see where the plugin is installed"
+    duration_s = time.monotonic() - start_s
+    return replace(
+        row, status=status, message=clean(message, limit=1000), fix=clean(fix, limit=400), duration_s=duration_s
+    )

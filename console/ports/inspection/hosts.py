@@ -10,16 +10,16 @@ from console.cluster.base.immutable import Immutable
 from console.ports.instances import PluginInstances
 from console.ports.protocols import HostKey, Route, Shell, ShellError, TrustsHosts
 
-LOOK_DEADLINE_S = 20.0
+HOST_TIMEOUT_S = 20.0
 """The longest that one host may take, its jump hosts included."""
 
 
-class HostLine(Immutable, kw_only=True):
+class HostReport(Immutable, kw_only=True):
     """One host, a node of the cluster or one that others are reached through."""
 
     name: str
     host: str
-    """The name that its shell goes by."""
+    """The name to pass to `Shells.on`."""
     nodes: tuple[str, ...] = ()
     """The nodes on this host; none for a jump host."""
     route: Route | None = None
@@ -29,88 +29,88 @@ class HostLine(Immutable, kw_only=True):
     round_trip_ms: float | None = None
     problem: str = ""
     """Why it cannot be reached, with the fix; empty if it answers."""
-    forbidden: tuple[str, ...] = ()
+    missing_rights: tuple[str, ...] = ()
     """Rights that the cluster's plugins need and the user does not have."""
 
 
-class Hops(Immutable):
+class HostList(Immutable):
     """The hosts that a cluster needs, each after those that it is reached through."""
 
-    order: tuple[str, ...]
+    connection_order: tuple[str, ...]
     nodes: dict[str, tuple[str, ...]] = field(default_factory=dict)
-    """The nodes that each host is."""
+    """The nodes on each host."""
 
-    def name(self, host: str) -> str:
+    def get_label(self, host: str) -> str:
         """The names of its nodes, else the host name."""
         return ", ".join(self.nodes.get(host, ())) or host.rpartition(",")[2]
 
 
-async def hops(reach: PluginInstances) -> Hops:
+async def list_hosts(plugins: PluginInstances) -> HostList:
     """Every host, jump hosts first; jump hosts of an unknown route are missing."""
     nodes: dict[str, tuple[str, ...]] = {}
-    for node, host in reach.hosts.items():
+    for node, host in plugins.hosts.items():
         nodes[host] = (*nodes.get(host, ()), node)
     order: dict[str, None] = {}
     for host in nodes:
-        for jump in await _jumps(reach, host):
+        for jump in await _list_jumps(plugins, host):
             order.setdefault(jump)
         order.setdefault(host)
-    return Hops(tuple(order), nodes)
+    return HostList(tuple(order), nodes)
 
 
-async def look(reach: PluginInstances) -> tuple[HostLine, ...]:
-    """Read every host once, all at the same time; errors are in their lines."""
-    found = await hops(reach)
-    return tuple(await asyncio.gather(*(_look(reach, found, host) for host in found.order)))
+async def inspect_hosts(plugins: PluginInstances) -> tuple[HostReport, ...]:
+    """Read all hosts concurrently; errors are in their reports."""
+    hosts = await list_hosts(plugins)
+    return tuple(await asyncio.gather(*(_inspect_host(plugins, hosts, host) for host in hosts.connection_order)))
 
 
-async def _look(reach: PluginInstances, found: Hops, host: str) -> HostLine:
-    line = HostLine(name=found.name(host), host=host, nodes=found.nodes.get(host, ()))
+async def _inspect_host(plugins: PluginInstances, hosts: HostList, host: str) -> HostReport:
+    report = HostReport(name=hosts.get_label(host), host=host, nodes=hosts.nodes.get(host, ()))
     try:
-        async with asyncio.timeout(LOOK_DEADLINE_S):
-            if isinstance(reach.shells, TrustsHosts):
-                line = replace(line, route=await reach.shells.route(host))
-            if reach.shells is None:
-                return replace(line, problem="the cluster file has no [shell] table")
-            line = replace(line, round_trip_ms=await round_trip_ms(reach.shells.on(host)))
-            line = replace(line, forbidden=await forbidden(reach, line.nodes))
+        async with asyncio.timeout(HOST_TIMEOUT_S):
+            if isinstance(plugins.shells, TrustsHosts):
+                report = replace(report, route=await plugins.shells.route(host))
+            if plugins.shells is None:
+                return replace(report, problem="the cluster file has no [shell] table")
+            report = replace(report, round_trip_ms=await measure_round_trip_ms(plugins.shells.on(host)))
+            report = replace(report, missing_rights=await find_missing_rights(plugins, report.nodes))
     except TimeoutError:
-        line = replace(line, problem=f"{line.name} did not answer within {LOOK_DEADLINE_S:g} s")
-    except ShellError as problem:
-        line = replace(line, problem=str(problem))
-    return replace(line, key=await _key(reach, host))
+        report = replace(report, problem=f"{report.name} did not answer within {HOST_TIMEOUT_S:g} s")
+    except ShellError as error:
+        report = replace(report, problem=str(error))
+    return replace(report, key=await _read_key(plugins, host))
 
 
-async def round_trip_ms(shell: Shell) -> float:
-    """Of one command, over a connection that is there by then. Raises ShellError."""
+async def measure_round_trip_ms(shell: Shell) -> float:
+    """The time of one command, without the time to connect. Raises ShellError."""
     await shell.run(["true"])
-    began_s = time.monotonic()
+    start_s = time.monotonic()
     await shell.run(["true"])
-    return (time.monotonic() - began_s) * 1000
+    return (time.monotonic() - start_s) * 1000
 
 
-async def forbidden(reach: PluginInstances, nodes: tuple[str, ...]) -> tuple[str, ...]:
+async def find_missing_rights(plugins: PluginInstances, nodes: tuple[str, ...]) -> tuple[str, ...]:
     """The missing rights for the service and the size of these nodes, as their plugins report them."""
-    services = await asyncio.gather(*(reach.services[node].look() for node in nodes if node in reach.services))
-    sizes = await asyncio.gather(*(reach.sizes[node].look() for node in nodes if node in reach.sizes))
+    services = await asyncio.gather(*(plugins.services[node].look() for node in nodes if node in plugins.services))
+    sizes = await asyncio.gather(*(plugins.sizes[node].look() for node in nodes if node in plugins.sizes))
     problems = (*(view.forbidden for view in services), *(view.forbidden for view in sizes))
-    return tuple(dict.fromkeys(what for what in problems if what))
+    return tuple(dict.fromkeys(problem for problem in problems if problem))
 
 
-async def _key(reach: PluginInstances, host: str) -> HostKey | None:
-    if not isinstance(reach.shells, TrustsHosts):
+async def _read_key(plugins: PluginInstances, host: str) -> HostKey | None:
+    if not isinstance(plugins.shells, TrustsHosts):
         return None
     try:
-        async with asyncio.timeout(LOOK_DEADLINE_S):
-            return await reach.shells.shown(host)
+        async with asyncio.timeout(HOST_TIMEOUT_S):
+            return await plugins.shells.shown(host)
     except (ShellError, TimeoutError):
         return None  # `problem` has the reason already
 
 
-async def _jumps(reach: PluginInstances, host: str) -> tuple[str, ...]:
-    if not isinstance(reach.shells, TrustsHosts):
+async def _list_jumps(plugins: PluginInstances, host: str) -> tuple[str, ...]:
+    if not isinstance(plugins.shells, TrustsHosts):
         return ()
     try:
-        return (await reach.shells.route(host)).jumps
+        return (await plugins.shells.route(host)).jumps
     except ShellError:
         return ()  # reported when the host is read

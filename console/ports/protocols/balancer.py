@@ -61,7 +61,7 @@ class OldWorkers(Immutable, kw_only=True):
     process_ids: tuple[int, ...] = ()
     connections: int | None = None
     """At most this many connections from them to the server; None if unknown."""
-    reloaded_s: float = 0.0
+    reload_age_s: float = 0.0
     """Seconds since the last reload; 0 if unknown."""
     problem: str = ""
     """Why they cannot be seen; empty if they can."""

@@ -6,7 +6,7 @@ from typing import TypeVar
 from console.cluster.base.immutable import Immutable
 
 Provider = TypeVar("Provider")
-LACKS = "its plugin does not support it"
+UNSUPPORTED_REASON = "its plugin does not support it"
 
 
 class Capability(Immutable):

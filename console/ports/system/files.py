@@ -14,7 +14,7 @@ def read_limited(path: Path, limit_bytes: int) -> bytes:
     return raw
 
 
-def changeable_by_anyone(path: Path) -> str:
+def check_world_writable(path: Path) -> str:
     """Why every user of this machine can change a file, and how to prevent it; empty if they cannot.
 
     Raises OSError.

@@ -10,11 +10,11 @@ def import_quietly() -> Iterator[None]:
     """Import an SSH library without its warnings about DSA keys, and without running gcc and ld to find C libraries."""
     import ctypes.util  # slow to import, and only needed with SSH
 
-    everywhere = ctypes.util.find_library
-    ctypes.util.find_library = getattr(ctypes.util, "_findSoname_ldconfig", everywhere)
+    original = ctypes.util.find_library
+    ctypes.util.find_library = getattr(ctypes.util, "_findSoname_ldconfig", original)
     try:
         with warnings.catch_warnings():
             warnings.filterwarnings("ignore", message="DSA is deprecated", category=UserWarning)
             yield
     finally:
-        ctypes.util.find_library = everywhere
+        ctypes.util.find_library = original

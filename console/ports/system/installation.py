@@ -7,30 +7,30 @@ from importlib.metadata import PackageNotFoundError, distribution
 from pathlib import Path
 from typing import Any
 
-PACKAGE = "watchkeeper"
+PACKAGE_NAME = "watchkeeper"
 
 
-def command_for(extra: str) -> str:
+def make_install_command(extra: str) -> str:
     """The shell command that adds an optional part, with the installer that was used before."""
-    origin, folder = _origin(), Path(sys.prefix)
+    origin, folder = _read_origin(), Path(sys.prefix)
     url = str(origin.get("url", ""))
     source = f" @ {'git+' if 'vcs_info' in origin else ''}{url}" if url else ""
-    what = shlex.quote(f"{PACKAGE}[{extra}]{source}")
+    requirement = shlex.quote(f"{PACKAGE_NAME}[{extra}]{source}")
     if (folder / "pipx_metadata.json").exists():
-        return f"pipx install --force {what}"
+        return f"pipx install --force {requirement}"
     if (folder / "uv-receipt.toml").exists():
-        return f"uv tool install --force {what}"
+        return f"uv tool install --force {requirement}"
     if origin.get("dir_info", {}).get("editable"):
-        what = "-e " + shlex.quote(f"{url.removeprefix('file://')}[{extra}]")
+        requirement = "-e " + shlex.quote(f"{url.removeprefix('file://')}[{extra}]")
     pip = folder / "bin" / "pip"
     if pip.exists():
-        return f"{shlex.quote(str(pip))} install {what}"
-    return f"uv pip install --python {shlex.quote(str(folder))} {what}"  # uv makes environments without pip
+        return f"{shlex.quote(str(pip))} install {requirement}"
+    return f"uv pip install --python {shlex.quote(str(folder))} {requirement}"  # uv makes environments without pip
 
 
-def _origin() -> dict[str, Any]:
+def _read_origin() -> dict[str, Any]:
     """Where it was installed from, as the installer recorded it; empty for a package from an index."""
     try:
-        return json.loads(distribution(PACKAGE).read_text("direct_url.json") or "{}")  # type: ignore[no-any-return]
+        return json.loads(distribution(PACKAGE_NAME).read_text("direct_url.json") or "{}")  # type: ignore[no-any-return]
     except (PackageNotFoundError, ValueError):
         return {}

@@ -4,22 +4,22 @@ import re
 from collections.abc import Iterator
 from urllib.parse import quote, unquote_plus
 
-PARAMETER = re.compile(
+SECRET_PARAMETER = re.compile(
     r"""(?i)(?<=[?&])([\w.-]{0,40}(?:token|secret|password|passwd|key|auth|signature))=([^&\s"'`]+)"""
 )
 """The name and the value of a parameter whose name marks a secret."""
-DISTINCT_LENGTH = 12
+MIN_SECRET_LENGTH = 12
 """A shorter value may also be a name in the cluster, which must stay readable in a stored plan."""
 
 
 def mask_query(text: str) -> str:
     """The text with `***` for the secrets in its URLs."""
-    return PARAMETER.sub(r"\1=***", text)
+    return SECRET_PARAMETER.sub(r"\1=***", text)
 
 
 def split_query(path: str) -> tuple[str, dict[str, str]]:
     """The path without its secret parameters, and their values by name."""
-    secrets = dict(PARAMETER.findall(path))
+    secrets = dict(SECRET_PARAMETER.findall(path))
     if not secrets:
         return path, {}
     base, _, query = path.partition("?")
@@ -27,13 +27,13 @@ def split_query(path: str) -> tuple[str, dict[str, str]]:
     return f"{base}?{rest}" if rest else base, secrets
 
 
-def find_query_secrets(settings: object, shortest: int = DISTINCT_LENGTH) -> Iterator[str]:
+def find_query_secrets(settings: object, min_length: int = MIN_SECRET_LENGTH) -> Iterator[str]:
     """The texts to hide for a URL, or for the URLs in a table; a short value is hidden only after its name."""
     if isinstance(settings, str):
-        for name, value in PARAMETER.findall(settings):
+        for name, value in SECRET_PARAMETER.findall(settings):
             decoded = unquote_plus(value)
             for form in dict.fromkeys((value, decoded, quote(decoded, safe=""))):
-                yield form if len(form) >= shortest else f"{name}={form}"
+                yield form if len(form) >= min_length else f"{name}={form}"
     elif isinstance(settings, dict):
         for key in ("path", "url"):
-            yield from find_query_secrets(settings.get(key), shortest)
+            yield from find_query_secrets(settings.get(key), min_length)

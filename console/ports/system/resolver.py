@@ -43,21 +43,21 @@ class Resolver:
         return await asyncio.shield(self._pending[lookup])
 
     def _look_up(self, lookup: tuple[Any, ...]) -> None:
-        found: Addresses | Exception
+        result: Addresses | Exception
         try:
-            found = socket.getaddrinfo(*lookup)
+            result = socket.getaddrinfo(*lookup)
         except (OSError, UnicodeError) as error:
-            found = error
+            result = error
         with suppress(RuntimeError):  # the loop has ended
-            self._loop.call_soon_threadsafe(self._answer, lookup, found)
+            self._loop.call_soon_threadsafe(self._complete, lookup, result)
 
-    def _answer(self, lookup: tuple[Any, ...], found: Addresses | Exception) -> None:
-        answer = self._pending.pop(lookup)
-        if isinstance(found, Exception):
-            answer.set_exception(found)
-            answer.exception()  # nobody may be waiting any more
+    def _complete(self, lookup: tuple[Any, ...], result: Addresses | Exception) -> None:
+        future = self._pending.pop(lookup)
+        if isinstance(result, Exception):
+            future.set_exception(result)
+            future.exception()  # nobody may be waiting any more
         else:
-            answer.set_result(found)
+            future.set_result(result)
 
 
 async def open_connection(host: str, port: int, **options: Any) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:

@@ -5,18 +5,18 @@ import tomllib
 from collections.abc import Iterator, Sequence
 from itertools import combinations
 
-LONGEST = 300
-"""Characters of a line that is examined."""
-TABLE = re.compile(r"\s*(\[\[?)\s*([^\[\]]+?)\s*\]")
-KEY = re.compile(r"""\s*([\w.-]+|"[^"]*"|'[^']*')\s*=""")
-Edit = tuple[re.Pattern[str], str, str]
+MAX_LINE_LENGTH = 300
+"""Longer lines are not examined."""
+TABLE_PATTERN = re.compile(r"\s*(\[\[?)\s*([^\[\]]+?)\s*\]")
+KEY_PATTERN = re.compile(r"""\s*([\w.-]+|"[^"]*"|'[^']*')\s*=""")
+SyntaxFix = tuple[re.Pattern[str], str, str]
 
 
-def _edit(pattern: str, by: str, says: str) -> Edit:
-    return re.compile(pattern), by, says
+def _edit(pattern: str, replacement: str, hint: str) -> SyntaxFix:
+    return re.compile(pattern), replacement, hint
 
 
-EDITS: Sequence[Edit] = (
+SYNTAX_FIXES: Sequence[SyntaxFix] = (
     _edit(r"^(\s*[\w.-]+\s*):", r"\1=", "write = instead of : after the key"),
     _edit(r"^(\s*\[*\s*\w+) +(?=\w+\s*[=\]])", r"\1_", "write _ instead of the space in the name"),
     _edit(r"^(\s*[\w.-]+)\s+(?=[^\s=])", r"\1 = ", "write = between the key and its value"),
@@ -52,34 +52,34 @@ EDITS: Sequence[Edit] = (
 """What people type instead of TOML, the valid form, and the fix. An edit counts only if it makes the line valid."""
 
 
-def fix(lines: Sequence[str], number: int) -> str:
+def suggest_fix(lines: Sequence[str], number: int) -> str:
     """What to change for an error in this line; empty if that is unknown."""
-    if again := _repeated(lines, number):
-        return again
+    if duplicate := _describe_duplicate(lines, number):
+        return duplicate
     if not _is_valid(lines[number - 1]):
-        return _edited(lines[number - 1])
+        return _suggest_edits(lines[number - 1])
     # A list without its end is only noticed at the next table, and a text without its second ' at the end of the file.
-    before = next((at for at in range(number - 1, 0, -1) if lines[at - 1].strip()), number)
-    quoted = (at for at, line in enumerate(lines, 1) if line.count("'") % 2 and not _is_valid(line))
-    for at in (before, next(quoted, number)):
-        if says := _edited(lines[at - 1]):
-            return f"line {at}: {says}"
+    before = next((row for row in range(number - 1, 0, -1) if lines[row - 1].strip()), number)
+    quoted = (row for row, line in enumerate(lines, 1) if line.count("'") % 2 and not _is_valid(line))
+    for row in (before, next(quoted, number)):
+        if hint := _suggest_edits(lines[row - 1]):
+            return f"line {row}: {hint}"
     return ""
 
 
-def _edited(line: str) -> str:
+def _suggest_edits(line: str) -> str:
     """What to do to make a line valid, in at most two edits; empty if it is valid, or that is not enough."""
-    if len(line) > LONGEST or _is_valid(line):
+    if len(line) > MAX_LINE_LENGTH or _is_valid(line):
         return ""
-    for edits in (*combinations(EDITS, 1), *combinations(EDITS, 2)):
+    for edits in (*combinations(SYNTAX_FIXES, 1), *combinations(SYNTAX_FIXES, 2)):
         fixed = line
-        for pattern, by, _ in edits:
-            fixed, count = pattern.subn(by, fixed)
+        for pattern, replacement, _ in edits:
+            fixed, count = pattern.subn(replacement, fixed)
             if not count:
                 break
         else:
             if _is_valid(fixed):
-                return ", and ".join(dict.fromkeys(says for _, _, says in edits))
+                return ", and ".join(dict.fromkeys(hint for _, _, hint in edits))
     return ""
 
 
@@ -91,23 +91,23 @@ def _is_valid(line: str) -> bool:
     return True
 
 
-def _repeated(lines: Sequence[str], number: int) -> str:
+def _describe_duplicate(lines: Sequence[str], number: int) -> str:
     """The fix for a table or a key that is in the file twice."""
     line = lines[number - 1]
-    if table := TABLE.match(line):
-        before = [(at, found[1]) for at, found in _tables(lines[: number - 1]) if found[2] == table[2]]
+    if table := TABLE_PATTERN.match(line):
+        before = [(row, match[1]) for row, match in _list_tables(lines[: number - 1]) if match[2] == table[2]]
         if not before or all(brackets == "[[" for _, brackets in (*before, (number, table[1]))):
             return ""
         name, first = table[2], before[0][0]
         return f"[{name}] is also in line {first}: if there can be several, write [[{name}]] each time, else keep one"
-    if key := KEY.match(line):
-        for at in range(number - 1, 0, -1):
-            if TABLE.match(lines[at - 1]):
+    if key := KEY_PATTERN.match(line):
+        for row in range(number - 1, 0, -1):
+            if TABLE_PATTERN.match(lines[row - 1]):
                 break
-            if (other := KEY.match(lines[at - 1])) and other[1] == key[1]:
-                return f"`{key[1]}` is also in line {at}: delete one of them"
+            if (other := KEY_PATTERN.match(lines[row - 1])) and other[1] == key[1]:
+                return f"`{key[1]}` is also in line {row}: delete one of them"
     return ""
 
 
-def _tables(lines: Sequence[str]) -> Iterator[tuple[int, re.Match[str]]]:
-    return ((at, found) for at, line in enumerate(lines, 1) if (found := TABLE.match(line)))
+def _list_tables(lines: Sequence[str]) -> Iterator[tuple[int, re.Match[str]]]:
+    return ((row, match) for row, line in enumerate(lines, 1) if (match := TABLE_PATTERN.match(line)))

@@ -6,63 +6,57 @@ from contextlib import contextmanager
 
 from console.cluster.snapshot import Health, PoolMember, Snapshot
 
-PLANNED_S = 5.0
+PLAN_EXPIRY_S = 5.0
 """A plan on screen is made again with each new state; this long after the last time, it has been closed."""
-RESTS_AFTER_S = 60.0
+IDLE_AFTER_S = 60.0
 """After this time without a change or a key, less is read and drawn."""
 
 
-class Attention:
+class ActivityTracker:
     """What running changes, plans on screen and the operator depend on."""
 
     def __init__(self) -> None:
-        self._changed: list[str] = []
+        self._changing_nodes: list[str] = []
         self._planned_s: dict[str, float] = {}
         """When a plan for each node was last made."""
-        self._latest_s = float("-inf")
-        """When any plan was last made."""
-        self._woken_s = time.monotonic()
+        self._last_plan_s = float("-inf")
+        self._last_activity_s = time.monotonic()
         """When the cluster last changed or had a critical finding, or an operator last used the console."""
 
     @property
-    def changes(self) -> bool:
-        """Whether any change is running."""
-        return bool(self._changed)
+    def is_changing(self) -> bool:
+        return bool(self._changing_nodes)
 
     @property
-    def active(self) -> bool:
+    def is_active(self) -> bool:
         """Whether any change is running or being planned."""
-        return self.changes or time.monotonic() - self._latest_s < PLANNED_S
+        return self.is_changing or time.monotonic() - self._last_plan_s < PLAN_EXPIRY_S
 
     @property
-    def resting(self) -> bool:
-        """Whether nothing needs attention."""
-        return not self.active and time.monotonic() - self._woken_s >= RESTS_AFTER_S
+    def is_idle(self) -> bool:
+        return not self.is_active and time.monotonic() - self._last_activity_s >= IDLE_AFTER_S
 
-    def wake(self) -> None:
+    def note_activity(self) -> None:
         """Note that the cluster has changed or has a critical finding, or that an operator uses the console."""
-        self._woken_s = time.monotonic()
+        self._last_activity_s = time.monotonic()
 
-    def changes_node(self, node: str) -> bool:
-        """Whether a change of that node is running."""
-        return node in self._changed
+    def is_changing_node(self, node: str) -> bool:
+        return node in self._changing_nodes
 
-    def plans(self, node: str) -> bool:
-        """Whether a change of that node is being planned."""
-        return time.monotonic() - self._planned_s.get(node, float("-inf")) < PLANNED_S
+    def is_planning(self, node: str) -> bool:
+        return time.monotonic() - self._planned_s.get(node, float("-inf")) < PLAN_EXPIRY_S
 
-    def plan(self, node: str) -> None:
-        """Note that a change of that node was planned now."""
-        self._latest_s = self._planned_s[node] = time.monotonic()
+    def note_plan(self, node: str) -> None:
+        self._last_plan_s = self._planned_s[node] = time.monotonic()
 
     @contextmanager
-    def changing(self, node: str) -> Iterator[None]:
+    def track_change(self, node: str) -> Iterator[None]:
         """Within this block, a change of that node is running."""
-        self._changed.append(node)
+        self._changing_nodes.append(node)
         try:
             yield
         finally:
-            self._changed.remove(node)
+            self._changing_nodes.remove(node)
 
 
 class BalancerChecks:
@@ -70,20 +64,20 @@ class BalancerChecks:
 
     def __init__(self) -> None:
         self._pools: dict[str, tuple[PoolMember, ...]] = {}
-        self._unused: frozenset[str] = frozenset()
+        self._spares: frozenset[str] = frozenset()
 
-    def changed(self, snapshot: Snapshot) -> Iterator[str]:
+    def update(self, snapshot: Snapshot) -> Iterator[str]:
         """Keep the results of a snapshot; yield the servers whose results have changed."""
-        before, self._pools = self._pools, {server.name: server.pools for server in snapshot.app_servers}
-        self._unused = frozenset(server.name for server in snapshot.spare_servers)
-        changed = ((name, before.get(name, its), its) for name, its in self._pools.items())
-        return (name for name, was, now in changed if was is not now and _results(was) != _results(now))
+        before, self._pools = self._pools, {server.name: server.entries for server in snapshot.app_servers}
+        self._spares = frozenset(server.name for server in snapshot.spare_servers)
+        pairs = ((name, before.get(name, pools), pools) for name, pools in self._pools.items())
+        return (name for name, old, new in pairs if old is not new and _list_results(old) != _list_results(new))
 
-    def suffice(self, server: str) -> bool:
+    def is_covered(self, server: str) -> bool:
         """Whether a load balancer would notice a failure of this server, or it is a spare that no client uses."""
-        results = _results(self._pools.get(server, ()))
-        return server in self._unused or (Health.UP in results and Health.DOWN not in results)
+        results = _list_results(self._pools.get(server, ()))
+        return server in self._spares or (Health.UP in results and Health.DOWN not in results)
 
 
-def _results(pools: tuple[PoolMember, ...]) -> list[Health]:
+def _list_results(pools: tuple[PoolMember, ...]) -> list[Health]:
     return [pool.check for pool in pools]

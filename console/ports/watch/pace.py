@@ -6,28 +6,28 @@ from msgspec.structs import replace
 
 from console.cluster.views import BalancerView, MemberView, View
 
-RECENT_S = 15.0
+RECENT_CHANGE_S = 15.0
 """For this time after a change, more changes are likely."""
 
 
 class Pace:
     """The interval of a repeated read, in seconds."""
 
-    def __init__(self, every_s: float, calm_s: float) -> None:
-        self.every_s = every_s
+    def __init__(self, min_interval_s: float, max_interval_s: float) -> None:
+        self.min_interval_s = min_interval_s
         """After a change."""
-        self.calm_s = max(every_s, calm_s)
+        self.max_interval_s = max(min_interval_s, max_interval_s)
         """While nothing changes."""
         self._changed_s = time.monotonic()
 
-    def hasten(self) -> None:
-        """Note a change."""
+    def note_change(self) -> None:
+        """Use the shortest interval for a while."""
         self._changed_s = time.monotonic()
 
     @property
     def interval_s(self) -> float:
         """The time until the next read."""
-        return self.every_s if time.monotonic() - self._changed_s < RECENT_S else self.calm_s
+        return self.min_interval_s if time.monotonic() - self._changed_s < RECENT_CHANGE_S else self.max_interval_s
 
 
 def strip_measurements(view: View) -> object:

@@ -6,84 +6,83 @@ from collections.abc import AsyncGenerator, Collection, Iterable, Iterator, Mapp
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 
-from console.cluster.base.freshness import awaited
+from console.cluster.base.freshness import is_unread
 from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
-from console.cluster.merging.pools import pool_place
-from console.cluster.observed import source as source_of
-from console.cluster.observed import unanswered
+from console.cluster.merging.pools import get_entry_key
+from console.cluster.observed import get_source_key as source_of
+from console.cluster.observed import is_unanswered
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Severity, Snapshot
 from console.cluster.views import BalancerView, View
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ReplicaSetPort
-from console.ports.watch import names
-from console.ports.watch.attention import Attention, BalancerChecks
+from console.ports.watch import dns as names
+from console.ports.watch.attention import ActivityTracker, BalancerChecks
 from console.ports.watch.pace import strip_measurements
-from console.ports.watch.source import Source, make_probe_source, sources
-from console.ports.watch.starvation import TICK_S, Pulse
+from console.ports.watch.source import Source, make_probe_source, make_sources
+from console.ports.watch.starvation import TICK_INTERVAL_S, StallDetector
 
-PUBLISH_EVERY_S = 0.05
+PUBLISH_INTERVAL_S = 0.05
 """Changes within this time are published together."""
-PAUSE_TIMES, PAUSE_MOST_S = 100, 1.0
-"""After a snapshot, the pause lasts this many times as long as the work for it, at most PAUSE_MOST_S."""
-NUMBERS_EVERY_S, NUMBERS_RESTING_S = 1.0, 5.0
+PAUSE_FACTOR, MAX_PAUSE_S = 100, 1.0
+"""After a snapshot, the pause lasts this many times as long as the work for it, at most MAX_PAUSE_S."""
+METRICS_INTERVAL_S, IDLE_METRICS_INTERVAL_S = 1.0, 5.0
 """Changes of numbers such as sessions and lag are published this often, and so are changes that come with age."""
-RESTING_TIMES = 1.5
+IDLE_INTERVAL_FACTOR = 1.5
 """While nothing needs attention, sources are read this many times less often; a late answer is still not too old."""
-HURRY_EVERY_S = 0.25
+FAST_POLL_INTERVAL_S = 0.25
 """How often load balancers and the health check of the changed node are read while an action runs."""
-TOUCHED_EVERY_S = 1.0
+CHANGED_NODE_INTERVAL_S = 1.0
 """How often service and size of the changed node are read meanwhile; each read is a command there."""
-MEMBERS_EVERY_S = 0.5
+MEMBER_POLL_INTERVAL_S = 0.5
 """How often all members are read while an action runs; while one is planned, half as often."""
-LOOK_DEADLINE_S = 8.0
+REFRESH_TIMEOUT_S = 8.0
 """The time limit of one complete read; a source that has not answered by then keeps its last state."""
-MEASURE_EVERY_S, MEASURE_WITHIN_S = 1.1, 6.0
+MEASURE_INTERVAL_S, MEASURE_TIMEOUT_S = 1.1, 6.0
 """The interval and the time limit of the further readings that rates need."""
-NAMES_EVERY_S = 10.0
+DNS_INTERVAL_S = 10.0
 """How often host names are resolved while a node cannot be identified without them."""
-RESTART_AFTER_S = 1.0
-"""A failed replica set plugin is started again after this time."""
+PLUGIN_RESTART_DELAY_S = 1.0
 
 
-class Watch:
+class Poller:
     """The stream of snapshots of one cluster."""
 
     def __init__(
-        self, reach: PluginInstances, board: ObservationStore, paces: WatchTable, *, observes: bool = False
+        self, plugins: PluginInstances, store: ObservationStore, intervals: WatchTable, *, read_only: bool = False
     ) -> None:
-        """With `observes`, nothing will be changed, so what only a change needs is not read."""
-        self._board = board
-        self._replica_set = reach.replica_set
-        self._sources = sources(reach, board.layout, paces, observes=observes)
-        self._probes = [make_probe_source(prober, paces.probes_s, self._is_counted) for prober in reach.probers]
+        """With `read_only`, nothing will be changed, so what only a change needs is not read."""
+        self._store = store
+        self._replica_set = plugins.replica_set
+        self._sources = make_sources(plugins, store.layout, intervals, read_only=read_only)
+        self._probes = [make_probe_source(prober, intervals.probes_s, self._has_counters) for prober in plugins.probers]
         self._sources += self._probes
-        self._pulse = Pulse()
-        self._first_look_s: float | None = None
+        self._stalls = StallDetector()
+        self._first_read_s: float | None = None
         self._tasks: list[asyncio.Task[None]] = []
         self._changed = asyncio.Condition()
-        self._news = 0
+        self._revision = 0
         """Counts the changes that are published at once."""
         self._states: dict[tuple[type[View], str], object] = {}
         self._answered_s: dict[tuple[type[View], str], float] = {}
         """When each source last gave a valid answer, by the monotonic clock."""
-        self._heard_s: dict[str, float] = {}
+        self._pushed_s: dict[str, float] = {}
         """When each member last sent a view without a request, by its address."""
         self._members_read_s = float("-inf")
         """When the latest complete read of all members began."""
-        self._attention = Attention()
-        self._attended = asyncio.Event()
+        self._activity = ActivityTracker()
+        self._activated = asyncio.Event()
         self._checks = BalancerChecks()
 
-    async def __aenter__(self) -> "Watch":
+    async def __aenter__(self) -> "Poller":
         loop = asyncio.get_running_loop()
         self._tasks = [loop.create_task(self._poll(source)) for source in self._sources]
         self._tasks.append(loop.create_task(self._resolve_names()))
-        self._tasks.append(loop.create_task(self._follow_pulse()))
+        self._tasks.append(loop.create_task(self._detect_suspension()))
         if self._replica_set:
             self._tasks.append(loop.create_task(self._follow_members(self._replica_set)))
-            self._tasks.append(loop.create_task(self._attend_to_members()))
+            self._tasks.append(loop.create_task(self._poll_members()))
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -93,59 +92,57 @@ class Watch:
 
     def snapshot(self) -> Snapshot:
         """The present snapshot, ages included."""
-        self._board.note_console(self._pulse.tick())
-        return self._board.snapshot(time.monotonic(), datetime.now(UTC))
+        self._store.set_console_state(self._stalls.tick())
+        return self._store.make_snapshot(time.monotonic(), datetime.now(UTC))
 
     @property
     def history(self) -> tuple[Sample, ...]:
         """The samples of the last minutes, the oldest first."""
-        return self._board.history
+        return self._store.history
 
     @property
-    def numbers_every_s(self) -> float:
-        """How often new numbers are published at present."""
-        return NUMBERS_RESTING_S if self._attention.resting else NUMBERS_EVERY_S
+    def metrics_interval_s(self) -> float:
+        return IDLE_METRICS_INTERVAL_S if self._activity.is_idle else METRICS_INTERVAL_S
 
-    def use(self) -> None:
-        """Note that an operator uses the console."""
-        rested = self._attention.resting
-        self._attention.wake()
-        if rested:
-            self._reconsider()
+    def note_user_activity(self) -> None:
+        was_idle = self._activity.is_idle
+        self._activity.note_activity()
+        if was_idle:
+            self._reschedule()
 
-    def settle(self, server: str) -> None:
+    def forget_lost_state(self, server: str) -> None:
         """Forget the state that this server lost in a reload, because an operator has set it again."""
-        found = self.snapshot().app_server(server)
-        self._board.settle([pool_place(entry) for entry in found.pools] if found else [])
+        app = self.snapshot().app_server(server)
+        self._store.forget_lost_states([get_entry_key(entry) for entry in app.entries] if app else [])
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
-        """Yield the present snapshot, then each different one; at most one in PUBLISH_EVERY_S.
+        """Yield the present snapshot, then each different one; at most one in PUBLISH_INTERVAL_S.
 
         In a large cluster there is always a change, and a snapshot takes longer, so the pause is longer, too.
         """
-        news, seen, told_s, pause_s = self._news, self.snapshot(), time.monotonic(), PUBLISH_EVERY_S
-        self._ask_again(self._checks.changed(seen))
-        self._ask_services({}, _health(seen))
-        yield seen
+        revision, last, published_s, pause_s = self._revision, self.snapshot(), time.monotonic(), PUBLISH_INTERVAL_S
+        self._refresh_health(self._checks.update(last))
+        self._refresh_services({}, _collect_health(last))
+        yield last
         while True:
             with suppress(TimeoutError):
-                async with asyncio.timeout(self.numbers_every_s), self._changed:
-                    while self._news == news:
+                async with asyncio.timeout(self.metrics_interval_s), self._changed:
+                    while self._revision == revision:
                         await self._changed.wait()
-            await asyncio.sleep(max(0.0, told_s + pause_s - time.monotonic()))
-            began_s = time.thread_time()
-            news, newest = self._news, self.snapshot()
+            await asyncio.sleep(max(0.0, published_s + pause_s - time.monotonic()))
+            start_s = time.thread_time()
+            revision, newest = self._revision, self.snapshot()
             if any(finding.severity is Severity.CRITICAL for finding in newest.findings):
-                self._attention.wake()
-            self._ask_again(self._checks.changed(newest))
-            self._ask_services(_health(seen), _health(newest))
-            if newest != seen:
-                seen, told_s = newest, time.monotonic()
+                self._activity.note_activity()
+            self._refresh_health(self._checks.update(newest))
+            self._refresh_services(_collect_health(last), _collect_health(newest))
+            if newest != last:
+                last, published_s = newest, time.monotonic()
                 yield newest
-                pause_s = max(PUBLISH_EVERY_S, min(PAUSE_MOST_S, PAUSE_TIMES * (time.thread_time() - began_s)))
+                pause_s = max(PUBLISH_INTERVAL_S, min(MAX_PAUSE_S, PAUSE_FACTOR * (time.thread_time() - start_s)))
 
-    async def look(self, *, background: bool = True, nodes: Collection[str] = ()) -> Snapshot:
-        """Read every source again, within LOOK_DEADLINE_S.
+    async def refresh(self, *, background: bool = True, nodes: Collection[str] = ()) -> Snapshot:
+        """Read every source again, within REFRESH_TIMEOUT_S.
 
         Services and sizes are read only for the given nodes, because each read is a command on the host.
         """
@@ -154,178 +151,177 @@ class Watch:
         )
 
     async def measure(self, nodes: Collection[str] = ()) -> Snapshot:
-        """Like `look`; in the first seconds, with as many further readings as the answers on service need."""
+        """Read every source; in the first seconds, repeat that until the state of the service is known."""
         read_s = time.monotonic()
-        snapshot = await self.look(nodes=nodes)
-        self._first_look_s = self._first_look_s or time.monotonic()
+        snapshot = await self.refresh(nodes=nodes)
+        self._first_read_s = self._first_read_s or time.monotonic()
         repeated = [s for s in self._sources if s in self._probes or not (s.background or s.node)]
-        while snapshot.service.pending and time.monotonic() < self._first_look_s + MEASURE_WITHIN_S:
-            await asyncio.sleep(read_s + MEASURE_EVERY_S - time.monotonic())
+        while snapshot.service.pending and time.monotonic() < self._first_read_s + MEASURE_TIMEOUT_S:
+            await asyncio.sleep(read_s + MEASURE_INTERVAL_S - time.monotonic())
             read_s = time.monotonic()
             snapshot = await self._read(repeated)
         return snapshot
 
-    async def _read(self, asked: list[Source]) -> Snapshot:
-        began_s = time.monotonic()
-        for source in asked:
-            source.ask()
+    async def _read(self, due: list[Source]) -> Snapshot:
+        start_s = time.monotonic()
+        for source in due:
+            source.request_read()
         # A source that has not answered by then is unknown in the snapshot.
         with suppress(TimeoutError):
-            async with asyncio.timeout(LOOK_DEADLINE_S):
-                await asyncio.gather(self._look_at_members(), self._looked_since(began_s, asked))
-        return await self._with_names()
+            async with asyncio.timeout(REFRESH_TIMEOUT_S):
+                await asyncio.gather(self._read_members(), self._wait_for_reads(start_s, due))
+        return await self._resolve_snapshot()
 
-    def attend(self, node: str) -> None:
+    def note_plan(self, node: str) -> None:
         """Note that a change of that node is being planned: read what the plan relies on now, and then often."""
-        begins = not self._attention.plans(node)
-        self._attention.plan(node)
-        self._attended.set()
-        if begins:
-            self._reconsider()
+        is_new = not self._activity.is_planning(node)
+        self._activity.note_plan(node)
+        self._activated.set()
+        if is_new:
+            self._reschedule()
 
     @contextmanager
-    def hurry(self, node: str) -> Iterator[None]:
+    def poll_fast(self, node: str) -> Iterator[None]:
         """Within this block, read often what the proof of a change of that node may need."""
-        with self._attention.changing(node):
-            self._attended.set()
-            self._reconsider()
+        with self._activity.track_change(node):
+            self._activated.set()
+            self._reschedule()
             yield
 
-    def _interval_s(self, source: Source) -> float:
+    def _get_interval_s(self, source: Source) -> float:
         """How often a source is read at present."""
-        attention, pace = self._attention, source.pace
-        changed = attention.changes_node(source.node or source.server)
+        activity, pace = self._activity, source.pace
+        changed = activity.is_changing_node(source.node or source.server)
         if source.node:
-            often_s = TOUCHED_EVERY_S if changed else pace.every_s
-            return min(pace.every_s, often_s) if changed or attention.plans(source.node) else pace.interval_s
-        if attention.changes and not source.background and (changed or not source.server):
-            return min(pace.every_s, HURRY_EVERY_S)
-        alone = source.server and not self._checks.suffice(source.server)
-        if attention.active or alone or (source in self._probes and not self._is_counted()):
-            return pace.every_s
-        return pace.interval_s * (RESTING_TIMES if attention.resting else 1.0)
+            fast_s = CHANGED_NODE_INTERVAL_S if changed else pace.min_interval_s
+            return min(pace.min_interval_s, fast_s) if changed or activity.is_planning(source.node) else pace.interval_s
+        if activity.is_changing and not source.background and (changed or not source.server):
+            return min(pace.min_interval_s, FAST_POLL_INTERVAL_S)
+        uncovered = source.server and not self._checks.is_covered(source.server)
+        if activity.is_active or uncovered or (source in self._probes and not self._has_counters()):
+            return pace.min_interval_s
+        return pace.interval_s * (IDLE_INTERVAL_FACTOR if activity.is_idle else 1.0)
 
-    def _is_counted(self) -> bool:
+    def _has_counters(self) -> bool:
         """Whether every load balancer that answers counts failed answers."""
-        return all(view.facts.counts_answers for view in self._board.balancers.values() if view.health is Health.UP)
+        return all(view.facts.counts_answers for view in self._store.balancers.values() if view.health is Health.UP)
 
-    async def _follow_pulse(self) -> None:
+    async def _detect_suspension(self) -> None:
         """Read everything again after this console was suspended."""
-        before = self._pulse.tick()
+        before = self._stalls.tick()
         while True:
-            await asyncio.sleep(TICK_S)
-            state = self._pulse.tick()
+            await asyncio.sleep(TICK_INTERVAL_S)
+            state = self._stalls.tick()
             if state.suspended_s and state != before:
-                self._attention.wake()
+                self._activity.note_activity()
                 for source in self._sources:
-                    source.ask()
+                    source.request_read()
             before = state
 
-    def _reconsider(self) -> None:
+    def _reschedule(self) -> None:
         """Let every source wait only for its present interval."""
         for source in self._sources:
-            source.reconsider()
+            source.reschedule()
 
-    def _ask_again(self, servers: Iterable[str]) -> None:
-        """Repeat the health checks of these servers now."""
-        if found := set(servers):
+    def _refresh_health(self, servers: Iterable[str]) -> None:
+        if due := set(servers):
             for source in self._sources:
-                if source.server in found:
-                    source.ask()
+                if source.server in due:
+                    source.request_read()
 
-    def _ask_services(self, before: Mapping[str, Health], now: Mapping[str, Health]) -> None:
+    def _refresh_services(self, before: Mapping[str, Health], now: Mapping[str, Health]) -> None:
         """Read the services of nodes that have just failed or returned: they may have been stopped or started."""
         changed = {name for name, state in now.items() if state is not before.get(name, Health.UP)}
         for source in self._sources if changed else ():
             if source.node in changed:
-                source.ask()
+                source.request_read()
 
-    async def _looked_since(self, began_s: float, asked: list[Source]) -> None:
+    async def _wait_for_reads(self, start_s: float, due: list[Source]) -> None:
         async with self._changed:
-            await self._changed.wait_for(lambda: all(source.looked_at_s >= began_s for source in asked))
+            await self._changed.wait_for(lambda: all(source.last_read_s >= start_s for source in due))
 
-    async def _look_at_members(self) -> None:
+    async def _read_members(self) -> None:
         if self._replica_set:
-            began_s = self._members_read_s = time.monotonic()
+            start_s = self._members_read_s = time.monotonic()
             for view in await self._replica_set.look():
                 # This view is complete, so a shorter one that arrived meanwhile must not replace it.
-                await self._put(view, max(began_s, self._heard_s.get(view.address, began_s)))
+                await self._put(view, max(start_s, self._pushed_s.get(view.address, start_s)))
 
-    async def _attend_to_members(self) -> None:
+    async def _poll_members(self) -> None:
         """Read all members often while an action runs or is planned; at other times their plugin decides."""
         while True:
-            await self._attended.wait()
-            while self._attention.active:
-                every_s = MEMBERS_EVERY_S if self._attention.changes else 2 * MEMBERS_EVERY_S
-                await asyncio.sleep(max(0.0, self._members_read_s + every_s - time.monotonic()))
+            await self._activated.wait()
+            while self._activity.is_active:
+                interval_s = MEMBER_POLL_INTERVAL_S if self._activity.is_changing else 2 * MEMBER_POLL_INTERVAL_S
+                await asyncio.sleep(max(0.0, self._members_read_s + interval_s - time.monotonic()))
                 with suppress(Exception):  # after a plugin failure, its members become UNKNOWN by age
-                    await self._look_at_members()
-            self._attended.clear()
+                    await self._read_members()
+            self._activated.clear()
 
-    async def _with_names(self) -> Snapshot:
+    async def _resolve_snapshot(self) -> Snapshot:
         """The present snapshot; host names are resolved first if a node cannot be identified without them."""
         snapshot = self.snapshot()
-        if hosts := names.unresolved(snapshot):
-            await self._put(await names.resolved(hosts), time.monotonic())
+        if hosts := names.list_hosts_to_resolve(snapshot):
+            await self._put(await names.resolve_hosts(hosts), time.monotonic())
             return self.snapshot()
         return snapshot
 
     async def _resolve_names(self) -> None:
         while True:
-            await asyncio.sleep(NAMES_EVERY_S)
-            await self._with_names()
+            await asyncio.sleep(DNS_INTERVAL_S)
+            await self._resolve_snapshot()
 
     async def _poll(self, source: Source) -> None:
-        async for view, began_s in source.views(self._interval_s):
-            if await self._put(view, began_s, source.pace.calm_s):
-                source.pace.hasten()
+        async for view, start_s in source.poll(self._get_interval_s):
+            if await self._put(view, start_s, source.pace.max_interval_s):
+                source.pace.note_change()
 
     async def _follow_members(self, replica_set: ReplicaSetPort) -> None:
         while True:
             with suppress(Exception):  # after a plugin failure, its members become UNKNOWN by age
                 async for view in replica_set.follow():
-                    self._heard_s[view.address] = time.monotonic()
-                    await self._put(view, self._heard_s[view.address])
-            await asyncio.sleep(RESTART_AFTER_S)
+                    self._pushed_s[view.address] = time.monotonic()
+                    await self._put(view, self._pushed_s[view.address])
+            await asyncio.sleep(PLUGIN_RESTART_DELAY_S)
 
-    async def _put(self, view: View, at_s: float, every_s: float = 0.0) -> bool:
+    async def _put(self, view: View, at_s: float, interval_s: float = 0.0) -> bool:
         """Keep a view, and return whether its state has changed.
 
-        `at_s` is when its read began, because older data proves nothing about a change. `every_s` is the longest
+        `at_s` is when its read began, because older data proves nothing about a change. `interval_s` is the longest
         interval of its source.
         """
-        if self._our_own_fault(view):
+        if self._is_local_timeout(view):
             return False
-        self._board.note_console(self._pulse.tick())
-        changed = self._board.put(view, at_s, every_s)
+        self._store.set_console_state(self._stalls.tick())
+        changed = self._store.put(view, at_s, interval_s)
         if changed:
             if isinstance(view, BalancerView):
-                view = self._board.balancers.get(view.balancer, view)  # with its faults
+                view = self._store.balancers.get(view.balancer, view)  # with its faults
             before, now = self._states.get(source_of(view)), strip_measurements(view)
             self._states[source_of(view)], changed = now, now != before
             if changed:
-                self._attention.wake()
+                self._activity.note_activity()
         # While a change is running, every value may be needed by its proof.
-        self._news += changed or self._attention.changes
+        self._revision += changed or self._activity.is_changing
         async with self._changed:
             self._changed.notify_all()
         return changed
 
-    def _our_own_fault(self, view: View) -> bool:
+    def _is_local_timeout(self, view: View) -> bool:
         """Whether the view only reports a deadline that this machine was too busy to keep."""
-        starved, now_s, key = self._pulse.misses_deadlines(), time.monotonic(), source_of(view)
+        starved, now_s, key = self._stalls.is_overloaded(), time.monotonic(), source_of(view)
         before_s = self._answered_s.setdefault(key, now_s)
-        if starved and unanswered(view) and now_s - before_s < self._board.layout.stale_after_s:
+        if starved and is_unanswered(view) and now_s - before_s < self._store.layout.stale_after_s:
             return True
         self._answered_s[key] = now_s
         return False
 
 
-def _health(snapshot: Snapshot) -> dict[str, Health]:
+def _collect_health(snapshot: Snapshot) -> dict[str, Health]:
     """The health of every part that has been read, by name."""
     parts: tuple[AppServer | Balancer | Member, ...] = (
         *snapshot.app_servers,
         *snapshot.balancers,
         *snapshot.replica_set.members,
     )
-    return {part.name: part.health for part in parts if not awaited(part)}
+    return {part.name: part.health for part in parts if not is_unread(part)}

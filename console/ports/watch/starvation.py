@@ -7,56 +7,56 @@ from pathlib import Path
 
 from console.cluster.snapshot import ConsoleState
 
-RECENT_TICKS = 3
-MOST_S = 0.3
-"""A process that waits longer than this for a CPU, within RECENT_TICKS, misses deadlines."""
-SCHEDSTAT = Path("/proc/self/schedstat")
+WINDOW_TICKS = 3
+MAX_CPU_WAIT_S = 0.3
+"""A process that waits longer than this for a CPU, within WINDOW_TICKS, misses deadlines."""
+SCHEDSTAT_PATH = Path("/proc/self/schedstat")
 """Linux: nanoseconds on a CPU, nanoseconds spent waiting for one, and a count."""
-TICK_S = 1.0
-SUSPENDED_S = 3.0
-STARVED_SHARE, STARVED_TIMES = 0.5, 10
+TICK_INTERVAL_S = 1.0
+MIN_SUSPENSION_S = 3.0
+STARVED_WAIT_SHARE, STARVED_WAIT_TO_RUN_RATIO = 0.5, 10
 """It is starved if it waits for a CPU for this share of a tick, and this many times as long as it runs."""
-STARVED_FOR_S, REREAD_S = 10.0, 3.0
+STARVED_NOTICE_S, SUSPENDED_NOTICE_S = 10.0, 3.0
 """How long each state lasts: until the reads that it disturbed have been repeated."""
 
 
-class Pulse:
+class StallDetector:
     """Finds out why ticks are late."""
 
     def __init__(self) -> None:
         self._last = _read_clocks()
         self._starved_until_s = self._suspended_until_s = self._gap_s = 0.0
-        self._waits: deque[float] = deque(maxlen=RECENT_TICKS)
+        self._waits: deque[float] = deque(maxlen=WINDOW_TICKS)
 
-    def misses_deadlines(self) -> bool:
+    def is_overloaded(self) -> bool:
         """Whether it has recently waited too long for a CPU; the start, before the first call, does not count."""
-        waited_s = _waited_s()
+        waited_s = _read_cpu_wait_s()
         if not self._waits:
             self._waits.append(waited_s)
-        return waited_s - self._waits[0] > MOST_S
+        return waited_s - self._waits[0] > MAX_CPU_WAIT_S
 
     def tick(self) -> ConsoleState:
-        """The present state; call it at least every TICK_S."""
+        """The present state; call it at least every TICK_INTERVAL_S."""
         now_s = time.clock_gettime(time.CLOCK_BOOTTIME)
-        if now_s - self._last[0] >= TICK_S:
+        if now_s - self._last[0] >= TICK_INTERVAL_S:
             before, self._last = self._last, _read_clocks()
-            passed_s, waited_s, worked_s = (now - then for now, then in zip(self._last, before, strict=True))
+            elapsed_s, waited_s, worked_s = (now - then for now, then in zip(self._last, before, strict=True))
             if self._waits:
                 self._waits.append(self._last[1])
-            if waited_s > max(STARVED_SHARE * passed_s, STARVED_TIMES * worked_s):
-                self._starved_until_s = now_s + STARVED_FOR_S
-            if passed_s - TICK_S - waited_s - worked_s >= SUSPENDED_S:
-                self._gap_s, self._suspended_until_s = passed_s, now_s + REREAD_S
+            if waited_s > max(STARVED_WAIT_SHARE * elapsed_s, STARVED_WAIT_TO_RUN_RATIO * worked_s):
+                self._starved_until_s = now_s + STARVED_NOTICE_S
+            if elapsed_s - TICK_INTERVAL_S - waited_s - worked_s >= MIN_SUSPENSION_S:
+                self._gap_s, self._suspended_until_s = elapsed_s, now_s + SUSPENDED_NOTICE_S
         suspended_s = self._gap_s if now_s < self._suspended_until_s else 0.0
         return ConsoleState(starved=now_s < self._starved_until_s, suspended_s=suspended_s)
 
 
 def _read_clocks() -> tuple[float, float, float]:
     """Seconds of a clock that also runs while the machine sleeps, of waiting for a CPU, and of using one."""
-    return time.clock_gettime(time.CLOCK_BOOTTIME), _waited_s(), time.process_time()
+    return time.clock_gettime(time.CLOCK_BOOTTIME), _read_cpu_wait_s(), time.process_time()
 
 
-def _waited_s() -> float:
+def _read_cpu_wait_s() -> float:
     with suppress(OSError, ValueError, IndexError):
-        return int(SCHEDSTAT.read_text("ascii").split()[1]) / 1e9
+        return int(SCHEDSTAT_PATH.read_text("ascii").split()[1]) / 1e9
     return 0.0

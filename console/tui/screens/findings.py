@@ -6,27 +6,27 @@ from textual.app import ComposeResult
 from textual.content import Content
 from textual.message import Message
 
-from console.cluster.assessment.next_step import next_step
+from console.cluster.assessment.next_step import suggest_next_step
 from console.cluster.diagnoses.finding import NextStep
-from console.cluster.diagnoses.requirements import check as requirements
+from console.cluster.diagnoses.requirements import check_requirements as requirements
 from console.cluster.snapshot import Finding, Snapshot
-from console.cluster.text import count
+from console.cluster.text import pluralize
 from console.presentation.states import present_finding, present_service
-from console.tui.commands import bindings
+from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.list_view import ListView
-from console.tui.screens.head import compose_head
+from console.tui.screens.title import compose_head
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.sheet import Column, Row, Sheet
-from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, UP, WARN, Cell, heading, paragraph
-from console.tui.widgets.symbols import SEVERITY
+from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UP, WARN, Cell, heading, paragraph
+from console.tui.widgets.symbols import SEVERITY_CELLS
 from console.tui.widgets.table import Table
+from console.tui.widgets.table_data import Column, Row, TableData
 
 COLUMNS = (
     Column("severity", 11),
-    Column("about", 4, 18, weight=5),
-    Column("message", 30, rest=True),
+    Column("about", 4, 18, priority=5),
+    Column("message", 30, expands=True),
     Column("next step", 9, 26),
 )
 """Where there is little room, `about` is hidden: the messages name their subject."""
@@ -35,8 +35,8 @@ COLUMNS = (
 class FindingsScreen(ListView[Finding]):
     """The list of findings, and the selected one in full."""
 
-    BINDINGS = bindings("findings", "view")
-    where = "findings"
+    BINDINGS = make_bindings("findings", "view")
+    key_scope = "findings"
     open_action = "mend"
 
     class Chosen(Message):
@@ -54,12 +54,11 @@ class FindingsScreen(ListView[Finding]):
     def compose(self) -> ComposeResult:
         """The list, and the complete message of the selected finding."""
         yield from compose_head(self._feed, "Findings, worst first")
-        yield TextBlock(self._evidence, id="evidence")
+        yield TextBlock(self._draw_service, id="evidence")
         yield from self.compose_list()
 
     def on_mount(self) -> None:
-        """Follow the cluster."""
-        self._feed.changed.subscribe(self, self._show)
+        self._feed.change_signal.subscribe(self, self._show)
         if self._feed.snapshot is not None:
             self._show(self._feed.snapshot)
 
@@ -75,33 +74,38 @@ class FindingsScreen(ListView[Finding]):
             self.post_message(self.Chosen(self.selected_item))
 
     @property
-    def copied(self) -> str:
+    def clipboard_text(self) -> str:
         """The complete message."""
-        return self.selected_item.says if self.selected_item else ""
+        return self.selected_item.message if self.selected_item else ""
 
     def _show(self, snapshot: Snapshot) -> None:
         unmet = requirements(snapshot)
         # Not by message: its numbers change, and the cursor must stay on the finding.
-        groups = groupby((*snapshot.findings, *unmet), lambda found: f"{found.code} {found.severity} {found.subject}")
-        self.items = {f"{key} {index}": found for key, group in groups for index, found in enumerate(group)}
-        self.query_one("#evidence", TextBlock).draw_again()
-        self._steps = {finding: next_step(finding, snapshot) for finding in self.items.values()}
-        rows = tuple(Row(key, _cells(one, self._steps[one])) for key, one in self.items.items())
-        says = f"{count(len(snapshot.findings), 'finding')}, {count(len(unmet), 'unmet requirement')}"
-        summary = Cell(says, (WARN if snapshot.findings else QUIET) if rows else UP)
-        self.query_one(Table).show(Sheet("FINDINGS", summary, COLUMNS, rows, "● no findings, all requirements met"))
+        groups = groupby((*snapshot.findings, *unmet), lambda item: f"{item.code} {item.severity} {item.subject}")
+        self.items = {f"{key} {index}": item for key, group in groups for index, item in enumerate(group)}
+        self.query_one("#evidence", TextBlock).redraw_text()
+        self._steps = {finding: suggest_next_step(finding, snapshot) for finding in self.items.values()}
+        rows = tuple(Row(key, _make_cells(finding, self._steps[finding])) for key, finding in self.items.items())
+        counts = f"{pluralize(len(snapshot.findings), 'finding')}, {pluralize(len(unmet), 'unmet requirement')}"
+        summary = Cell(counts, (WARN if snapshot.findings else MUTED) if rows else UP)
+        self.query_one(Table).show(TableData("FINDINGS", summary, COLUMNS, rows, "● no findings, all requirements met"))
         self.on_table_moved()
 
-    def _evidence(self, width: int) -> list[Content]:
+    def _draw_service(self, width: int) -> list[Content]:
         return draw_rows(present_service(self._feed.snapshot.service), width) if self._feed.snapshot else []
 
     def draw_item(self, item: Finding, width: int) -> list[Content]:
         """Its complete message, and its next step."""
-        step = paragraph((Cell(" ► next      ", CHANGING),), self._steps[item].says, width, CHANGING)
+        step = paragraph((Cell(" ► next      ", CHANGING),), self._steps[item].label, width, CHANGING)
         return [heading(item.code, width), *draw_rows([present_finding(item)], width, 1), step]
 
 
-def _cells(one: Finding, step: NextStep) -> tuple[Cell, ...]:
-    word = SEVERITY[one.severity]
+def _make_cells(finding: Finding, step: NextStep) -> tuple[Cell, ...]:
+    severity = SEVERITY_CELLS[finding.severity]
     style = CHANGING if step.action or step.runbook else ""
-    return (word, Cell(one.subject), Cell(one.says, DOWN if word.style == DOWN else ""), Cell(step.says, style))
+    return (
+        severity,
+        Cell(finding.subject),
+        Cell(finding.message, DOWN if severity.style == DOWN else ""),
+        Cell(step.label, style),
+    )

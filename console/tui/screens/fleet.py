@@ -8,35 +8,35 @@ from textual.message import Message
 
 from console.cluster.base.times import format_clock
 from console.cluster.snapshot import Severity
-from console.cluster.text import clean, count
-from console.fleet import Fleet, Look
+from console.cluster.text import clean, pluralize
+from console.fleet import ClusterStatus, Fleet
 from console.presentation.states import present_finding, present_service
-from console.tui.commands import bindings
+from console.tui.commands import make_bindings
 from console.tui.list_view import ListView
-from console.tui.screens.head import environment
+from console.tui.screens.title import format_environment
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.sheet import Column, Row, Sheet
-from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, STRONG, UNKNOWN, UP, Cell, heading, line, paragraph
-from console.tui.widgets.symbols import SEVERITY
+from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, MUTED, UNKNOWN, UP, Cell, heading, line, paragraph
+from console.tui.widgets.symbols import SEVERITY_CELLS
 from console.tui.widgets.table import Table
+from console.tui.widgets.table_data import Column, Row, TableData
 
 COLUMNS = (
     Column("cluster", 7, 24),
-    Column("environment", 11, 14, weight=5),
+    Column("environment", 11, 14, priority=5),
     Column("status", 10, 12),
-    Column("may lose", 8, 20, weight=7),
-    Column("Primary", 7, 12, weight=4),
-    Column("seen UTC", 8, 8, weight=3),
-    Column("worst finding", 20, rest=True),
+    Column("may lose", 8, 20, priority=7),
+    Column("Primary", 7, 12, priority=4),
+    Column("seen UTC", 8, 8, priority=3),
+    Column("worst finding", 20, expands=True),
 )
 
 
-class FleetScreen(ListView[Look]):
+class FleetScreen(ListView[ClusterStatus]):
     """Reads the state of all clusters while it is open."""
 
-    BINDINGS = bindings("fleet", "view")
-    where = "fleet"
+    BINDINGS = make_bindings("fleet", "view")
+    key_scope = "fleet"
     open_action = "open"
 
     class Chosen(Message):
@@ -46,10 +46,10 @@ class FleetScreen(ListView[Look]):
             super().__init__()
             self.name = name
 
-    def __init__(self, fleet: Fleet, here: str) -> None:
+    def __init__(self, fleet: Fleet, current: str) -> None:
         super().__init__()
         self._fleet = fleet
-        self._here = here
+        self._current = current
 
     def compose(self) -> ComposeResult:
         """The clusters, and the findings of the selected one."""
@@ -59,62 +59,64 @@ class FleetScreen(ListView[Look]):
         yield from self.compose_list()
 
     def on_mount(self) -> None:
-        """Start reading."""
         self._show(())
         self.run_worker(self._follow(), exclusive=True)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enable `open` only for a valid cluster file."""
         if action == "open":
-            look = self.selected_item
-            return look is not None and (look.snapshot is not None or not look.problem)
+            state = self.selected_item
+            return state is not None and (state.snapshot is not None or not state.problem)
         return super().check_action(action, parameters)
 
     def action_open(self) -> None:
-        """Open the selected cluster."""
         if self.selected_item is not None:
             self.post_message(self.Chosen(self.selected_item.name))
 
     async def _follow(self) -> None:
         async with aclosing(self._fleet.follow()) as rounds:
-            async for looks in rounds:
-                self._show(looks)
+            async for states in rounds:
+                self._show(states)
 
-    def _show(self, looks: tuple[Look, ...]) -> None:
-        self.items = {look.name: look for look in looks}
-        rows = tuple(Row(look.name, _cells(look, self._here)) for look in looks)
-        wrong = sum(look.rank[0] == 0 for look in looks)
-        says = f"{wrong} of {count(len(rows), 'cluster')} need attention" if wrong else count(len(rows), "cluster")
-        nothing = "no cluster files in clusters/ of the configuration directory"
-        summary = Cell(says, DOWN if wrong else QUIET)
-        self.query_one(Table).show(Sheet("CLUSTERS", summary, COLUMNS, rows, nothing))
+    def _show(self, states: tuple[ClusterStatus, ...]) -> None:
+        self.items = {state.name: state for state in states}
+        rows = tuple(Row(state.name, _make_cells(state, self._current)) for state in states)
+        failing = sum(state.sort_key[0] == 0 for state in states)
+        text = (
+            f"{failing} of {pluralize(len(rows), 'cluster')} need attention"
+            if failing
+            else pluralize(len(rows), "cluster")
+        )
+        empty_text = "no cluster files in clusters/ of the configuration directory"
+        summary = Cell(text, DOWN if failing else MUTED)
+        self.query_one(Table).show(TableData("CLUSTERS", summary, COLUMNS, rows, empty_text))
         self.on_table_moved()
 
-    def draw_item(self, look: Look, width: int) -> list[Content]:
+    def draw_item(self, state: ClusterStatus, width: int) -> list[Content]:
         """Its file, what its clients get, and its worst findings."""
-        lines = [heading(look.name, width), paragraph((Cell("  file  ", QUIET),), str(look.path), width)]
-        if look.problem:
-            return [*lines, paragraph((Cell("  ■ ", DOWN),), clean(look.problem, limit=1000), width)]
-        if look.snapshot is None:
+        lines = [heading(state.name, width), paragraph((Cell("  file  ", MUTED),), str(state.path), width)]
+        if state.problem:
+            return [*lines, paragraph((Cell("  ■ ", DOWN),), clean(state.problem, limit=1000), width)]
+        if state.snapshot is None:
             return [*lines, line(Cell("  loading…", CHANGING))]
-        lines += draw_rows(present_service(look.snapshot.service), width)
-        lines += draw_rows([present_finding(finding) for finding in look.snapshot.findings[:3]], width)
-        return lines if look.snapshot.findings else [*lines, line(Cell("  ● no findings", UP))]
+        lines += draw_rows(present_service(state.snapshot.service), width)
+        lines += draw_rows([present_finding(finding) for finding in state.snapshot.findings[:3]], width)
+        return lines if state.snapshot.findings else [*lines, line(Cell("  ● no findings", UP))]
 
 
-def _cells(look: Look, here: str) -> tuple[Cell, ...]:
-    name = Cell(f"{look.name} ◄" if look.name == here else look.name, STRONG)
-    seen = Cell(format_clock(look.at, zone=False) if look.at else "-", QUIET)
-    none = Cell("-", QUIET)
-    snapshot = look.snapshot
+def _make_cells(state: ClusterStatus, current: str) -> tuple[Cell, ...]:
+    name = Cell(f"{state.name} ◄" if state.name == current else state.name, BOLD)
+    seen = Cell(format_clock(state.at, zone=False) if state.at else "-", MUTED)
+    none = Cell("-", MUTED)
+    snapshot = state.snapshot
     if snapshot is None:
-        word = Cell("■ error", DOWN) if look.problem else Cell("loading…", CHANGING)
-        return name, none, word, none, none, seen, Cell(clean(look.problem), DOWN)
-    left, primary = snapshot.tolerates, snapshot.replica_set.primary
-    word = SEVERITY[look.worst.severity] if look.worst else Cell("● ok", UP)
-    word = SEVERITY[Severity.CRITICAL] if snapshot.service.failing else word
-    lose = Cell(left.abbreviated, UP if left.app_servers and left.members else DOWN)
-    says = Cell(look.worst.says if look.worst else "")
+        status = Cell("■ error", DOWN) if state.problem else Cell("loading…", CHANGING)
+        return name, none, status, none, none, seen, Cell(clean(state.problem), DOWN)
+    tolerance, primary = snapshot.tolerance, snapshot.replica_set.primary
+    status = SEVERITY_CELLS[state.worst_finding.severity] if state.worst_finding else Cell("● ok", UP)
+    status = SEVERITY_CELLS[Severity.CRITICAL] if snapshot.service.failing else status
+    may_lose = Cell(tolerance.short_description, UP if tolerance.app_servers and tolerance.members else DOWN)
+    message = Cell(state.worst_finding.message if state.worst_finding else "")
     missing = Cell("none", DOWN) if snapshot.replica_set.has_primary is False else Cell("unknown", UNKNOWN)
-    leads = Cell(primary.name) if primary else missing
-    return name, environment(snapshot.environment or "-"), word, lose, leads, seen, says
+    primary_cell = Cell(primary.name) if primary else missing
+    return name, format_environment(snapshot.environment or "-"), status, may_lose, primary_cell, seen, message

@@ -8,36 +8,36 @@ from textual.content import Content
 
 from console.change.engine.reconcile import StepObservation, StepState
 from console.change.engine.run import Confirmation, Run
-from console.change.journal import JournalError, Unfinished
+from console.change.journal import JournalError, RecordedRun
 from console.change.model.plan import PlanError
 from console.cluster.base.times import format_time
-from console.cluster.text import count
-from console.tui import shell_command as equivalent
-from console.tui.commands import bindings
+from console.cluster.text import pluralize
+from console.tui import shell_command as shell
+from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.screens.confirm import ConfirmDialog
-from console.tui.screens.head import compose_head
+from console.tui.screens.title import compose_head
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock
-from console.tui.widgets.sheet import Column, Row, Sheet
-from console.tui.widgets.styled_text import CHANGING, DOWN, QUIET, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
+from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.table import Table
+from console.tui.widgets.table_data import Column, Row, TableData
 
 COLUMNS = (
     Column("run", 8, 8),
     Column("change", 8, 30),
-    Column("who", 3, 14, weight=4),
-    Column("started UTC", 19, 19, weight=5),
-    Column("steps", 5, right=True),
-    Column("last step", 20, rest=True),
+    Column("who", 3, 14, priority=4),
+    Column("started UTC", 19, 19, priority=5),
+    Column("steps", 5, align_right=True),
+    Column("last step", 20, expands=True),
 )
-FOUND = {
+STEP_STATE_CELLS = {
     StepState.APPLIED: Cell("● applied", UP),
     StepState.NOT_APPLIED: Cell("○ not applied", WARN),
     StepState.INDETERMINATE: Cell("? unknown", UNKNOWN),
 }
-Way = Literal["resume", "undo", "close"]
-WAYS: dict[Way, tuple[str, str]] = {
+Recovery = Literal["resume", "undo", "close"]
+RECOVERY_TEXTS: dict[Recovery, tuple[str, str]] = {
     "resume": ("Resume", "Resume this run after its last completed change"),
     "undo": ("Roll back", "Roll back every started step of this run, in reverse order"),
     "close": ("Close", "Close this run without changing the cluster"),
@@ -48,133 +48,134 @@ WAYS: dict[Way, tuple[str, str]] = {
 class InterruptedRunsScreen(View[Run | None]):
     """Returns the run that was resumed or rolled back, or None."""
 
-    BINDINGS = bindings("unfinished", "view")
-    where = "unfinished"
+    BINDINGS = make_bindings("unfinished", "view")
+    key_scope = "unfinished"
 
     def __init__(self, feed: Feed) -> None:
         super().__init__()
         self._feed = feed
-        self._left: dict[str, Unfinished] = {}
+        self._runs: dict[str, RecordedRun] = {}
         self._observations: dict[str, tuple[StepObservation, ...]] = {}
-        self._looking = ""
+        self._requested_run = ""
         """The run whose state was requested last."""
         self._problem = ""
-        self._runbooks = False
+        self._only_runbooks = False
         """There are no interrupted runs, but stopped runbooks."""
 
     def compose(self) -> ComposeResult:
         """The runs, and the current state of the selected one."""
         yield from compose_head(self._feed, "Interrupted runs")
         yield Table(id="records")
-        yield TextBlock(self._seen, id="whole")
-        yield from self.foot()
+        yield TextBlock(self._draw_state, id="whole")
+        yield from self.compose_footer()
 
     def on_mount(self) -> None:
         """Read the journal and remove the notification about interrupted runs."""
         self.app.clear_notifications()
-        self._read()
+        self._read_journal()
 
     def on_table_moved(self) -> None:
         """Read the current state of the selected run."""
-        self.query_one("#whole", TextBlock).show(self._seen)
-        run = self.query_one(Table).selected
-        if run and run not in (*self._observations, self._looking):
-            self._looking = run
-            self.run_worker(self._look(run), exclusive=True)
+        self.query_one("#whole", TextBlock).show(self._draw_state)
+        run = self.query_one(Table).selected_key
+        if run and run not in (*self._observations, self._requested_run):
+            self._requested_run = run
+            self.run_worker(self._reconcile(run), exclusive=True)
 
     async def action_resume(self) -> None:
         """Resume the selected run; without runs, show the stopped runbooks."""
-        if self._runbooks:
+        if self._only_runbooks:
             await self.run_action("app.view('runbooks')")
         else:
-            self._ask("resume")
+            self._confirm("resume")
 
     def action_undo(self) -> None:
-        """Roll back the selected run."""
-        self._ask("undo")
+        self._confirm("undo")
 
     def action_close(self) -> None:
-        """Close the selected run."""
-        self._ask("close")
+        self._confirm("close")
 
-    def _read(self) -> None:
+    def _read_journal(self) -> None:
         try:
-            self._left = {left.run: left for left in self._feed.session.unfinished()}
-            self._runbooks = not self._left and bool(self._feed.session.stopped_runbooks())
+            self._runs = {change.run: change for change in self._feed.session.list_unfinished_runs()}
+            self._only_runbooks = not self._runs and bool(self._feed.session.list_stopped_runbooks())
             self._problem = ""
         except JournalError as error:
-            self._left, self._runbooks, self._problem = {}, False, str(error)
-        rows = tuple(Row(run, _cells(left)) for run, left in self._left.items())
-        summary, nothing = Cell(count(len(rows), "run"), WARN if rows else UP), "● no interrupted runs"
-        if self._runbooks:
-            nothing += "; stopped runbooks: press r"
+            self._runs, self._only_runbooks, self._problem = {}, False, str(error)
+        rows = tuple(Row(run, _make_cells(change)) for run, change in self._runs.items())
+        summary, empty_text = Cell(pluralize(len(rows), "run"), WARN if rows else UP), "● no interrupted runs"
+        if self._only_runbooks:
+            empty_text += "; stopped runbooks: press r"
         if self._problem:
-            summary, nothing = Cell("? unknown", UNKNOWN), "the journal cannot be read"
-        self.query_one(Table).show(Sheet("INTERRUPTED", summary, COLUMNS, rows, nothing))
+            summary, empty_text = Cell("? unknown", UNKNOWN), "the journal cannot be read"
+        self.query_one(Table).show(TableData("INTERRUPTED", summary, COLUMNS, rows, empty_text))
         self.on_table_moved()
 
-    async def _look(self, run: str) -> None:
+    async def _reconcile(self, run: str) -> None:
         try:
             self._observations[run] = await self._feed.session.reconcile(run)
             self._problem = ""
         except (PlanError, JournalError) as error:
             self._problem = str(error)
-        self.query_one("#whole", TextBlock).show(self._seen)
+        self.query_one("#whole", TextBlock).show(self._draw_state)
 
-    def _ask(self, way: Way) -> None:
-        run = self.query_one(Table).selected
+    def _confirm(self, choice: Recovery) -> None:
+        run = self.query_one(Table).selected_key
         if run is None:
             return
-        left = self._left[run]
+        change = self._runs[run]
         try:
-            words = None if way == "close" else self._feed.session.interrupted_plan(run).confirm_words
+            confirm_text = None if choice == "close" else self._feed.session.load_interrupted_plan(run).confirm_text
         except (PlanError, JournalError) as error:
             self._problem = str(error)
-            self.query_one("#whole", TextBlock).show(self._seen)
+            self.query_one("#whole", TextBlock).show(self._draw_state)
             return
 
-        word, does = WAYS[way]
+        label, description = RECOVERY_TEXTS[choice]
 
-        def answered(confirmation: Confirmation | None) -> None:
+        def on_answer(confirmation: Confirmation | None) -> None:
             if confirmation is not None:
-                self.run_worker(self._do(way, run, confirmation))
+                self.run_worker(self._recover(choice, run, confirmation))
 
-        same = partial(equivalent.interrupted, way, run, words)
-        self.app.push_screen(ConfirmDialog(f"{does}: {left.action} {left.target}.", word, words, same), answered)
+        make_command = partial(shell.format_recovery, choice, run, confirm_text)
+        self.app.push_screen(
+            ConfirmDialog(f"{description}: {change.action} {change.target}.", label, confirm_text, make_command),
+            on_answer,
+        )
 
-    async def _do(self, way: Way, run: str, confirmation: Confirmation) -> None:
+    async def _recover(self, choice: Recovery, run: str, confirmation: Confirmation) -> None:
         session = self._feed.session
         try:
-            if way == "close":
+            if choice == "close":
                 await session.close_run(run, confirmation.reason)
-                self._read()
+                self._read_journal()
             else:
-                self.dismiss((session.resume if way == "resume" else session.undo)(run, confirmation))
+                self.dismiss((session.resume if choice == "resume" else session.undo)(run, confirmation))
         except (PlanError, JournalError) as error:
             self._problem = str(error)
-            self.query_one("#whole", TextBlock).show(self._seen)
+            self.query_one("#whole", TextBlock).show(self._draw_state)
 
-    def _seen(self, width: int) -> list[Content]:
-        run = self.query_one(Table).selected if self.is_mounted else None
+    def _draw_state(self, width: int) -> list[Content]:
+        run = self.query_one(Table).selected_key if self.is_mounted else None
         lines = [paragraph((Cell(" ■ ", DOWN),), self._problem, width, DOWN)] if self._problem else []
-        if run is None or run not in self._left:
+        if run is None or run not in self._runs:
             return lines
-        lines = [heading("CURRENT STATE", width), paragraph((Cell("  "),), self._left[run].says, width), *lines]
+        lines = [heading("CURRENT STATE", width), paragraph((Cell("  "),), self._runs[run].summary, width), *lines]
         if run not in self._observations:
             return [*lines, line(Cell("  reading the state of the cluster…", CHANGING))]
         for observed in self._observations[run]:
-            word = FOUND[observed.found]
-            lead = (Cell(f"  {observed.step}  ", "bold"), Cell(f"{word.text:<17} ", word.style))
-            lines.append(paragraph(lead, f"{observed.does}: {observed.seen}", width))
-        return lines if self._observations[run] else [*lines, line(Cell("  no step was started", QUIET))]
+            label = STEP_STATE_CELLS[observed.state]
+            prefix = (Cell(f"  {observed.step}  ", "bold"), Cell(f"{label.text:<17} ", label.style))
+            lines.append(paragraph(prefix, f"{observed.description}: {observed.evidence}", width))
+        return lines if self._observations[run] else [*lines, line(Cell("  no step was started", MUTED))]
 
 
-def _cells(left: Unfinished) -> tuple[Cell, ...]:
+def _make_cells(change: RecordedRun) -> tuple[Cell, ...]:
     return (
-        Cell(left.run),
-        Cell(f"{left.action} {left.target}", "bold"),
-        Cell(left.who),
-        Cell(format_time(left.began, zone=False)),
-        Cell(f"{left.proved}/{left.steps}"),
-        Cell(left.intent or "none", "" if left.intent else QUIET),
+        Cell(change.run),
+        Cell(f"{change.action} {change.target}", "bold"),
+        Cell(change.user),
+        Cell(format_time(change.started_at, zone=False)),
+        Cell(f"{change.verified_steps}/{change.step_count}"),
+        Cell(change.last_intent or "none", "" if change.last_intent else MUTED),
     )

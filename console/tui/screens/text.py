@@ -11,18 +11,18 @@ from textual.geometry import Size
 from textual.screen import ModalScreen
 from textual.widgets import Button
 
-from console.tui.commands import bindings
+from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.keymap import Keymap
 from console.tui.view import View
-from console.tui.widgets.common import Draw, KeyBar, TextBlock
-from console.tui.widgets.styled_text import KEY, QUIET, Cell, heading, line, paragraph
-from console.tui.widgets.table import CHANGED, HERE, MARKED
+from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock
+from console.tui.widgets.styled_text import KEY_STYLE, MUTED, Cell, heading, line, paragraph
+from console.tui.widgets.table import CHANGED_SYMBOL, CURSOR_SYMBOL, MARKED_SYMBOL
 
-LEAST = (60, 15)
+MIN_TERMINAL_SIZE = (60, 15)
 """The minimum size of the terminal in columns and lines."""
 
-WHERE = {
+SCREEN_TITLES = {
     "everywhere": "Everywhere",
     "view": "Views: on every full screen",
     "dashboard": "Dashboard",
@@ -53,85 +53,88 @@ WHERE = {
 class TextScreen(View[None]):
     """A page of text, updated with each snapshot."""
 
-    BINDINGS = bindings("text", "view")
-    where = "text"
+    BINDINGS = make_bindings("text", "view")
+    key_scope = "text"
 
-    def __init__(self, title: str, draw: Draw, feed: Feed, copied: str = "") -> None:
+    def __init__(self, title: str, draw: DrawFunction, feed: Feed, clipboard_text: str = "") -> None:
         super().__init__()
         self._heading = title
         self._draw = draw
         self._feed = feed
-        self._copied = copied
+        self._clipboard_text = clipboard_text
 
     def compose(self) -> ComposeResult:
-        """Title, text, keys."""
-        from console.tui.screens.head import compose_head  # here, to show the first frame earlier
+        from console.tui.screens.title import compose_head  # here, to show the first frame earlier
 
         yield from compose_head(self._feed, self._heading)
         with VerticalScroll(id="page"):
             yield TextBlock(self._draw, id="text")
-        yield from self.foot()
+        yield from self.compose_footer()
 
     def on_mount(self) -> None:
-        """Follow the cluster."""
-        self._feed.changed.subscribe(self, lambda _: self.query_one("#text", TextBlock).show(self._draw))
+        self._feed.change_signal.subscribe(self, lambda _: self.query_one("#text", TextBlock).show(self._draw))
 
     @property
-    def copied(self) -> str:
+    def clipboard_text(self) -> str:
         """The given text, or the title."""
-        return self._copied or self._heading
+        return self._clipboard_text or self._heading
 
 
-class Help(TextScreen):
+class HelpScreen(TextScreen):
     """Every key of this console's keymap."""
 
     def __init__(self, keymap: Keymap, feed: Feed) -> None:
-        super().__init__("Help: every key", cache(lambda width: help_lines(width, keymap)), feed)
+        super().__init__("Help: every key", cache(lambda width: draw_help(width, keymap)), feed)
 
 
-class TooSmall(ModalScreen[None]):
+class TooSmallScreen(ModalScreen[None]):
     """Covers the screen and takes all keys while the terminal is too small."""
 
     def __init__(self) -> None:
         super().__init__()
-        self._left = False
+        self._dismissed = False
 
     def compose(self) -> ComposeResult:
         """The current and the minimum size."""
-        yield TextBlock(self._says, id="too-small")
+        yield TextBlock(self._draw_message, id="too-small")
 
     def on_resize(self, event: Resize) -> None:
         """Close when the terminal is large enough."""
-        if fits(event.size):
-            if not self._left:
-                self._left = True  # the next resize may arrive before this screen is closed
+        if is_large_enough(event.size):
+            if not self._dismissed:
+                self._dismissed = True  # the next resize may arrive before this screen is closed
                 self.dismiss()
         else:
-            self.query_one(TextBlock).show(self._says)
+            self.query_one(TextBlock).show(self._draw_message)
 
-    def _says(self, _: int) -> list[Content]:
+    def _draw_message(self, _: int) -> list[Content]:
         width, height = self.app.size
-        return [line("too small:"), line(f"{width}x{height};"), line("at least"), line(f"{LEAST[0]}x{LEAST[1]}")]
+        return [
+            line("too small:"),
+            line(f"{width}x{height};"),
+            line("at least"),
+            line(f"{MIN_TERMINAL_SIZE[0]}x{MIN_TERMINAL_SIZE[1]}"),
+        ]
 
 
-class Question(ModalScreen[bool]):
+class QuestionDialog(ModalScreen[bool]):
     """A question with two answers; the answer that changes nothing has the focus."""
 
-    BINDINGS = bindings("question")
+    BINDINGS = make_bindings("question")
 
-    def __init__(self, asks: str | Callable[[], str], yes: str, no: str, same: str = "") -> None:
+    def __init__(self, question: str | Callable[[], str], yes: str, no: str, command: str = "") -> None:
         super().__init__()
-        self._asks, self._yes, self._no = asks, yes, no
+        self._question, self._yes, self._no = question, yes, no
         """A question that can change while it is open is given as a function."""
-        self._same = same
+        self._command = command
         """The equivalent command for yes."""
 
     def compose(self) -> ComposeResult:
         """The question, the equivalent command and the answers."""
         with Vertical(id="box"):
-            yield TextBlock(self._question, id="asks")
-            if self._same:
-                yield TextBlock(lambda width: [Content(""), paragraph((Cell("$ ", QUIET),), self._same, width)])
+            yield TextBlock(self._draw_question, id="asks")
+            if self._command:
+                yield TextBlock(lambda width: [Content(""), paragraph((Cell("$ ", MUTED),), self._command, width)])
             with Horizontal(id="buttons"):
                 yield Button(Content(self._no), id="no", compact=True)
                 yield Button(Content(self._yes), id="yes", compact=True)
@@ -139,15 +142,14 @@ class Question(ModalScreen[bool]):
 
     def on_mount(self) -> None:
         """Keep the question up to date."""
-        if not isinstance(self._asks, str):
-            self.set_interval(1.0, self.query_one("#asks", TextBlock).draw_again)
+        if not isinstance(self._question, str):
+            self.set_interval(1.0, self.query_one("#asks", TextBlock).redraw_text)
 
-    def _question(self, width: int) -> list[Content]:
-        says = self._asks if isinstance(self._asks, str) else self._asks()
-        return [paragraph((), one, width) for one in says.splitlines()]
+    def _draw_question(self, width: int) -> list[Content]:
+        text = self._question if isinstance(self._question, str) else self._question()
+        return [paragraph((), row, width) for row in text.splitlines()]
 
     def on_button_pressed(self, event: Button.Pressed) -> None:
-        """Return the answer."""
         self.dismiss(event.button.id == "yes")
 
     def action_back(self) -> None:
@@ -155,19 +157,18 @@ class Question(ModalScreen[bool]):
         self.dismiss(False)
 
 
-def fits(size: Size) -> bool:
-    """The terminal is large enough for the screens."""
-    return size.width >= LEAST[0] and size.height >= LEAST[1]
+def is_large_enough(size: Size) -> bool:
+    return size.width >= MIN_TERMINAL_SIZE[0] and size.height >= MIN_TERMINAL_SIZE[1]
 
 
-def help_lines(width: int, keymap: Keymap) -> list[Content]:
+def draw_help(width: int, keymap: Keymap) -> list[Content]:
     """The signs in tables, and all commands by screen."""
-    signs = f"Before a row: {HERE} selected, {MARKED} marked, {CHANGED} just changed."
-    lines = [paragraph((Cell("  "),), signs, width, QUIET), Content("")]
-    for where, title in WHERE.items():
+    legend = f"Before a row: {CURSOR_SYMBOL} selected, {MARKED_SYMBOL} marked, {CHANGED_SYMBOL} just changed."
+    lines = [paragraph((Cell("  "),), legend, width, MUTED), Content("")]
+    for scope, title in SCREEN_TITLES.items():
         lines.append(heading(title, width))
-        for keys, command in keymap.listed(where):
-            says = Cell(f"  {keys:<12}", KEY), Cell(f"{command.title:<16}", "bold")
-            lines.append(paragraph(says, command.help, width))
+        for keys, command in keymap.list_commands(scope):
+            prefix = Cell(f"  {keys:<12}", KEY_STYLE), Cell(f"{command.title:<16}", "bold")
+            lines.append(paragraph(prefix, command.help, width))
         lines.append(Content(""))
     return lines

@@ -9,118 +9,127 @@ from textual.message import Message
 from textual.theme import Theme
 
 from console.cluster.snapshot import Admin, Health, Severity
-from console.cluster.text import count
+from console.cluster.text import pluralize
 from console.presentation.rows import Status
 from console.presentation.states import MEMBER_LEVELS
-from console.tui.commands import bindings
+from console.tui.commands import make_bindings
 from console.tui.feed import Feed
-from console.tui.screens.head import environment
+from console.tui.screens.title import format_environment
 from console.tui.screens.verdict import VerdictLine
 from console.tui.themes import ThemeLibrary
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock
-from console.tui.widgets.sheet import Column, Row, Sheet
-from console.tui.widgets.styled_text import CHANGING, KEY, QUIET, STRONG, WARN, Cell, heading, line
-from console.tui.widgets.symbols import HEALTH, SEVERITY, SPARE, admin_and_check, mark_status
+from console.tui.widgets.styled_text import BOLD, CHANGING, KEY_STYLE, MUTED, WARN, Cell, heading, line
+from console.tui.widgets.symbols import HEALTH_CELLS, SEVERITY_CELLS, SPARE_CELL, format_server_state, format_status
 from console.tui.widgets.table import Table
+from console.tui.widgets.table_data import Column, Row, TableData
 
-COLUMNS = (Column("theme", 12, 24), Column("for", 20, rest=True))
+COLUMNS = (Column("theme", 12, 24), Column("for", 20, expands=True))
 
 
 class ThemesScreen(View[None]):
     """Enter applies the selected theme to this session, `k` also to later sessions of this cluster."""
 
-    BINDINGS = bindings("themes", "view")
-    where: ClassVar[str] = "themes"
+    BINDINGS = make_bindings("themes", "view")
+    key_scope: ClassVar[str] = "themes"
 
     class Kept(Message):
         """The operator selected a theme."""
 
-        def __init__(self, name: str, *, for_ever: bool) -> None:
+        def __init__(self, name: str, *, save: bool) -> None:
             super().__init__()
             self.name = name
-            self.for_ever = for_ever
+            self.save = save
             """Save the theme for this cluster."""
 
-    def __init__(self, feed: Feed, shelf: ThemeLibrary, cluster: str) -> None:
+    def __init__(self, feed: Feed, library: ThemeLibrary, cluster: str) -> None:
         super().__init__()
         self._feed = feed
-        self._shelf = shelf
+        self._library = library
         self._cluster = cluster
-        self._before = ""
-        self._kept = False
+        self._previous_theme = ""
+        self._is_chosen = False
 
     def compose(self) -> ComposeResult:
         """The list and the preview."""
         yield TextBlock(lambda _: [line(f" Themes   {self._cluster}")], id="title", fixed=True)
         yield VerdictLine(self._feed)
         yield Table("records")
-        yield TextBlock(self._sample, id="whole")
-        yield from self.foot()
+        yield TextBlock(self._draw_preview, id="whole")
+        yield from self.compose_footer()
 
     def on_mount(self) -> None:
         """Select the current theme."""
-        self._before = self.app.theme
-        rows = tuple(Row(theme.name, (Cell(theme.name, STRONG), Cell(_says(theme)))) for theme in self._shelf.themes)
+        self._previous_theme = self.app.theme
+        rows = tuple(
+            Row(theme.name, (Cell(theme.name, BOLD), Cell(_describe_theme(theme)))) for theme in self._library.themes
+        )
         table = self.query_one(Table)
-        table.show(Sheet("THEMES", Cell(count(len(rows), "theme"), QUIET), COLUMNS, rows, "no themes"))
+        table.show(TableData("THEMES", Cell(pluralize(len(rows), "theme"), MUTED), COLUMNS, rows, "no themes"))
         names = [row.key for row in rows]
-        table.cursor = names.index(self._before) if self._before in names else 0
+        table.cursor = names.index(self._previous_theme) if self._previous_theme in names else 0
 
     def on_unmount(self) -> None:
         """Restore the previous theme if none was selected."""
-        if not self._kept and self.app.theme != self._before:
-            self.app.theme = self._before
+        if not self._is_chosen and self.app.theme != self._previous_theme:
+            self.app.theme = self._previous_theme
 
     def on_table_moved(self) -> None:
         """Apply the selected theme as a preview."""
-        if (name := self.query_one(Table).selected) and self.app.theme != name and self._before:
+        if (name := self.query_one(Table).selected_key) and self.app.theme != name and self._previous_theme:
             self.app.theme = name
 
-    def action_keep(self, for_ever: bool) -> None:
-        """Keep the selected theme."""
-        if name := self.query_one(Table).selected:
-            self._kept = True
-            self.post_message(self.Kept(name, for_ever=for_ever))
+    def action_keep(self, save: bool) -> None:
+        if name := self.query_one(Table).selected_key:
+            self._is_chosen = True
+            self.post_message(self.Kept(name, save=save))
             self.dismiss()
 
-    def _sample(self, width: int) -> list[Content]:
+    def _draw_preview(self, width: int) -> list[Content]:
         """Every style of the screens with an example."""
-        health = [HEALTH[one] for one in Health]
-        pools = [admin_and_check(admin, check) for admin in Admin for check in (Health.UP, Health.DOWN)]
-        severity = [SEVERITY[one] for one in Severity]
+        health = [HEALTH_CELLS[state] for state in Health]
+        pools = [format_server_state(admin, check) for admin in Admin for check in (Health.UP, Health.DOWN)]
+        severity = [SEVERITY_CELLS[level] for level in Severity]
         rows = [
-            [Cell("  health    ", QUIET), *_apart(health), SPARE],
-            [Cell("  pools     ", QUIET), *_apart(pools)],
-            [Cell("  members   ", QUIET), *_apart([mark_status(Status(*state)) for state in MEMBER_LEVELS.items()])],
+            [Cell("  health    ", MUTED), *_add_gaps(health), SPARE_CELL],
+            [Cell("  pools     ", MUTED), *_add_gaps(pools)],
             [
-                Cell("  findings  ", QUIET),
-                *_apart(severity),
-                environment("production"),
-                Cell("  "),
-                environment("test"),
+                Cell("  members   ", MUTED),
+                *_add_gaps([format_status(Status(*state)) for state in MEMBER_LEVELS.items()]),
             ],
-            [Cell("  text      ", QUIET), Cell("► changing  ", CHANGING), Cell("warning  ", WARN), Cell("a key", KEY)],
+            [
+                Cell("  findings  ", MUTED),
+                *_add_gaps(severity),
+                format_environment("production"),
+                Cell("  "),
+                format_environment("test"),
+            ],
+            [
+                Cell("  text      ", MUTED),
+                Cell("► changing  ", CHANGING),
+                Cell("warning  ", WARN),
+                Cell("a key", KEY_STYLE),
+            ],
         ]
-        return [heading("PREVIEW", width), *(one for row in rows for one in _folded(row, width))]
+        return [heading("PREVIEW", width), *(part for row in rows for part in _wrap_cells(row, width))]
 
 
-def _folded(row: list[Cell], width: int) -> Iterator[Content]:
+def _wrap_cells(row: list[Cell], width: int) -> Iterator[Content]:
     """Wrap the cells of a row to the width; the first cell is the margin."""
     margin, cells = len(row[0].text), row[:1]
     for cell in row[1:]:
-        if sum(len(one.text) for one in cells) + len(cell.text.rstrip()) > width:
+        if sum(len(part.text) for part in cells) + len(cell.text.rstrip()) > width:
             yield line(*cells)
             cells = [Cell(" " * margin)]
         cells.append(cell)
     yield line(*cells)
 
 
-def _apart(cells: list[Cell]) -> list[Cell]:
-    return [one for cell in cells for one in (cell, Cell("  "))]
+def _add_gaps(cells: list[Cell]) -> list[Cell]:
+    return [part for cell in cells for part in (cell, Cell("  "))]
 
 
-def _says(theme: Theme) -> str:
+def _describe_theme(theme: Theme) -> str:
     if theme.ansi:
         return "the terminal's own 16 colours"
     return "light text on dark" if theme.dark else "dark text on light"

@@ -5,24 +5,24 @@ from collections.abc import Callable
 from textual.content import Content
 
 from console.cluster.assessment.verdict import Condition
-from console.cluster.snapshot import Answer, Result, Service, Tolerates
-from console.cluster.text import count
+from console.cluster.snapshot import Answer, FaultTolerance, Result, Service
+from console.cluster.text import pluralize
 from console.tui.feed import Feed
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.styled_text import (
+    BOLD,
     CHANGING,
     DOWN,
-    QUIET,
-    STRONG,
+    MUTED,
     UNKNOWN,
     UP,
     WARN,
     Cell,
+    format_duration,
     line,
-    span,
 )
 
-WORDS = {
+CONDITION_CELLS = {
     Condition.READING: Cell("◎ READING", CHANGING),
     Condition.HEALTHY: Cell("● HEALTHY", UP + " bold"),
     Condition.DEGRADED: Cell("▲ DEGRADED", WARN + " bold"),
@@ -32,20 +32,20 @@ WORDS = {
     Condition.NO_MAJORITY: Cell("■ NO MAJORITY", DOWN),
     Condition.UNKNOWN: Cell("? UNKNOWN", UNKNOWN),
 }
-STOPPED = (Condition.NOT_SERVING, Condition.NO_PRIMARY, Condition.NO_MAJORITY)
+OUTAGE_CONDITIONS = (Condition.NOT_SERVING, Condition.NO_PRIMARY, Condition.NO_MAJORITY)
 """Clients are affected now: the time is shown in seconds."""
 
 
-def word(feed: Feed) -> Cell:
+def format_condition(feed: Feed) -> Cell:
     """The state and for how long: `■ NO PRIMARY for 8 s`."""
     if feed.verdict is None or feed.snapshot is None:
         return Cell("")
-    found = WORDS[feed.verdict.condition]
+    cell = CONDITION_CELLS[feed.verdict.condition]
     if feed.verdict_since is None or feed.verdict.condition is Condition.HEALTHY:
-        return found
-    for_s = max(0.0, (feed.newest_at - feed.verdict_since).total_seconds())
-    over = f"{for_s:.0f} s" if feed.verdict.condition in STOPPED else span(for_s)
-    return Cell(f"{found.text} for {over}", found.style)
+        return cell
+    elapsed_s = max(0.0, (feed.newest_time - feed.verdict_since).total_seconds())
+    duration = f"{elapsed_s:.0f} s" if feed.verdict.condition in OUTAGE_CONDITIONS else format_duration(elapsed_s)
+    return Cell(f"{cell.text} for {duration}", cell.style)
 
 
 class LiveLine(TextBlock):
@@ -56,33 +56,34 @@ class LiveLine(TextBlock):
         self._feed = feed
 
     def on_mount(self) -> None:
-        """Follow the cluster."""
-        self._feed.changed.subscribe(self, lambda _: self.draw_again())
+        self._feed.change_signal.subscribe(self, lambda _: self.redraw_text())
 
 
 class VerdictLine(LiveLine):
     """The second line of every screen of a cluster."""
 
     def __init__(self, feed: Feed) -> None:
-        super().__init__(feed, lambda width: verdict_line(feed, width), "verdict-line")
+        super().__init__(feed, lambda width: draw_verdict(feed, width), "verdict-line")
 
 
-def verdict_line(feed: Feed, width: int) -> Content:
+def draw_verdict(feed: Feed, width: int) -> Content:
     """The state and both answers; then why, and what can still be lost, as far as there is room."""
-    if feed.verdict is None or feed.newest is None:
+    if feed.verdict is None or feed.newest_snapshot is None:
         return line(Cell(" connecting…", CHANGING))
-    condition, reason = feed.verdict.condition, feed.verdict.says
+    condition, reason = feed.verdict.condition, feed.verdict.message
     if condition is Condition.READING:
-        return _join([word(feed), Cell(reason)])
-    detailed, brief = ([word(feed), *_describe_service(feed.newest.service, figures)] for figures in (True, False))
-    losses = [Cell(text, QUIET) for text in _describe_losses(feed.newest.tolerates)]
+        return _join([format_condition(feed), Cell(reason)])
+    detailed, brief = (
+        [format_condition(feed), *_describe_service(feed.newest_snapshot.service, figures)] for figures in (True, False)
+    )
+    losses = [Cell(text, MUTED) for text in _describe_losses(feed.newest_snapshot.tolerance)]
     choices = [[*detailed, Cell(reason), losses[0]]]
     if condition is Condition.HEALTHY:
         choices += [[*brief, Cell(reason), loss] for loss in losses if feed.verdict.noteworthy]
         choices += [[*answers, loss] for loss in losses for answers in (detailed, brief)]
     else:
         room = width - _join(brief).cell_length - 3
-        choices += [[*brief, Cell(reason if len(reason) <= room else f"{reason[: max(0, room - 1)]}…", STRONG)]]
+        choices += [[*brief, Cell(reason if len(reason) <= room else f"{reason[: max(0, room - 1)]}…", BOLD)]]
     return next((content for content in map(_join, choices) if content.cell_length < width), _join(brief))
 
 
@@ -90,13 +91,15 @@ def _describe_answer(name: str, answer: Answer, figures: bool = False) -> Cell:
     """`requests ok 238/s`, `66 % of requests fail`."""
     match answer.result:
         case Result.YES:
-            return Cell(f"{name} ok {answer.figure * figures}".rstrip(), UP)
+            return Cell(f"{name} ok {answer.headline_value * figures}".rstrip(), UP)
         case Result.PARTLY:
-            return Cell(f"{answer.figure} of {name} fail" if answer.figure else f"some {name} fail", DOWN)
+            return Cell(
+                f"{answer.headline_value} of {name} fail" if answer.headline_value else f"some {name} fail", DOWN
+            )
         case Result.NO:
             return Cell(f"{name} fail", DOWN)
         case Result.NOT_MEASURED:
-            return Cell(f"{name} not measured", QUIET)
+            return Cell(f"{name} not measured", MUTED)
 
 
 def _describe_service(service: Service, figures: bool) -> list[Cell]:
@@ -105,10 +108,13 @@ def _describe_service(service: Service, figures: bool) -> list[Cell]:
     return [_describe_answer(name, answer, figures) for name, answer in service.answers.items()]
 
 
-def _describe_losses(left: Tolerates) -> tuple[str, ...]:
+def _describe_losses(limit: FaultTolerance) -> tuple[str, ...]:
     """The longest form first."""
-    tiers = f"{count(left.balancers, 'balancer')}, {count(left.app_servers, 'server')}, {count(left.members, 'member')}"
-    return f"can lose now: {tiers}", f"can lose: {tiers}", f"can lose: {left.abbreviated}"
+    tiers = (
+        f"{pluralize(limit.balancers, 'balancer')}, "
+        f"{pluralize(limit.app_servers, 'server')}, {pluralize(limit.members, 'member')}"
+    )
+    return f"can lose now: {tiers}", f"can lose: {tiers}", f"can lose: {limit.short_description}"
 
 
 def _join(cells: list[Cell]) -> Content:

@@ -17,48 +17,48 @@ from textual.screen import Screen
 from console.tui.terminal.framebuffer import FrameBuffer
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.terminal.internals import CompositorUpdate
-from console.tui.terminal.safety import MARKING, SupportedCharacters, WithoutColour
+from console.tui.terminal.safety import HIGHLIGHT_VARIABLES, CharacterFilter, NoColourFilter
 
-BEHIND = 6
+MAX_PENDING_WRITES = 6
 """Writes that may be pending before frames are skipped: two frames of three writes each."""
-CATCH_UP_S = 0.2
+FRAME_RETRY_DELAY_S = 0.2
 """How long to wait before the next frame for a slow terminal."""
-SCREEN_TAKES = 250
+GNU_SCREEN_CHUNK_SIZE = 250
 """The longest sequence that GNU screen passes on, in characters."""
-EMPTY = "\x1b[m\x1b[2J\x1b[H"
-RESTORE = (
-    EMPTY.encode()
+CLEAR_SCREEN = "\x1b[m\x1b[2J\x1b[H"
+RESET_SEQUENCE = (
+    CLEAR_SCREEN.encode()
     + b"\x1b[?2004l\x1b[?7h\x1b[?1000l\x1b[?1003l\x1b[?1015l\x1b[?1006l\x1b[<u\x1b[?1049l\x1b[?25h\x1b[?1004l"
 )
 """Resets all modes that textual's driver sets: paste, mouse, keys, alternate screen and hidden cursor."""
 
 
-class Terminal(LinuxDriver):
+class NonBlockingDriver(LinuxDriver):
     """A driver that does not block when the terminal stalls; textual's own would also block a running change."""
 
-    _shown: FrameBuffer | None = None
+    _framebuffer: FrameBuffer | None = None
     """What the terminal shows; None if unknown."""
 
     def start_application_mode(self) -> None:
         """Take over the terminal."""
-        self.forget()
+        self.reset_framebuffer()
         super().start_application_mode()  # type: ignore[no-untyped-call]
         if self._writer_thread is not None:
             self._writer_thread._queue.maxsize = 0
 
-    def forget(self) -> None:
+    def reset_framebuffer(self) -> None:
         """Send the next frame in full: another program may have written to the terminal."""
-        self._shown = None
+        self._framebuffer = None
 
-    def framebuffer(self, size: Size, console: Console) -> FrameBuffer:
+    def get_framebuffer(self, size: Size, console: Console) -> FrameBuffer:
         """The contents of the terminal; unknown after a change of its size."""
-        if self._shown is None or self._shown.size != size:
-            self._shown = FrameBuffer(size, COLOR_SYSTEMS[console.color_system or "standard"])
-        return self._shown
+        if self._framebuffer is None or self._framebuffer.size != size:
+            self._framebuffer = FrameBuffer(size, COLOR_SYSTEMS[console.color_system or "standard"])
+        return self._framebuffer
 
     def stop_application_mode(self) -> None:
         """Clear and release the terminal: without an alternate screen, the last frame would stay visible."""
-        self.write(EMPTY)
+        self.write(CLEAR_SCREEN)
         super().stop_application_mode()
 
     def run_input_thread(self) -> None:
@@ -68,102 +68,105 @@ class Terminal(LinuxDriver):
                 super().run_input_thread()
 
     @property
-    def behind(self) -> bool:
+    def is_lagging(self) -> bool:
         """Whether the terminal has not yet accepted earlier frames."""
-        return self._writer_thread is not None and self._writer_thread._queue.qsize() > BEHIND
+        return self._writer_thread is not None and self._writer_thread._queue.qsize() > MAX_PENDING_WRITES
 
 
-class Difference(CompositorUpdate):
+class DiffUpdate(CompositorUpdate):
     """An update that contains only the changed cells."""
 
-    def __init__(self, words: str) -> None:
-        self._words = words
+    def __init__(self, codes: str) -> None:
+        self._codes = codes
 
     def render_segments(self, console: Console) -> str:
         """Return the prepared control sequences."""
-        return self._words
+        return self._codes
 
 
 class TerminalApp(App[int]):
     """An app that skips frames while its terminal is slow, and then draws the newest one."""
 
     def __init__(self) -> None:
-        super().__init__(driver_class=Terminal)
-        self.repertoire = CharacterSet()
+        super().__init__(driver_class=NonBlockingDriver)
+        self.charset = CharacterSet()
         """The characters that the terminal can show; set before the first frame."""
         self._skipped_frame = False
-        """Whether a frame was skipped."""
         self._cached_filters: dict[tuple[str, CharacterSet], list[LineFilter]] = {}
 
     def get_line_filters(self) -> Sequence[LineFilter]:
         """The filters for all output; cached for each theme."""
-        key = self.theme, self.repertoire
+        key = self.theme, self.charset
         if key not in self._cached_filters:
-            filters = [one for one in super().get_line_filters() if not isinstance(one, (Monochrome, NoColor))]
+            filters = [f for f in super().get_line_filters() if not isinstance(f, (Monochrome, NoColor))]
             if os.environ.get("NO_COLOR"):
                 colours = self.get_css_variables()
-                filters.append(WithoutColour(colours[name] for name in MARKING))
-            self._cached_filters[key] = [*filters, SupportedCharacters(self.repertoire)]
+                filters.append(NoColourFilter(colours[name] for name in HIGHLIGHT_VARIABLES))
+            self._cached_filters[key] = [*filters, CharacterFilter(self.charset)]
         return self._cached_filters[key]
 
     def action_redraw(self) -> None:
         """Redraw the whole screen."""
-        if isinstance(self._driver, Terminal):
-            self._driver.forget()
+        if isinstance(self._driver, NonBlockingDriver):
+            self._driver.reset_framebuffer()
         self.screen.refresh()
 
     def _display(self, screen: Screen[Any], renderable: RenderableType | None) -> None:
-        if isinstance(self._driver, Terminal) and isinstance(renderable, CompositorUpdate) and not self._batch_count:
-            if self._driver.behind:
+        if (
+            isinstance(self._driver, NonBlockingDriver)
+            and isinstance(renderable, CompositorUpdate)
+            and not self._batch_count
+        ):
+            if self._driver.is_lagging:
                 if not self._skipped_frame:
                     self._skipped_frame = True
-                    self.set_timer(CATCH_UP_S, self._catch_up)
+                    self.set_timer(FRAME_RETRY_DELAY_S, self._catch_up)
                 return
-            words = self._driver.framebuffer(self.size, self.console).draw(renderable)
-            renderable = Difference(words) if words else None
+            codes = self._driver.get_framebuffer(self.size, self.console).draw(renderable)
+            renderable = DiffUpdate(codes) if codes else None
         super()._display(screen, renderable)
 
     def copy_to_clipboard(self, text: str) -> None:
         """Copy through the terminal (OSC 52), which needs no program on this host."""
         self._clipboard = text
         if self._driver is not None:
-            self._driver.write(clipboard(text, os.environ))
+            self._driver.write(make_clipboard_sequence(text, os.environ))
 
     def _catch_up(self) -> None:
         self._skipped_frame = False
         self.screen.refresh()
 
 
-def clipboard(text: str, environ: Mapping[str, str]) -> str:
+def make_clipboard_sequence(text: str, environ: Mapping[str, str]) -> str:
     """The control sequence that copies a text to the clipboard of the user's terminal, also through tmux and screen.
 
     tmux accepts it with `set-clipboard on`, and passes on a wrapped copy with `allow-passthrough on`; GNU screen passes
     on wrapped pieces.
     """
     encoded = base64.b64encode(text.encode()).decode()
-    words = f"\x1b]52;c;{encoded}\a"
+    codes = f"\x1b]52;c;{encoded}\a"
     if "TMUX" in environ:
-        doubled = words.replace("\x1b", "\x1b\x1b")
-        return f"{words}\x1bPtmux;{doubled}\x1b\\"
+        doubled = codes.replace("\x1b", "\x1b\x1b")
+        return f"{codes}\x1bPtmux;{doubled}\x1b\\"
     if "STY" in environ:
-        pieces = [words[start : start + SCREEN_TAKES] for start in range(0, len(words), SCREEN_TAKES)]
+        pieces = [codes[start : start + GNU_SCREEN_CHUNK_SIZE] for start in range(0, len(codes), GNU_SCREEN_CHUNK_SIZE)]
         return "".join(f"\x1bP{piece}\x1b\\" for piece in pieces)
-    return words
+    return codes
 
 
 def restore_terminal(attributes: list[Any]) -> None:
-    """Restore a terminal in place of a driver that no longer can; one that takes nothing keeps its modes."""
+    """Restore the terminal when the driver no longer can; a terminal that accepts no output keeps its modes."""
     with suppress(termios.error, OSError):
         termios.tcsetattr(0, termios.TCSANOW, attributes)
         terminal = os.open(os.ttyname(2), os.O_WRONLY | os.O_NONBLOCK | os.O_NOCTTY)
-        disconnect()  # output that the driver still holds must not follow
-        os.write(terminal, RESTORE)
+        disconnect_terminal()  # output that the driver still holds must not follow
+        os.write(terminal, RESET_SEQUENCE)
 
 
-def disconnect() -> None:
+def disconnect_terminal() -> None:
     """Disconnect the process from the terminal: discard further output, and read no more input."""
-    nowhere = os.open(os.devnull, os.O_WRONLY)
+    devnull = os.open(os.devnull, os.O_WRONLY)
     for stream in (1, 2):
-        os.dup2(nowhere, stream)
-    silent, _ = os.pipe()  # the other end stays open: a closed one would return end of file all the time
-    os.dup2(silent, 0)
+        os.dup2(devnull, stream)
+    idle_pipe, _ = os.pipe()  # the other end stays open: a closed one would return end of file all the time
+    os.dup2(idle_pipe, 0)

@@ -12,15 +12,15 @@ from textual.strip import Strip
 
 from console.tui.terminal.internals import ChopsUpdate, CompositorUpdate, LayoutUpdate
 
-NEAR = 4
+MAX_REWRITTEN_GAP = 4
 """Up to this many unchanged cells are written again, because moving the cursor takes as many bytes."""
-ATTRIBUTES = ("bold", "dim", "italic", "underline", "blink", "blink2", "reverse", "conceal", "strike")
+SGR_ATTRIBUTES = ("bold", "dim", "italic", "underline", "blink", "blink2", "reverse", "conceal", "strike")
 """In the order of their SGR numbers, from 1."""
-NARROW = "\u0300"
+FIRST_VARIABLE_WIDTH_CHAR = "\u0300"
 """From this character on, some take two cells, or none."""
 
 
-class Pen(NamedTuple):
+class CellStyle(NamedTuple):
     """The style of a cell, as SGR parameters (ECMA-48, 8.3.117)."""
 
     attributes: str
@@ -28,15 +28,15 @@ class Pen(NamedTuple):
     background: str
 
     @property
-    def seen(self) -> bool:
+    def is_visible_on_blank(self) -> bool:
         """Whether the style is visible on a blank, apart from the background."""
         return any(number in self.attributes for number in "479")
 
 
-PLAIN = Pen("", "39", "49")
-Cell = tuple[str, Pen]
+PLAIN_STYLE = CellStyle("", "39", "49")
+Cell = tuple[str, CellStyle]
 """A character and its style; the second cell of a wide character is empty."""
-Place = tuple[int, int]
+Position = tuple[int, int]
 """Column and line, counted from 0."""
 
 
@@ -51,30 +51,30 @@ class FrameBuffer:
 
     def draw(self, update: CompositorUpdate) -> str:
         """The control sequences that show an update."""
-        words: list[str] = []
-        pen, at = PLAIN, None
-        for (x, y), strip in _placed(update):
-            new = _cells(strip, self._colours)[: self.size[0] - x]
+        output: list[str] = []
+        style, cursor = PLAIN_STYLE, None
+        for (x, y), strip in _locate_strips(update):
+            new = _split_cells(strip, self._colours)[: self.size[0] - x]
             line = self._lines[y]
             old = line[x : x + len(new)]
             if old == new:
                 continue
             line[x : x + len(new)] = new
-            for first, end in _changed(old, new):
-                words.append(_go(at, (x + first, y)))
-                for character, wanted in new[first:end]:
+            for first, end in _find_changed_ranges(old, new):
+                output.append(_move_cursor(cursor, (x + first, y)))
+                for character, new_style in new[first:end]:
                     # Most characters have the style of the one before.
-                    if wanted != pen and character and not (character == " " and _same_blank(pen, wanted)):
-                        words.append(_change(pen, wanted))
-                        pen = wanted
-                    words.append(character)
-                at = (x + end, y)
-        if pen != PLAIN:
-            words.append("\x1b[m")  # later output of other programs must not use our colours
-        return "".join(words)
+                    if new_style != style and character and not (character == " " and _is_same_blank(style, new_style)):
+                        output.append(_switch_style(style, new_style))
+                        style = new_style
+                    output.append(character)
+                cursor = (x + end, y)
+        if style != PLAIN_STYLE:
+            output.append("\x1b[m")  # later output of other programs must not use our colours
+        return "".join(output)
 
 
-def _placed(update: CompositorUpdate) -> Iterator[tuple[Place, Strip]]:
+def _locate_strips(update: CompositorUpdate) -> Iterator[tuple[Position, Strip]]:
     """The strips of an update, each with its position."""
     if isinstance(update, LayoutUpdate):
         for y, line in enumerate(update.strips, update.region.y):
@@ -84,37 +84,37 @@ def _placed(update: CompositorUpdate) -> Iterator[tuple[Place, Strip]]:
                 x += strip.cell_length
     elif isinstance(update, ChopsUpdate):
         for y, first, end in update.spans:
-            for ends, (x, chop) in zip(update.chop_ends[y], update.chops[y].items(), strict=False):
-                if chop is not None and x < end and ends > first:
-                    yield (x, y), chop if ends <= end else chop.crop(0, end - x)
+            for chop_end, (x, chop) in zip(update.chop_ends[y], update.chops[y].items(), strict=False):
+                if chop is not None and x < end and chop_end > first:
+                    yield (x, y), chop if chop_end <= end else chop.crop(0, end - x)
 
 
-def _cells(strip: Strip, colours: ColorSystem) -> list[Cell]:
+def _split_cells(strip: Strip, colours: ColorSystem) -> list[Cell]:
     cells: list[Cell] = []
     for text, style, _ in strip:
-        pen = PLAIN if style is None else _pen(style, colours)
-        if text.isascii() or max(text) < NARROW:
-            cells += [(character, pen) for character in text]
+        cell_style = PLAIN_STYLE if style is None else _convert_style(style, colours)
+        if text.isascii() or max(text) < FIRST_VARIABLE_WIDTH_CHAR:
+            cells += [(character, cell_style) for character in text]
             continue
         for character in text:
             width = cell_len(character)
             if width:
-                cells += [(character, pen), ("", pen)][:width]
+                cells += [(character, cell_style), ("", cell_style)][:width]
             elif cells:
-                cells[-1] = (cells[-1][0] + character, pen)
+                cells[-1] = (cells[-1][0] + character, cell_style)
     return cells
 
 
-def _changed(old: Sequence[Cell | None], new: Sequence[Cell]) -> Iterator[tuple[int, int]]:
+def _find_changed_ranges(old: Sequence[Cell | None], new: Sequence[Cell]) -> Iterator[tuple[int, int]]:
     """The ranges of changed cells; the whole strip if it has wide characters, whose width differs by terminal."""
     if any(cell is not None and len(cell[0]) != 1 for cell in (*old, *new)):
         yield 0, len(new)
         return
-    first, end = -1, -NEAR - 1
-    for number, (was, now) in enumerate(zip(old, new, strict=True)):
-        if was == now:
+    first, end = -1, -MAX_REWRITTEN_GAP - 1
+    for number, (old_cell, new_cell) in enumerate(zip(old, new, strict=True)):
+        if old_cell == new_cell:
             continue
-        if number - end > NEAR:
+        if number - end > MAX_REWRITTEN_GAP:
             if first >= 0:
                 yield first, end
             first = number
@@ -122,33 +122,33 @@ def _changed(old: Sequence[Cell | None], new: Sequence[Cell]) -> Iterator[tuple[
     yield first, end
 
 
-def _go(at: Place | None, to: Place) -> str:
+def _move_cursor(cursor: Position | None, target: Position) -> str:
     """Move the cursor: CUF within a line, otherwise CUP (ECMA-48, 8.3.20 and 8.3.21)."""
-    if at is not None and at[1] == to[1] and at[0] <= to[0]:
-        ahead = to[0] - at[0]
+    if cursor is not None and cursor[1] == target[1] and cursor[0] <= target[0]:
+        ahead = target[0] - cursor[0]
         return f"\x1b[{ahead if ahead > 1 else ''}C" if ahead else ""
-    return f"\x1b[{to[1] + 1};{to[0] + 1}H"
+    return f"\x1b[{target[1] + 1};{target[0] + 1}H"
 
 
 @lru_cache(4096)
-def _same_blank(pen: Pen, wanted: Pen) -> bool:
+def _is_same_blank(style: CellStyle, new_style: CellStyle) -> bool:
     """Whether a blank looks the same in both styles: usually only its background is visible."""
-    return pen.background == wanted.background and not (pen.seen or wanted.seen)
+    return style.background == new_style.background and not (style.is_visible_on_blank or new_style.is_visible_on_blank)
 
 
-def _change(pen: Pen, wanted: Pen) -> str:
-    if pen.attributes == wanted.attributes:
-        return f"\x1b[{';'.join(new for old, new in zip(pen, wanted, strict=True) if old != new)}m"
-    colours = (new for plain, new in zip(PLAIN, wanted, strict=True) if new != plain)
+def _switch_style(style: CellStyle, new_style: CellStyle) -> str:
+    if style.attributes == new_style.attributes:
+        return f"\x1b[{';'.join(new for old, new in zip(style, new_style, strict=True) if old != new)}m"
+    colours = (new for plain, new in zip(PLAIN_STYLE, new_style, strict=True) if new != plain)
     return f"\x1b[{';'.join(['0', *colours])}m"
 
 
 @lru_cache(4096)
-def _pen(style: Style, colours: ColorSystem) -> Pen:
-    numbers = (str(number) for number, name in enumerate(ATTRIBUTES, 1) if getattr(style, name))
-    foreground, background = _code(style.color, colours, True), _code(style.bgcolor, colours, False)
-    return Pen(";".join(numbers), foreground, background)
+def _convert_style(style: Style, colours: ColorSystem) -> CellStyle:
+    numbers = (str(number) for number, name in enumerate(SGR_ATTRIBUTES, 1) if getattr(style, name))
+    foreground, background = _encode_colour(style.color, colours, True), _encode_colour(style.bgcolor, colours, False)
+    return CellStyle(";".join(numbers), foreground, background)
 
 
-def _code(colour: Color | None, colours: ColorSystem, foreground: bool) -> str:
+def _encode_colour(colour: Color | None, colours: ColorSystem, foreground: bool) -> str:
     return ";".join((colour or Color.default()).downgrade(colours).get_ansi_codes(foreground))

@@ -9,8 +9,8 @@ from textual.filter import LineFilter
 
 from console.tui.terminal.glyphs import CharacterSet
 
-REPLACEMENT = "�"
-MARKING = (
+REPLACEMENT_CHARACTER = "�"
+HIGHLIGHT_VARIABLES = (
     "primary",
     "cursor",
     "loud",
@@ -22,40 +22,38 @@ MARKING = (
 """Theme variables whose background has a meaning, such as the selected row or a production cluster."""
 
 
-class SupportedCharacters(LineFilter):
+class CharacterFilter(LineFilter):
     """Replaces control, bidirectional and unsupported characters by visible ones of the same width."""
 
-    def __init__(self, repertoire: CharacterSet) -> None:
+    def __init__(self, charset: CharacterSet) -> None:
         super().__init__()
-        self._repertoire = repertoire
+        self._charset = charset
 
     def apply(self, segments: list[Segment], background: Color) -> list[Segment]:
-        """Return the segments with those characters replaced."""
-        shown = self._repertoire.shown
-        if self._repertoire.lacks:
-            return [Segment(shown(printable(segment.text)), segment.style) for segment in segments]
+        replace = self._charset.replace_unsupported
+        if self._charset.unsupported:
+            return [Segment(replace(make_printable(segment.text)), segment.style) for segment in segments]
         if all(segment.text.isprintable() and not segment.control for segment in segments):
             return segments
-        return [Segment(printable(segment.text), segment.style) for segment in segments]
+        return [Segment(make_printable(segment.text), segment.style) for segment in segments]
 
 
-class WithoutColour(LineFilter):
+class NoColourFilter(LineFilter):
     """Removes all colours (no-color.org); backgrounds with a meaning become reverse video."""
 
-    def __init__(self, marking: Iterable[str]) -> None:
+    def __init__(self, highlights: Iterable[str]) -> None:
         super().__init__()
-        self._marking = {Color.parse(colour).rich_color for colour in marking}
+        self._highlights = {Color.parse(colour).rich_color for colour in highlights}
 
     def apply(self, segments: list[Segment], background: Color) -> list[Segment]:
-        """Return the segments in the terminal's default colours."""
-        return [Segment(text, style and self._plain(style)) for text, style, _ in segments]
+        return [Segment(text, style and self._remove_colour(style)) for text, style, _ in segments]
 
-    def _plain(self, style: Style) -> Style:
+    def _remove_colour(self, style: Style) -> Style:
         return style.without_color + Style(
-            reverse=bool(style.reverse) or style.bgcolor in self._marking, meta=style.meta
+            reverse=bool(style.reverse) or style.bgcolor in self._highlights, meta=style.meta
         )
 
 
-def printable(text: str) -> str:
+def make_printable(text: str) -> str:
     """The text with each unprintable character replaced by a visible one, so that the layout stays the same."""
-    return "".join(character if character.isprintable() else REPLACEMENT for character in text)
+    return "".join(character if character.isprintable() else REPLACEMENT_CHARACTER for character in text)

@@ -4,13 +4,13 @@ from collections.abc import Sequence
 
 from rich.cells import cell_len
 
-from console.tui.widgets.sheet import Column, LazyRows, Row, keys_of
+from console.tui.widgets.table_data import Column, LazyRows, Row, list_row_keys
 
-MEASURED = 50
+MAX_MEASURED_ROWS = 50
 """In larger tables whose rows are made when they are needed, only the visible ones decide how wide the columns are."""
 
 
-class Columns:
+class ColumnLayout:
     """The columns that fit into the width of a table."""
 
     def __init__(self) -> None:
@@ -21,30 +21,30 @@ class Columns:
         self._widest: dict[str, int] = {}
         """The widest cell of each column of a large table so far."""
 
-    def fit(
-        self, columns: Sequence[Column], headings: Sequence[str], rows: Sequence[Row], seen: Sequence[Row], room: int
+    def fit_to_width(
+        self, columns: Sequence[Column], headings: Sequence[str], rows: Sequence[Row], visible: Sequence[Row], room: int
     ) -> bool:
-        """Set the columns and their widths; return whether they have changed. `seen` are the rows on screen."""
+        """Set the columns and their widths; return whether they have changed."""
         before = (self.widths, self.gap)
-        wide = {
-            number: self._width(number, columns[number], headings[number], rows, seen) for number in range(len(columns))
+        widths = {
+            index: self._measure(index, columns[index], headings[index], rows, visible) for index in range(len(columns))
         }
-        shown = list(wide)
-        self.gap = 2 if sum(wide.values()) + 2 * len(shown) <= room else 1
-        while len(shown) > 1 and sum(wide[n] + self.gap for n in shown) - self.gap > room:
-            shown.remove(min(shown, key=lambda n: (columns[n].weight, -n)))
-        left = room - sum(wide[n] + self.gap for n in shown) + self.gap
-        self.widths = tuple((n, wide[n] + (max(0, left) if columns[n].rest else 0)) for n in shown)
+        shown = list(widths)
+        self.gap = 2 if sum(widths.values()) + 2 * len(shown) <= room else 1
+        while len(shown) > 1 and sum(widths[n] + self.gap for n in shown) - self.gap > room:
+            shown.remove(min(shown, key=lambda n: (columns[n].priority, -n)))
+        free = room - sum(widths[n] + self.gap for n in shown) + self.gap
+        self.widths = tuple((n, widths[n] + (max(0, free) if columns[n].expands else 0)) for n in shown)
         return before != (self.widths, self.gap)
 
-    def _width(self, number: int, column: Column, heading: str, rows: Sequence[Row], seen: Sequence[Row]) -> int:
-        if column.rest:
-            return column.least
-        if len(rows) <= MEASURED or not isinstance(rows, LazyRows):
-            cells = [cell_len(row.cells[number].text) for row in rows]
-        elif number == 0:
-            cells = [max(map(len, keys_of(rows)))]
+    def _measure(self, index: int, column: Column, heading: str, rows: Sequence[Row], visible: Sequence[Row]) -> int:
+        if column.expands:
+            return column.min_width
+        if len(rows) <= MAX_MEASURED_ROWS or not isinstance(rows, LazyRows):
+            cells = [cell_len(row.cells[index].text) for row in rows]
+        elif index == 0:
+            cells = [max(map(len, list_row_keys(rows)))]
         else:  # a column gets wider with what comes into view, and never narrower again
-            cells = [self._widest.get(column.title, 0), *(cell_len(row.cells[number].text) for row in seen)]
+            cells = [self._widest.get(column.title, 0), *(cell_len(row.cells[index].text) for row in visible)]
             self._widest[column.title] = max(cells)
-        return min(column.most, max(column.least, len(heading), *cells, 1))
+        return min(column.max_width, max(column.min_width, len(heading), *cells, 1))

@@ -19,65 +19,64 @@ from textual.visual import RenderOptions, Visual
 from textual.widget import Widget
 from textual.widgets import Input
 
-from console.tui.commands import Command, commands
-from console.tui.keymap import keymap_of
-from console.tui.widgets.styled_text import CHANGING, DOWN, KEY, WARN, Cell, line, paragraph
+from console.tui.commands import Command, list_commands
+from console.tui.keymap import get_keymap
+from console.tui.widgets.styled_text import CHANGING, DOWN, KEY_STYLE, WARN, Cell, line, paragraph
 from console.tui.widgets.text_field import TextField
 
-TYPING = (("enter", "accept"), ("tab", "complete"), ("esc", "cancel"))
-"""The keys of the prompt."""
-Draw = Callable[[int], Sequence[Content]]
+PROMPT_KEYS = (("enter", "accept"), ("tab", "complete"), ("esc", "cancel"))
+DrawFunction = Callable[[int], Sequence[Content]]
 """Returns the lines for a width."""
-NOTICES = 4
+NOTICE_HEIGHT_DIVISOR = 4
 """Notices take at most one of so many parts of the height: findings and the selected row stay visible."""
-NOTICE = {"information": Cell(" ► ", CHANGING), "warning": Cell(" ▲ ", WARN), "error": Cell(" ■ ", DOWN)}
+NOTICE_PREFIXES = {"information": Cell(" ► ", CHANGING), "warning": Cell(" ▲ ", WARN), "error": Cell(" ■ ", DOWN)}
 """What is before a notice, by severity."""
 
 
 class RowActionRequested(Message):
     """The user requests the `detail`, `actions`, `raw` output or `logs` of one row."""
 
-    def __init__(self, what: str, tier: str, name: str) -> None:
+    def __init__(self, page: str, tier: str, name: str) -> None:
         super().__init__()
-        self.what, self.tier, self.name = what, tier, name
+        self.page, self.tier, self.name = page, tier, name
 
 
 class TextBlock(Widget):
     """Lines that are laid out for the current width; they are never parsed as markup."""
 
-    def __init__(self, draw: Draw = lambda _: (), *, id: str | None = None, fixed: bool = False) -> None:
+    def __init__(self, draw: DrawFunction = lambda _: (), *, id: str | None = None, fixed: bool = False) -> None:
         super().__init__(id=id, markup=False)
         self._draw = draw
-        self._fixed = fixed
+        self._fixed_height = fixed
         """Whether the height is independent of the text."""
         self._lines: list[Content] = []
         self._width = 0
         """The width of the current lines, in columns."""
 
-    def render(self) -> "Drawn":
+    def render(self) -> "LazyVisual":
         """A visual that requests the lines when its width is known."""
-        return Drawn(self.drawn)
+        return LazyVisual(self.get_content)
 
-    def drawn(self, width: int) -> Content:
+    def get_content(self, width: int) -> Content:
         """The lines for this width."""
         if width != self._width:
-            self._lines, self._width = self._drawn_lines(width), width
+            self._lines, self._width = self._draw_safely(width), width
         return Content("\n").join(self._lines)
 
-    def show(self, draw: Draw) -> None:
+    def show(self, draw: DrawFunction) -> None:
         """Show other lines; equal lines are not drawn again."""
         self._draw = draw
-        lines = self._drawn_lines(self._width) if self._width else []
+        lines = self._draw_safely(self._width) if self._width else []
         if lines != self._lines:
-            same_height = self._fixed or _rows(lines) == _rows(self._lines)
+            same_height = self._fixed_height or _count_rows(lines) == _count_rows(self._lines)
             self._lines = lines
             self.refresh(layout=not same_height)
 
-    def draw_again(self) -> None:
+    def redraw_text(self) -> None:
         """Draw the lines again: what they depend on has changed."""
         self.show(self._draw)
 
-    def _drawn_lines(self, width: int) -> list[Content]:
+    def _draw_safely(self, width: int) -> list[Content]:
         """The lines, or a note if they cannot be drawn: one failing block would leave the whole screen empty."""
         try:
             return list(self._draw(width))
@@ -86,33 +85,30 @@ class TextBlock(Widget):
             return [line(Cell(" ■ internal error: this part cannot be shown", DOWN))]
 
 
-class Drawn(Visual):
+class LazyVisual(Visual):
     """Lines that are laid out only when the width is known, so that no wrong layout is visible before."""
 
     def __init__(self, lines: Callable[[int], Content]) -> None:
         self._lines = lines
 
     def get_optimal_width(self, rules: RulesMap, container_width: int) -> int:
-        """The width in columns."""
         return self._lines(container_width).get_optimal_width(rules, container_width)
 
     def get_height(self, rules: RulesMap, width: int) -> int:
-        """The height in lines."""
         return self._lines(width).get_height(rules, width)
 
     def render_strips(self, width: int, height: int | None, style: Style, options: RenderOptions) -> list[Strip]:
-        """Draw the lines."""
         return self._lines(width).render_strips(width, height, style, options)
 
 
-def _rows(lines: Sequence[Content]) -> int:
+def _count_rows(lines: Sequence[Content]) -> int:
     return sum(1 + line.plain.count("\n") for line in lines)
 
 
-class Instructions(Protocol):
+class InstructionSource(Protocol):
     """Lines above the key bar: the tour of the demo."""
 
-    def lines(self, width: int, height: int) -> list[Content]:
+    def draw_instruction(self, width: int, height: int) -> list[Content]:
         """The lines for a terminal of this size."""
         ...
 
@@ -123,17 +119,17 @@ class KeyBar(TextBlock):
     class HeightChanged(Message):
         """The bar has more or fewer lines, so that the other parts have less or more room."""
 
-    def __init__(self, *where: str) -> None:
-        super().__init__(self._keys, id="keys", fixed=True)
-        self._commands = [command for command in commands(*where, "everywhere") if command.shown]
-        self._places: list[tuple[int, int, Command]] = []
+    def __init__(self, *scopes: str) -> None:
+        super().__init__(self._draw_keys, id="keys", fixed=True)
+        self._commands = [command for command in list_commands(*scopes, "everywhere") if command.in_key_bar]
+        self._click_areas: list[tuple[int, int, Command]] = []
 
     def on_click(self, event: events.Click) -> None:
         """Run the command that was clicked, or close the notices."""
         if event.y < self.size.height - 1:
             self.app.clear_notifications()
             return
-        for start, end, command in self._places:
+        for start, end, command in self._click_areas:
             if start <= event.x < end:
                 self.app.call_later(self.screen.run_action, command.action)
 
@@ -148,93 +144,95 @@ class KeyBar(TextBlock):
 
     def redraw(self) -> None:
         """Draw the commands that are possible now."""
-        rows, before = self.rows, self.styles.height
+        rows, before = self.line_count, self.styles.height
         if before is None or before.value != rows:
             self.styles.height = rows
             self.post_message(self.HeightChanged())
-        self.show(self._keys)
+        self.show(self._draw_keys)
 
     @property
-    def rows(self) -> int:
+    def line_count(self) -> int:
         """Height in lines, including the notices and the tour."""
-        return 1 + len(self._above(self.app.size.width))
+        return 1 + len(self._draw_notices(self.app.size.width))
 
-    def _above(self, width: int) -> list[Content]:
+    def _draw_notices(self, width: int) -> list[Content]:
         """The notices, then the tour."""
         height = self.app.size.height
-        tour: Instructions | None = getattr(self.app, "tour", None)
-        notices = notice_lines(self.app._notifications, width, height // NOTICES)
-        return [*notices, *(tour.lines(width, height) if tour is not None else [])]
+        tour: InstructionSource | None = getattr(self.app, "tour", None)
+        notices = draw_notices(self.app._notifications, width, height // NOTICE_HEIGHT_DIVISOR)
+        return [*notices, *(tour.draw_instruction(width, height) if tour is not None else [])]
 
-    def _keys(self, width: int) -> list[Content]:
+    def _draw_keys(self, width: int) -> list[Content]:
         if isinstance(self.screen.focused, Prompt):
-            self._places = []
-            words = [cell for key, does in TYPING for cell in (Cell(f" {key} ", KEY), Cell(f"{does} "))]
-            return [*self._above(width), line(*words)]
-        keymap = keymap_of(self.app)
+            self._click_areas = []
+            hints = [cell for key, label in PROMPT_KEYS for cell in (Cell(f" {key} ", KEY_STYLE), Cell(f"{label} "))]
+            return [*self._draw_notices(width), line(*hints)]
+        keymap = get_keymap(self.app)
         typing = isinstance(self.screen.focused, Input)
         titles: Mapping[str, str] = getattr(self.screen, "key_titles", {})  # those that depend on the selected row
-        there = [replace(c, title=titles.get(c.id, c.title)) for c in self._commands if possible(self.screen, c)]
-        shown = [(_key(keymap.of_command(c), typing), c) for c in there]
+        enabled = [
+            replace(c, title=titles.get(c.id, c.title)) for c in self._commands if is_command_enabled(self.screen, c)
+        ]
+        shown = [(_choose_key(keymap.format_keys(c), typing), c) for c in enabled]
         while sum(len(key) + len(c.title) + 3 for key, c in shown) > width:
-            spare = [one for one in shown[1:] if not one[1].always_shown]
-            if not spare:
+            optional = [pair for pair in shown[1:] if not pair[1].always_in_key_bar]
+            if not optional:
                 break
-            shown.remove(spare[-1])
+            shown.remove(optional[-1])
         cells, x = [], 0
-        self._places = []
+        self._click_areas = []
         for key, command in shown:
             length = len(key) + len(command.title) + 3
-            self._places.append((x, x + length, command))
-            cells += [Cell(f" {key} ", KEY), Cell(f"{command.title} ")]
+            self._click_areas.append((x, x + length, command))
+            cells += [Cell(f" {key} ", KEY_STYLE), Cell(f"{command.title} ")]
             x += length
-        return [*self._above(width), line(*cells)]
+        return [*self._draw_notices(width), line(*cells)]
 
 
-def notice_lines(notices: Iterable[Notification], width: int, most: int) -> list[Content]:
+def draw_notices(notices: Iterable[Notification], width: int, max_lines: int) -> list[Content]:
     """The newest notices that fit in so many lines, the newest last; of the newest one at least the beginning."""
     lines: list[Content] = []
-    for severity, says in reversed(dict.fromkeys((notice.severity, notice.message) for notice in notices)):
-        text = paragraph((NOTICE[severity],), says, width).split("\n")
-        if lines and len(text) + len(lines) > most:
+    for severity, message in reversed(dict.fromkeys((notice.severity, notice.message) for notice in notices)):
+        text = paragraph((NOTICE_PREFIXES[severity],), message, width).split("\n")
+        if lines and len(text) + len(lines) > max_lines:
             break
-        if len(text) > most:
-            text = [*text[: most - 1], Content.assemble(text[most - 1], " …")]
+        if len(text) > max_lines:
+            text = [*text[: max_lines - 1], Content.assemble(text[max_lines - 1], " …")]
         lines = [*text, *lines]
     return lines
 
 
-def _key(keys: str, typing: bool) -> str:
+def _choose_key(keys: str, typing: bool) -> str:
     """The first of the keys of a command; in a field, the first one that does not type a character."""
     first, *others = keys.split()
     return next((key for key in (first, *others) if len(key) > 1), first) if typing else first
 
 
-def possible(screen: Screen[Any], command: Command) -> bool:
+def is_command_enabled(screen: Screen[Any], command: Command) -> bool:
     """Whether a command is available on this screen now."""
     _, name, parameters = parse(command.action)
     return screen.check_action(name, parameters) is not False
 
 
-class Names(Suggester):
+class CommandSuggester(Suggester):
     """Completes commands and names; they are determined once each time the prompt is opened for a command."""
 
     def __init__(self, names: Callable[[], Sequence[str]]) -> None:
         super().__init__(use_cache=False, case_sensitive=True)
         self._names = names
-        self._known: Sequence[str] | None = ()
+        self._cached: Sequence[str] | None = ()
 
-    def open(self, *, complete: bool) -> None:
+    def reset(self, *, complete: bool) -> None:
         """Complete what is typed from now on, or nothing."""
-        self._known = None if complete else ()
+        self._cached = None if complete else ()
 
     async def get_suggestion(self, value: str) -> str | None:
         """The first name that starts with the typed text."""
         if not value:
             return None
-        if self._known is None:
-            self._known = self._names()
-        return next((name for name in self._known if name.startswith(value)), None)
+        if self._cached is None:
+            self._cached = self._names()
+        return next((name for name in self._cached if name.startswith(value)), None)
 
 
 class Prompt(TextField):
@@ -249,15 +247,15 @@ class Prompt(TextField):
         """The prompt was closed with esc."""
 
     def __init__(self, names: Callable[[], Sequence[str]]) -> None:
-        self._completions = Names(names)
+        self._completions = CommandSuggester(names)
         super().__init__(id="prompt", compact=True, select_on_focus=False, suggester=self._completions)
         self.display = False
         self.mode = ""
 
-    def ask(self, mode: str, value: str = "") -> None:
+    def open(self, mode: str, value: str = "") -> None:
         """Open the prompt for a command (`:`) or a filter (`/`)."""
         self.mode = mode
-        self._completions.open(complete=mode == ":")
+        self._completions.reset(complete=mode == ":")
         self.placeholder = {
             "/": "filter: db · !db (without db) · -f abc (letters in order)",
             ":": "command: drain app2 · topology · theme NAME",
@@ -267,7 +265,6 @@ class Prompt(TextField):
         self.screen.set_focus(self)  # at once: the next keys must not run commands of the dashboard
 
     def close(self) -> None:
-        """Hide the prompt."""
         self.display = False
         self.mode = ""
 

@@ -8,17 +8,19 @@ from textual.binding import Binding, BindingType
 from textual.message import Message
 from textual.style import Style
 
-from console.tui.commands import bindings
+from console.tui.commands import make_bindings
 from console.tui.widgets.pager import Line, Pager
 from console.tui.widgets.styled_text import Cell
-from console.tui.widgets.table import HERE
+from console.tui.widgets.table import CURSOR_SYMBOL
 
 
 class LogPager(Pager):
     """Shows the lines of a log, with their severity at the left."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
-        one for one in bindings("table") if isinstance(one, Binding) and not one.action.startswith(("sort", "app."))
+        key
+        for key in make_bindings("table")
+        if isinstance(key, Binding) and not key.action.startswith(("sort", "app."))
     ]
     COMPONENT_CLASSES: ClassVar[set[str]] = {"pager--cursor"}
 
@@ -37,21 +39,20 @@ class LogPager(Pager):
 
     def show(self, lines: Sequence[Line], *, end: bool = False) -> None:
         """Show other lines; the same line stays selected, or the last one is if requested."""
-        here = self._lines[self.cursor] if self.cursor < len(self._lines) else None
-        same = [number for number, line in enumerate(lines) if line == here]
-        self.cursor = max(0, len(lines) - 1) if end or not same else same[-1]
+        selected = self._lines[self.cursor] if self.cursor < len(self._lines) else None
+        matches = [index for index, line in enumerate(lines) if line == selected]
+        self.cursor = max(0, len(lines) - 1) if end or not matches else matches[-1]
         super().show(lines, end=end)
 
-    def seek(self, step: int) -> tuple[int, int]:
+    def go_to_match(self, step: int) -> tuple[int, int]:
         """Select the next or previous match."""
-        found = super().seek(step)
-        if found[0]:
-            self.cursor = self._here
-        return found
+        result = super().go_to_match(step)
+        if result[0]:
+            self.cursor = self._match_line
+        return result
 
     def action_move(self, lines: int) -> None:
-        """Move the selection."""
-        self.cursor = self._here = max(0, min(len(self._lines) - 1, self.cursor + lines))
+        self.cursor = self._match_line = max(0, min(len(self._lines) - 1, self.cursor + lines))
         rows = [row for row, (line, _) in enumerate(self._rows) if line == self.cursor]
         top, height = self.scroll_offset.y, self.size.height
         if rows and not top <= rows[0] <= rows[-1] < top + height:
@@ -59,7 +60,6 @@ class LogPager(Pager):
         self.refresh()
 
     def action_page(self, pages: int) -> None:
-        """Move the selection by pages."""
         self.action_move(pages * max(1, self.size.height - 1))
 
     def on_click(self, event: events.Click) -> None:
@@ -71,11 +71,11 @@ class LogPager(Pager):
                 self.post_message(self.Opened())
             self.action_move(line - self.cursor)
 
-    def lead(self, index: int, word: str) -> Cell:
+    def draw_gutter(self, index: int, severity: str) -> Cell:
         """The severity, and a mark beside the selected line."""
-        mark = HERE if index == self.cursor else " "
-        return Cell(f"{word:<{self._gutter - 1}}{mark}", self._lines[index].style)
+        mark = CURSOR_SYMBOL if index == self.cursor else " "
+        return Cell(f"{severity:<{self._gutter_width - 1}}{mark}", self._lines[index].style)
 
-    def row_style(self, index: int) -> Style:
+    def get_row_style(self, index: int) -> Style:
         """The selected line has the colours of a cursor."""
         return self.get_visual_style("pager--cursor") if index == self.cursor else self.visual_style

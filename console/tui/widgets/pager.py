@@ -12,11 +12,10 @@ from textual.style import Style
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
-from console.tui.widgets.styled_text import DOWN, STRONG, WARN, Cell
+from console.tui.widgets.styled_text import BOLD, DOWN, WARN, Cell
 
-LINE = 2000
-"""Characters shown of each line."""
-GUTTER = 6
+MAX_LINE_LENGTH = 2000
+GUTTER_WIDTH = 6
 _QUOTED = re.compile(r'"[^"]*"(?!\s*:)')
 """Requests and other quoted texts; they say nothing about the severity of their line."""
 _ERROR = re.compile(r"\b(EMERG|ALERT|CRIT|CRITICAL|FATAL|ERROR|PANIC)\b|\[(emerg|alert|crit|error)\]")
@@ -29,21 +28,21 @@ class Line(Immutable):
 
     text: str
     style: str = ""
-    word: str = ""
-    cut: bool = False
+    severity: str = ""
+    truncate: bool = False
     """It takes one row: what does not fit is only shown without wrapping."""
 
 
-def logged(text: str) -> Line:
+def parse_log_line(text: str) -> Line:
     """A log line, with its severity if it is an error or a warning."""
-    line = clean(text.expandtabs(4), LINE)
-    level, words = _LEVEL.search(line), _QUOTED.sub('""', line)
-    if (level and level[1].lower() != "warn") or _ERROR.search(words):
+    line = clean(text.expandtabs(4), MAX_LINE_LENGTH)
+    level, unquoted = _LEVEL.search(line), _QUOTED.sub('""', line)
+    if (level and level[1].lower() != "warn") or _ERROR.search(unquoted):
         return Line(line, DOWN, "error")
-    return Line(line, WARN, "warn") if level or _WARNING.search(words) else Line(line)
+    return Line(line, WARN, "warn") if level or _WARNING.search(unquoted) else Line(line)
 
 
-def folded(text: str, room: int) -> list[str]:
+def wrap_line(text: str, room: int) -> list[str]:
     """Wrap a line to a width, between words if possible."""
     parts = []
     while cell_len(text) > room:
@@ -60,13 +59,13 @@ class Pager(ScrollView, can_focus=True):
 
     def __init__(self, *, gutter: bool = False) -> None:
         super().__init__(id="pager")
-        self._gutter = GUTTER if gutter else 0
+        self._gutter_width = GUTTER_WIDTH if gutter else 0
         self._lines: tuple[Line, ...] = ()
         self._rows: list[tuple[int, str]] = []
         """For each screen row, the index of its line and its text."""
-        self.wrap = True
-        self.sought = ""
-        self._here = -1
+        self.wrap_lines = True
+        self.search_text = ""
+        self._match_line = -1
         """Index of the current match; -1 if there is none."""
 
     @property
@@ -81,89 +80,93 @@ class Pager(ScrollView, can_focus=True):
         if end:
             self.call_after_refresh(self.scroll_end, animate=False)  # the height may be unknown before
 
-    def turn_wrap(self) -> None:
+    def toggle_wrap(self) -> None:
         """Wrap long lines, or scroll sideways."""
-        self.wrap = not self.wrap
+        self.wrap_lines = not self.wrap_lines
         self._arrange()
 
-    def found(self) -> list[int]:
+    def find_matches(self) -> list[int]:
         """The indexes of the lines that contain the search text."""
-        words = self.sought.lower()
-        return [n for n, one in enumerate(self._lines) if words in f"{one.word} {one.text}".lower()] if words else []
+        query = self.search_text.lower()
+        return (
+            [n for n, line in enumerate(self._lines) if query in f"{line.severity} {line.text}".lower()]
+            if query
+            else []
+        )
 
-    def seek(self, step: int) -> tuple[int, int]:
+    def go_to_match(self, step: int) -> tuple[int, int]:
         """Go to the next or previous match; returns its number and the number of matches, 0 if there are none."""
-        found = self.found()
-        if not found:
+        matches = self.find_matches()
+        if not matches:
             self.refresh()
             return 0, 0
-        from_line = self._here if self._here >= 0 else self._top() - (step > 0)
-        after = [n for n in found if (n > from_line if step > 0 else n < from_line)]
-        self._here = (after[0] if step > 0 else after[-1]) if after else found[0 if step > 0 else -1]
-        row = next(row for row, (line, _) in enumerate(self._rows) if line == self._here)
+        from_line = self._match_line if self._match_line >= 0 else self._get_top_line() - (step > 0)
+        after = [n for n in matches if (n > from_line if step > 0 else n < from_line)]
+        self._match_line = (after[0] if step > 0 else after[-1]) if after else matches[0 if step > 0 else -1]
+        row = next(row for row, (line, _) in enumerate(self._rows) if line == self._match_line)
         if not self.scroll_offset.y <= row < self.scroll_offset.y + self.size.height:
             self.scroll_to(y=max(0, row - self.size.height // 3), animate=False, immediate=True)
         self.refresh()
-        return found.index(self._here) + 1, len(found)
+        return matches.index(self._match_line) + 1, len(matches)
 
-    def forget(self) -> None:
+    def reset_search(self) -> None:
         """Forget the current match: a new search starts at the visible lines."""
-        self._here = -1
+        self._match_line = -1
 
     def on_resize(self) -> None:
         """Wrap the lines again for the new width."""
         self._arrange()
 
     def render_line(self, y: int) -> Strip:
-        """Draw one screen row."""
         number = y + self.scroll_offset.y
         if number >= len(self._rows):
             return Strip.blank(self.size.width, self.visual_style.rich_style)
         index, text = self._rows[number]
         line = self._lines[index]
         first = number == 0 or self._rows[number - 1][0] != index
-        cells = [self.lead(index, line.word if first else "")] if self._gutter else []
-        cells += self._marked(text, line.style, index == self._here)
-        base = self.row_style(index)
+        cells = [self.draw_gutter(index, line.severity if first else "")] if self._gutter_width else []
+        cells += self._highlight_matches(text, line.style, index == self._match_line)
+        base = self.get_row_style(index)
         parsed = [(cell.text, self.app.stylesheet.parse_style(cell.style)) for cell in cells]
         strip = Strip([Segment(text, (base + style).rich_style) for text, style in parsed])
-        x = 0 if self.wrap else self.scroll_offset.x
+        x = 0 if self.wrap_lines else self.scroll_offset.x
         return strip.crop_extend(x, x + self.size.width, base.rich_style)
 
-    def lead(self, index: int, word: str) -> Cell:
-        """What is left of a row."""
-        return Cell(f"{word:<{self._gutter}}", self._lines[index].style)
+    def draw_gutter(self, index: int, severity: str) -> Cell:
+        return Cell(f"{severity:<{self._gutter_width}}", self._lines[index].style)
 
-    def row_style(self, index: int) -> Style:
+    def get_row_style(self, index: int) -> Style:
         """The colours of the rows of one line."""
         return self.visual_style
 
-    def _marked(self, text: str, style: str, here: bool) -> list[Cell]:
-        words = self.sought.lower()
-        if not words or words not in text.lower():
+    def _highlight_matches(self, text: str, style: str, is_current: bool) -> list[Cell]:
+        query = self.search_text.lower()
+        if not query or query not in text.lower():
             return [Cell(text, style)]
-        cells, rest, low = [], text, text.lower()
-        while (at := low.find(words)) >= 0:
-            mark = "$on-loud on $loud bold" if here else f"{STRONG} reverse"
-            cells += [Cell(rest[:at], style), Cell(rest[at : at + len(words)], mark)]
-            rest, low = rest[at + len(words) :], low[at + len(words) :]
+        cells, rest, lower = [], text, text.lower()
+        while (at := lower.find(query)) >= 0:
+            mark = "$on-loud on $loud bold" if is_current else f"{BOLD} reverse"
+            cells += [Cell(rest[:at], style), Cell(rest[at : at + len(query)], mark)]
+            rest, lower = rest[at + len(query) :], lower[at + len(query) :]
         return [*cells, Cell(rest, style)]
 
-    def _parts(self, line: Line, room: int) -> list[str]:
-        if not self.wrap or cell_len(line.text) <= room:
+    def _split_line(self, line: Line, room: int) -> list[str]:
+        if not self.wrap_lines or cell_len(line.text) <= room:
             return [line.text]
-        return [f"{chop_cells(line.text, room - 1)[0]}…"] if line.cut else folded(line.text, room)
+        return [f"{chop_cells(line.text, room - 1)[0]}…"] if line.truncate else wrap_line(line.text, room)
 
-    def _top(self) -> int:
+    def _get_top_line(self) -> int:
         row = self.scroll_offset.y
         return self._rows[row][0] if row < len(self._rows) else 0
 
     def _arrange(self) -> None:
-        room = max(10, self.size.width - self._gutter - 1)  # leaves room for a scrollbar
+        room = max(10, self.size.width - self._gutter_width - 1)  # leaves room for a scrollbar
         rows: list[tuple[int, str]] = []
         for number, line in enumerate(self._lines):
-            rows += [(number, part) for part in self._parts(line, room)]
+            rows += [(number, part) for part in self._split_line(line, room)]
         self._rows = rows
-        widest = 0 if self.wrap else max((cell_len(line.text) for line in self._lines), default=0) + self._gutter
+        widest = (
+            0 if self.wrap_lines else max((cell_len(line.text) for line in self._lines), default=0) + self._gutter_width
+        )
         self.virtual_size = Size(widest, len(rows))
         self.refresh()

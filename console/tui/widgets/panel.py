@@ -8,12 +8,11 @@ from textual.widget import Widget
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.styled_text import Cell, heading, line
 
-Part = tuple[str, Sequence[Content]]
+PanelContent = tuple[str, Sequence[Content]]
 """The title and the lines; without a title, a part without a frame has only its lines."""
 
 
-def framed(widget: Widget) -> bool:
-    """Whether the style gives the widget a frame."""
+def has_frame(widget: Widget) -> bool:
     return widget.styles.border_top[0] not in ("", "none", "hidden")
 
 
@@ -23,24 +22,24 @@ class Panel(TextBlock):
     def __init__(self, *, id: str) -> None:
         super().__init__(id=id, fixed=True)
         self._title = ""
-        self._about: object = None
+        self._content_key: object = None
 
-    def tell(self, draw: Callable[[int], Part], about: object = None) -> None:
+    def set_content(self, draw: Callable[[int], PanelContent], cache_key: object = None) -> None:
         """Show a title and lines that are laid out for the width.
 
-        Nothing is drawn while `about`, everything that they depend on, stays the same.
+        Nothing is drawn while `cache_key`, everything that they depend on, stays the same.
         """
-        if about is not None and about == self._about:
+        if cache_key is not None and cache_key == self._content_key:
             return
-        self._about = about
+        self._content_key = cache_key
 
-        def drawn(width: int) -> Sequence[Content]:
+        def draw_with_title(width: int) -> Sequence[Content]:
             title, lines = draw(width)
-            if not framed(self):
+            if not has_frame(self):
                 return [heading(title, width), *lines] if title else lines
             if title != self._title:
                 self._title = title
                 self.border_title = line(Cell(title, "bold"))
             return lines
 
-        self.show(drawn)
+        self.show(draw_with_title)

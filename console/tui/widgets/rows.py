@@ -6,8 +6,8 @@ from rich.cells import cell_len
 from textual.content import Content
 
 from console.presentation.rows import Row, Section
-from console.tui.widgets.styled_text import QUIET, STRONG, Cell, heading, padded, paragraph
-from console.tui.widgets.symbols import mark_status
+from console.tui.widgets.styled_text import BOLD, MUTED, Cell, heading, pad_to_width, paragraph
+from console.tui.widgets.symbols import format_status
 
 MAX_LABEL_WIDTH = 18
 MIN_STATUS_WIDTH = 10
@@ -17,16 +17,16 @@ MIN_STATUS_WIDTH = 10
 def draw_rows(rows: Sequence[Row], width: int, indent: int = 2) -> list[Content]:
     """Labels, states and values in columns; a repeated label is written once."""
     label_width = min(MAX_LABEL_WIDTH, max((cell_len(row.label) + 2 for row in rows if row.label), default=0))
-    status_width = max([MIN_STATUS_WIDTH, *(len(row.status.word) + 2 for row in rows if row.value)])
+    status_width = max([MIN_STATUS_WIDTH, *(len(row.status.label) + 2 for row in rows if row.value)])
     lines, previous_label = [], ""
     for label, value, status, details in rows:
-        shown_label = padded(f"{label} " if label != previous_label else "", label_width) if label else ""
-        lead, marked = [Cell(" " * indent + shown_label, QUIET)], mark_status(status)
-        if status.word:
-            lead.append(Cell(f"{marked.text:<{status_width}}  ", marked.style))
-        style = STRONG if details else "" if status.word else marked.style
-        crowded = sum(len(cell.text) for cell in lead) > width // 2
-        lines.append(paragraph(lead, value, width, style, indent=indent + max(2, label_width) if crowded else None))
+        shown_label = pad_to_width(f"{label} " if label != previous_label else "", label_width) if label else ""
+        prefix, badge = [Cell(" " * indent + shown_label, MUTED)], format_status(status)
+        if status.label:
+            prefix.append(Cell(f"{badge.text:<{status_width}}  ", badge.style))
+        style = BOLD if details else "" if status.label else badge.style
+        crowded = sum(len(cell.text) for cell in prefix) > width // 2
+        lines.append(paragraph(prefix, value, width, style, indent=indent + max(2, label_width) if crowded else None))
         lines += draw_rows(details, width, indent + (len(shown_label) if value else 2))
         previous_label = label
     return lines
@@ -34,4 +34,4 @@ def draw_rows(rows: Sequence[Row], width: int, indent: int = 2) -> list[Content]
 
 def draw_sections(sections: Iterable[Section], width: int) -> list[Content]:
     """The rows of each section below its title in capitals."""
-    return [drawn for title, rows in sections for drawn in (heading(title.upper(), width), *draw_rows(rows, width))]
+    return [text for title, rows in sections for text in (heading(title.upper(), width), *draw_rows(rows, width))]

@@ -18,14 +18,14 @@ class Cell(NamedTuple):
     style: str = ""
 
 
-UP, DOWN, UNKNOWN, CHANGING, OFF = "$success", "$error bold", "$unknown bold", "$changing", "$off"
-KEY = "$primary bold"
-QUIET, STRONG, LOUD, WARN = "$quiet", "bold", "$on-loud on $loud bold", "$warning"
+UP, DOWN, UNKNOWN, CHANGING, INACTIVE = "$success", "$error bold", "$unknown bold", "$changing", "$off"
+KEY_STYLE = "$primary bold"
+MUTED, BOLD, ALERT, WARN = "$quiet", "bold", "$on-loud on $loud bold", "$warning"
 
 
-def span(seconds: float | None) -> str:
+def format_duration(seconds: float | None) -> str:
     """A duration in one unit: 42 s, 5 min, 3 h, 12 d; `-` for None."""
-    return "-" if seconds is None else duration.span(seconds)
+    return "-" if seconds is None else duration.format_span(seconds)
 
 
 def line(*cells: Cell | str) -> Content:
@@ -34,23 +34,23 @@ def line(*cells: Cell | str) -> Content:
     return Content.assemble(*[(clean(part.text, limit=2000), part.style) for part in parts])
 
 
-def padded(text: str, width: int) -> str:
-    """A text with a column of spaces behind it, in terminal cells: some characters take two, some none."""
+def pad_to_width(text: str, width: int) -> str:
+    """Pad with spaces to a width in terminal cells: some characters take two, some none."""
     return text + " " * (width - cell_len(text))
 
 
-def paragraph(lead: Iterable[Cell], text: str, width: int, style: str = "", *, indent: int | None = None) -> Content:
-    """A text after a lead; further lines are indented to the width of the lead."""
-    leads = list(lead)
-    first = sum(len(cell.text) for cell in leads)
-    margin = first if indent is None else indent
+def paragraph(prefix: Iterable[Cell], text: str, width: int, style: str = "", *, indent: int | None = None) -> Content:
+    """Wrap a text after a prefix; further lines are indented to the width of the prefix."""
+    cells = list(prefix)
+    prefix_width = sum(len(cell.text) for cell in cells)
+    margin = prefix_width if indent is None else indent
     rows = textwrap.wrap(
         clean(text, limit=2000),
-        max(width, max(first, margin) + 20),
-        initial_indent=" " * first,
+        max(width, max(prefix_width, margin) + 20),
+        initial_indent=" " * prefix_width,
         subsequent_indent=" " * margin,
     ) or [""]
-    first_line = line(*leads, Cell(rows[0][first:], style))
+    first_line = line(*cells, Cell(rows[0][prefix_width:], style))
     return Content("\n").join([first_line, *(line(" " * margin, Cell(row[margin:], style)) for row in rows[1:])])
 
 

@@ -1,47 +1,50 @@
 """Symbols, words and colours for all states; no state is shown by colour alone, and unknown has its own."""
 
 from console.change.model.events import EventKind, Outcome
-from console.cluster.assessment.topology import Domain
+from console.cluster.assessment.topology import FailureDomain
 from console.cluster.snapshot import Admin, Health, MemberState
 from console.presentation.rows import Level, Status
-from console.presentation.states import FINDING_LEVELS, HEALTH_STATUS, SPARE_STATUS, rate_entry
-from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, QUIET, UNKNOWN, UP, WARN, Cell
+from console.presentation.states import FINDING_LEVELS, HEALTH_STATUS, SPARE_STATUS, classify_entry
+from console.tui.widgets.styled_text import CHANGING, DOWN, INACTIVE, MUTED, UNKNOWN, UP, WARN, Cell
 
-LEVEL = {
+LEVEL_SYMBOLS = {
     Level.PLAIN: Cell(" "),
-    Level.QUIET: Cell("·", QUIET),
-    Level.INFO: Cell("·", OFF),
+    Level.QUIET: Cell("·", MUTED),
+    Level.INFO: Cell("·", INACTIVE),
     Level.OK: Cell("●", UP),
     Level.CHANGING: Cell("◎", CHANGING),
-    Level.OFF: Cell("○", OFF),
+    Level.OFF: Cell("○", INACTIVE),
     Level.WARNING: Cell("▲", WARN),
     Level.FAILED: Cell("■", DOWN),
     Level.UNKNOWN: Cell("?", UNKNOWN),
 }
-STATE: dict[str, Cell] = {MemberState.PRIMARY: Cell("◆", UP + " bold"), MemberState.ARBITER: Cell("○", UP)}
+MEMBER_STATE_SYMBOLS: dict[str, Cell] = {
+    MemberState.PRIMARY: Cell("◆", UP + " bold"),
+    MemberState.ARBITER: Cell("○", UP),
+}
 """The states with a symbol of their own."""
 
 
-def mark_status(status: Status) -> Cell:
+def format_status(status: Status) -> Cell:
     """The word with the symbol and the colour of its severity."""
-    symbol = STATE.get(status.word, LEVEL[status.severity])
-    return Cell(f"{symbol.text} {status.word}", symbol.style)
+    symbol = MEMBER_STATE_SYMBOLS.get(status.label, LEVEL_SYMBOLS[status.severity])
+    return Cell(f"{symbol.text} {status.label}", symbol.style)
 
 
-HEALTH = {health: mark_status(status) for health, status in HEALTH_STATUS.items()}
-SPARE = mark_status(SPARE_STATUS)
-SEVERITY = {severity: mark_status(Status(severity, level)) for severity, level in FINDING_LEVELS.items()}
-EVENT = {
+HEALTH_CELLS = {health: format_status(status) for health, status in HEALTH_STATUS.items()}
+SPARE_CELL = format_status(SPARE_STATUS)
+SEVERITY_CELLS = {severity: format_status(Status(severity, level)) for severity, level in FINDING_LEVELS.items()}
+EVENT_CELLS = {
     EventKind.REFUSED: Cell("■ refused", DOWN),
     EventKind.DOING: Cell("► running", CHANGING),
     EventKind.PROVED: Cell("● proved", UP),
     EventKind.FAILED: Cell("■ failed", DOWN),
     EventKind.UNDOING: Cell("◄ rollback", CHANGING),
-    EventKind.UNDONE: Cell("○ undone", OFF),
+    EventKind.UNDONE: Cell("○ undone", INACTIVE),
     EventKind.DONE: Cell("● done", UP),
     EventKind.UNKNOWN: Cell("? unknown", UNKNOWN),
 }
-OUTCOME = {
+OUTCOME_CELLS = {
     Outcome.REFUSED: Cell("■ REFUSED", DOWN),
     Outcome.DONE: Cell("● DONE", UP),
     Outcome.FAILED: Cell("○ FAILED", WARN),
@@ -49,36 +52,38 @@ OUTCOME = {
     Outcome.PARTIAL: Cell("▲ STOPPED between two steps", WARN),
 }
 
-DEED = {
+JOURNAL_OUTCOME_CELLS = {
     "": Cell("◎ not finished", CHANGING),
     "done": Cell("● done", UP),
     "failed": Cell("○ failed, rolled back", WARN),
     "partial": Cell("▲ stopped", WARN),
     "unknown": Cell("? unknown", UNKNOWN),
     "refused": Cell("■ REFUSED", DOWN),
-    "closed": Cell("· closed", OFF),
-    "rolled back": Cell("○ rolled back", OFF),
+    "closed": Cell("· closed", INACTIVE),
+    "rolled back": Cell("○ rolled back", INACTIVE),
     "interrupted": Cell("▲ INTERRUPTED", WARN),
-    "recorded": Cell("· recorded", OFF),
+    "recorded": Cell("· recorded", INACTIVE),
     "CORRUPT": Cell("■ CORRUPT", DOWN),
 }
 
-OUTLASTED = {True: Cell("●"), False: Cell("■", DOWN), None: Cell("?", UNKNOWN)}
+DOMAIN_LOSS_SYMBOLS = {True: Cell("●"), False: Cell("■", DOWN), None: Cell("?", UNKNOWN)}
 """Whether service and writes continue without a failure domain."""
 
 
-def lost(domain: Domain) -> Cell:
+def format_domain_loss(domain: FailureDomain) -> Cell:
     """The impact of losing a whole failure domain."""
-    word = OUTLASTED[domain.outlasted] if domain.name else Cell("", QUIET)
-    return Cell(f"{word.text} {domain.says}".strip(), word.style)
+    symbol = DOMAIN_LOSS_SYMBOLS[domain.is_loss_tolerated] if domain.name else Cell("", MUTED)
+    return Cell(f"{symbol.text} {domain.summary}".strip(), symbol.style)
 
 
-def outcome_cell(outcome: str) -> Cell:
+def format_outcome(outcome: str) -> Cell:
     """The outcome of a run in the journal."""
-    return DEED.get(outcome, Cell(outcome))
+    return JOURNAL_OUTCOME_CELLS.get(outcome, Cell(outcome))
 
 
-def admin_and_check(admin: Admin, check: Health) -> Cell:
+def format_server_state(admin: Admin, check: Health) -> Cell:
     """The state of a server on a load balancer, for a narrow column."""
-    level = rate_entry(admin, check)
-    return Cell(f"{admin} {'?' if check is Health.UNKNOWN else check}", "" if level is Level.OK else LEVEL[level].style)
+    level = classify_entry(admin, check)
+    return Cell(
+        f"{admin} {'?' if check is Health.UNKNOWN else check}", "" if level is Level.OK else LEVEL_SYMBOLS[level].style
+    )

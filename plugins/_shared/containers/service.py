@@ -7,10 +7,10 @@ from typing import Any
 import msgspec
 
 from console.api import MALFORMED, Context, Permission, ServiceState, ServiceView, Use, Verb
-from plugins._shared.host.node_commands import Commands, Unread
-from plugins._shared.host.sudo import Needed
+from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.sudo import SudoCommand
 
-STATES = {
+SERVICE_STATES = {
     "running": ServiceState.RUNNING,
     "paused": ServiceState.RUNNING,
     "created": ServiceState.STOPPED,
@@ -20,17 +20,17 @@ STATES = {
     "dead": ServiceState.STOPPED,
 }
 """The states for State.Status; `restarting` and `removing` are unknown."""
-NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*")
+NAME_PATTERN = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*")
 UNIT_LABEL = "PODMAN_SYSTEMD_UNIT"
 """The label of a container that a systemd unit creates, as Quadlet does; podman-compose sets it for all containers."""
-STOP_S = 60
-FORMER_STOP_OPTIONS = ("--time", "30")
+STOP_TIMEOUT_S = 60
+LEGACY_STOP_OPTIONS = ("--time", "30")
 """The options of `stop` in sudo rules that were written for version 0.1.0."""
-ANSWER_S = 10.0
+TIMEOUT_MARGIN_S = 10.0
 """Extra seconds for the engine to answer after the container has stopped or was killed."""
 
 
-class Container(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+class ContainerSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """The settings common to the service and size of a container."""
 
     container: str
@@ -40,7 +40,7 @@ class Container(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     deadline_s: float = 60.0
 
     def __post_init__(self) -> None:
-        if not NAME.fullmatch(self.container):
+        if not NAME_PATTERN.fullmatch(self.container):
             raise ValueError(f"container {self.container!r}: expected a name of letters, digits, `_`, `.` and `-`")
 
 
@@ -49,10 +49,10 @@ class ContainerService:
 
     program = ""
 
-    class Settings(Container, kw_only=True, forbid_unknown_fields=True):
+    class Settings(ContainerSettings, kw_only=True, forbid_unknown_fields=True):
         """The `service` table of a node."""
 
-        stop_s: int = STOP_S
+        stop_s: int = STOP_TIMEOUT_S
         """Seconds for the container to stop before the engine kills it; its own `--stop-timeout` applies if longer."""
 
         def __post_init__(self) -> None:
@@ -64,86 +64,89 @@ class ContainerService:
         self._settings = settings
         self._context = context
         self._name = settings.container
-        self._commands = Commands(context, settings.deadline_s, sudo=settings.sudo)
+        self._commands = CommandRunner(context, settings.deadline_s, sudo=settings.sudo)
         self._stop_s = settings.stop_s
-        self._uses_former_rule = False
+        self._uses_legacy_rule = False
 
     async def look(self) -> ServiceView:
         node = self._commands.node
         try:
-            container = await inspected(self._commands, self.program, self._name)
+            container = await inspect_container(self._commands, self.program, self._name)
             state = container["State"]
             own_stop_s = (container.get("Config") or {}).get("StopTimeout") or 0
             self._stop_s = max(self._settings.stop_s, own_stop_s)
-            word = str(state.get("Status", ""))
-            reason, lost = _reason(word, state), _lost_when_stopped(container)
-            forbidden = lost or await self._check_sudo()
-        except Unread as problem:
+            status = str(state.get("Status", ""))
+            reason, removal_problem = _describe_state(status, state), _check_auto_remove(container)
+            forbidden = removal_problem or await self._check_sudo()
+        except ReadError as problem:
             return ServiceView(node=node, state=ServiceState.UNKNOWN, reason=str(problem))
         except MALFORMED as problem:
             reason = f"unexpected output of {self.program} inspect: {problem}"
             return ServiceView(node=node, state=ServiceState.UNKNOWN, reason=reason)
         return ServiceView(
             node=node,
-            state=STATES.get(word, ServiceState.UNKNOWN),
-            restarting=word == "restarting",
+            state=SERVICE_STATES.get(status, ServiceState.UNKNOWN),
+            restarting=status == "restarting",
             reason=reason,
             forbidden=forbidden,
-            stop_s=self._stop_s + ANSWER_S,
+            stop_s=self._stop_s + TIMEOUT_MARGIN_S,
         )
 
     async def turn(self, verb: Verb) -> None:
         commands = self._commands
         if verb == "stop":
-            deadline_s = max(self._settings.deadline_s, self._stop_s + ANSWER_S)
-            commands = Commands(self._context, deadline_s, sudo=self._settings.sudo)
-        await commands.change(self._allowed_words(verb))
+            deadline_s = max(self._settings.deadline_s, self._stop_s + TIMEOUT_MARGIN_S)
+            commands = CommandRunner(self._context, deadline_s, sudo=self._settings.sudo)
+        await commands.run_change(self._make_allowed_argv(verb))
 
     def command(self, verb: Verb) -> str:
-        return self._commands.line(self._allowed_words(verb))
+        return self._commands.format(self._make_allowed_argv(verb))
 
     async def log(self, lines: int) -> str:
         """The last lines of stdout and stderr, by time. Raises ShellError with the fix."""
-        done = await self._commands.log(self._commands.words(self._log_words(lines)))
-        if not done.stderr.strip():
-            return done.stdout
-        both = [*done.stdout.splitlines(), *done.stderr.splitlines()]
-        return "\n".join(sorted(both, key=lambda line: line.partition(" ")[0])[-lines:])
+        result = await self._commands.read_log(self._commands.full_argv(self._make_log_argv(lines)))
+        if not result.stderr.strip():
+            return result.stdout
+        merged = [*result.stdout.splitlines(), *result.stderr.splitlines()]
+        return "\n".join(sorted(merged, key=lambda line: line.partition(" ")[0])[-lines:])
 
     def log_command(self, lines: int) -> str:
-        return self._commands.line(self._log_words(lines))
+        return self._commands.format(self._make_log_argv(lines))
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
         await self.look()  # reads how long it may take to stop
-        reads = [Needed(inspecting(self.program, self._name)), Needed.with_numbers(self._log_words(100))]
+        reads = [
+            SudoCommand(make_inspect_argv(self.program, self._name)),
+            SudoCommand.with_any_numbers(self._make_log_argv(100)),
+        ]
         verbs: tuple[Verb, ...] = () if use is Use.READ_ONLY else ("stop", "start")
-        return await self._commands.permissions([*reads, *(Needed(self._words(verb)) for verb in verbs)])
+        return await self._commands.list_permissions([*reads, *(SudoCommand(self._make_argv(verb)) for verb in verbs)])
 
     async def _check_sudo(self) -> str:
-        """Choose the form of `stop` that sudo allows; return the missing rule, if any. Raises Unread."""
-        start = self._words("start")
-        problem = await self._commands.forbidden([self._words("stop"), start])
-        may_fall_back = bool(problem) and self._settings.stop_s == STOP_S  # a configured time is never replaced
-        self._uses_former_rule = may_fall_back and not await self._commands.forbidden([self._former_stop, start])
-        return "" if self._uses_former_rule else problem
+        """Choose the form of `stop` that sudo allows; return the missing rule, if any. Raises ReadError."""
+        start = self._make_argv("start")
+        problem = await self._commands.check_sudo([self._make_argv("stop"), start])
+        may_fall_back = bool(problem) and self._settings.stop_s == STOP_TIMEOUT_S  # a configured time is never replaced
+        self._uses_legacy_rule = may_fall_back and not await self._commands.check_sudo([self._legacy_stop_argv, start])
+        return "" if self._uses_legacy_rule else problem
 
     @property
-    def _former_stop(self) -> list[str]:
-        return [self.program, "stop", *FORMER_STOP_OPTIONS, self._name]
+    def _legacy_stop_argv(self) -> list[str]:
+        return [self.program, "stop", *LEGACY_STOP_OPTIONS, self._name]
 
-    def _allowed_words(self, verb: Verb) -> list[str]:
-        return self._former_stop if verb == "stop" and self._uses_former_rule else self._words(verb)
+    def _make_allowed_argv(self, verb: Verb) -> list[str]:
+        return self._legacy_stop_argv if verb == "stop" and self._uses_legacy_rule else self._make_argv(verb)
 
-    def _log_words(self, lines: int) -> list[str]:
+    def _make_log_argv(self, lines: int) -> list[str]:
         return [self.program, "logs", "--timestamps", "--tail", str(lines), self._name]
 
-    def _words(self, verb: Verb) -> list[str]:
+    def _make_argv(self, verb: Verb) -> list[str]:
         # `-t`, because docker 28 renamed the long option and podman did not.
         limit = ["-t", str(self._stop_s)] if verb == "stop" else []
         return [self.program, verb, *limit, self._name]
 
 
-def _lost_when_stopped(container: Mapping[str, Any]) -> str:
+def _check_auto_remove(container: Mapping[str, Any]) -> str:
     """Why the container could not be started again after a stop, with the fix; empty: it can."""
     if not container["HostConfig"].get("AutoRemove"):
         return ""
@@ -153,33 +156,34 @@ def _lost_when_stopped(container: Mapping[str, Any]) -> str:
     return "the container was created with `--rm` and is deleted when it stops: create it again without `--rm`"
 
 
-def _reason(word: str, state: dict[str, Any]) -> str:
-    if word == "running":
+def _describe_state(status: str, state: dict[str, Any]) -> str:
+    if status == "running":
         health = str((state.get("Health") or {}).get("Status", ""))
         return f"its own health check reports {health}" if health not in ("", "none", "healthy") else ""
-    said = [word]
+    parts = [status]
     if state.get("OOMKilled"):
-        said.append("killed: out of memory (OOMKilled)")
+        parts.append("killed: out of memory (OOMKilled)")
     if state.get("ExitCode"):
-        said.append(f"exit status {state['ExitCode']}")
+        parts.append(f"exit status {state['ExitCode']}")
     if state.get("Error"):
-        said.append(str(state["Error"]))
-    return ", ".join(said)
+        parts.append(str(state["Error"]))
+    return ", ".join(parts)
 
 
-def inspecting(program: str, name: str) -> list[str]:
-    """The command that reads a container."""
+def make_inspect_argv(program: str, name: str) -> list[str]:
     return [program, "inspect", "--type", "container", "--format", "{{json .}}", name]
 
 
-async def inspected(commands: Commands, program: str, name: str) -> dict[str, Any]:
-    """The output of `inspect` for a container. Raises Unread."""
-    text = await commands.read(commands.words(inspecting(program, name)))
+async def inspect_container(commands: CommandRunner, program: str, name: str) -> dict[str, Any]:
+    """The output of `inspect` for a container. Raises ReadError."""
+    text = await commands.read(commands.full_argv(make_inspect_argv(program, name)))
     try:
-        found = msgspec.json.decode(text.encode())
+        decoded = msgspec.json.decode(text.encode())
     except (msgspec.DecodeError, RecursionError):
-        raise Unread(f"{program} on {commands.where} printed no JSON: {text[:60]!r}") from None
-    document: Any = found[0] if isinstance(found, list) and found else found  # podman 4 prints a list with one element
+        raise ReadError(f"{program} on {commands.host_label} printed no JSON: {text[:60]!r}") from None
+    document: Any = (
+        decoded[0] if isinstance(decoded, list) and decoded else decoded
+    )  # podman 4 prints a list with one element
     if not isinstance(document, dict) or not {"State", "HostConfig"} <= document.keys():
-        raise Unread(f"{program} inspect {name} printed no State and HostConfig")
+        raise ReadError(f"{program} inspect {name} printed no State and HostConfig")
     return document

@@ -4,27 +4,27 @@ from collections.abc import Mapping
 from typing import Any
 
 from console.api import MALFORMED, Context, Permission, Refused, Size, SizeView, Use
-from plugins._shared.containers.service import Container, inspected, inspecting
-from plugins._shared.host.cgroups import Meter, Usage, cgroup_of, filled, whole_host
-from plugins._shared.host.node_commands import Commands, Unread
-from plugins._shared.host.sizes import example, require_from_outside
-from plugins._shared.host.sudo import Needed, literal
+from plugins._shared.containers.service import ContainerSettings, inspect_container, make_inspect_argv
+from plugins._shared.host.cgroups import CgroupMeter, Usage, find_cgroup, get_effective_size, read_host_size
+from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.sizes import make_example_size, reject_config_fields
+from plugins._shared.host.sudo import SudoCommand, escape_regex
 
-NANO = 1_000_000_000
-PERIOD_US = 100_000
+NANOCPUS_PER_CPU = 1_000_000_000
+DEFAULT_CPU_PERIOD_US = 100_000
 """The scheduler's period in µs if the engine reports none."""
-UNLIMITED = -1
-"""The swap value for "unlimited"; 0 means "not set"."""
+UNLIMITED_SWAP = -1
+"""In contrast, 0 means "not set"."""
 
 
 class ContainerSize:
     """Reads and changes the memory and the CPUs of one container."""
 
     program = ""
-    options: tuple[str, ...] = ("--memory", "--memory-swap", "--cpus", "--cpu-quota")
+    update_options: tuple[str, ...] = ("--memory", "--memory-swap", "--cpus", "--cpu-quota")
     """Every option of `update` that a new size may need."""
 
-    class Settings(Container, kw_only=True, forbid_unknown_fields=True):
+    class Settings(ContainerSettings, kw_only=True, forbid_unknown_fields=True):
         """The `size` table of a node."""
 
         live: bool = True
@@ -33,9 +33,9 @@ class ContainerSize:
     def __init__(self, settings: Settings, context: Context) -> None:
         self._settings = settings
         self._name = settings.container
-        self._commands = Commands(context, settings.deadline_s, sudo=settings.sudo)
-        self._meter = Meter(self._commands)
-        self._host = Size()
+        self._commands = CommandRunner(context, settings.deadline_s, sudo=settings.sudo)
+        self._meter = CgroupMeter(self._commands)
+        self._host_size = Size()
         self._limits: Mapping[str, Any] = {}
         """The HostConfig of the container, as last read."""
 
@@ -43,16 +43,18 @@ class ContainerSize:
         """The limits of a running container, or those for the next start of a stopped one."""
         node, live = self._commands.node, self._settings.live
         try:
-            container = await inspected(self._commands, self.program, self._name)
+            container = await inspect_container(self._commands, self.program, self._name)
             self._limits = container["HostConfig"]
-            self._host = await whole_host(self._commands)
+            self._host_size = await read_host_size(self._commands)
             if container["State"].get("Status") == "running":
-                usage = await self._meter.read(await cgroup_of(self._commands, int(container["State"].get("Pid") or 0)))
+                usage = await self._meter.read(
+                    await find_cgroup(self._commands, int(container["State"].get("Pid") or 0))
+                )
             else:
-                usage = Usage(_configured(self._limits), memory_bytes=0)
-            size = filled(usage.size, self._host)
-            forbidden = await self._unfit() or await self._commands.forbidden([self._words(size)])
-        except Unread as problem:
+                usage = Usage(_parse_limits(self._limits), memory_bytes=0)
+            size = get_effective_size(usage.size, self._host_size)
+            forbidden = await self._check_engine() or await self._commands.check_sudo([self._make_argv(size)])
+        except ReadError as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
         except MALFORMED as problem:
             reason = f"unexpected output of {self.program} inspect: {problem}"
@@ -62,65 +64,67 @@ class ContainerSize:
             size=size,
             in_use_bytes=usage.memory_bytes,
             cpus_used=usage.cpus,
-            most=self._host,
+            most=self._host_size,
             live=live,
             forbidden=forbidden,
         )
 
     async def resize(self, size: Size) -> None:
         try:
-            unfit = await self._unfit()
-            self._limits = (await inspected(self._commands, self.program, self._name))["HostConfig"]
-        except Unread as problem:
+            refusal = await self._check_engine()
+            self._limits = (await inspect_container(self._commands, self.program, self._name))["HostConfig"]
+        except ReadError as problem:
             raise Refused(f"{self._commands.node}: {problem}; nothing was changed") from None
-        if unfit:
-            raise Refused(f"{self._commands.node}: {unfit}")
-        await self._commands.change(self._words(size))
+        if refusal:
+            raise Refused(f"{self._commands.node}: {refusal}")
+        await self._commands.run_change(self._make_argv(size))
 
     def resize_command(self, size: Size) -> str:
-        return self._commands.line(self._words(size))
+        return self._commands.format(self._make_argv(size))
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        needed = [Needed(inspecting(self.program, self._name))]
+        commands = [SudoCommand(make_inspect_argv(self.program, self._name))]
         if use is Use.ADMINISTRATOR:
-            size = example((await self.look()).size)
-            values = f"( ({'|'.join(self.options)}) [0-9.,-]+)+"
-            needed.append(Needed(self._words(size), f"update{values} {literal(self._name)}"))
-        return await self._commands.permissions(needed)
+            size = make_example_size((await self.look()).size)
+            values = f"( ({'|'.join(self.update_options)}) [0-9.,-]+)+"
+            commands.append(SudoCommand(self._make_argv(size), f"update{values} {escape_regex(self._name)}"))
+        return await self._commands.list_permissions(commands)
 
-    async def _unfit(self) -> str:
-        """Why this engine cannot change a size, with an alternative; empty: it can. Raises Unread."""
+    async def _check_engine(self) -> str:
+        """Why this engine cannot change a size, with an alternative; empty: it can. Raises ReadError."""
         return ""
 
-    def _words(self, size: Size) -> list[str]:
-        require_from_outside(size, self._commands.node, "a container")
-        words = [self.program, "update", *self._kept(size)]
+    def _make_argv(self, size: Size) -> list[str]:
+        reject_config_fields(size, self._commands.node, "a container")
+        argv = [self.program, "update", *self._repeat_limits(size)]
         if size.memory_bytes is not None:
             # Both in one call: the engine refuses memory above the current limit of memory and swap.
-            words += ["--memory", str(size.memory_bytes), "--memory-swap", str(self._swap_bytes(size.memory_bytes))]
+            argv += ["--memory", str(size.memory_bytes), "--memory-swap", str(self._get_swap_bytes(size.memory_bytes))]
         if size.cpus is not None:
-            words += self._cpus(size.cpus)
-        return [*words, self._name]
+            argv += self._make_cpu_options(size.cpus)
+        return [*argv, self._name]
 
-    def _kept(self, size: Size) -> list[str]:
+    def _repeat_limits(self, size: Size) -> list[str]:
         """Options that repeat current limits which the engine would otherwise reset."""
         return []
 
-    def _cpus(self, cpus: float) -> list[str]:
+    def _make_cpu_options(self, cpus: float) -> list[str]:
         return ["--cpus", f"{cpus:g}"]
 
-    def _swap_bytes(self, memory_bytes: int) -> int:
+    def _get_swap_bytes(self, memory_bytes: int) -> int:
         """The limit of memory and swap together that keeps the current amount of swap."""
-        memory, both = self._limits.get("Memory") or 0, self._limits.get("MemorySwap") or 0
-        return memory_bytes + both - memory if memory and both >= memory else UNLIMITED
+        memory, total = self._limits.get("Memory") or 0, self._limits.get("MemorySwap") or 0
+        return memory_bytes + total - memory if memory and total >= memory else UNLIMITED_SWAP
 
 
-def period_us(limits: Mapping[str, Any]) -> int:
+def get_period_us(limits: Mapping[str, Any]) -> int:
     """The scheduler's period for `CpuQuota`, in µs."""
-    return limits.get("CpuPeriod") or PERIOD_US
+    return limits.get("CpuPeriod") or DEFAULT_CPU_PERIOD_US
 
 
-def _configured(limits: Mapping[str, Any]) -> Size:
+def _parse_limits(limits: Mapping[str, Any]) -> Size:
     """Memory and CPUs in a HostConfig; 0 means no limit, and CPUs may be a quota per period."""
-    cpus = (limits.get("NanoCpus") or 0) / NANO or max(0, limits.get("CpuQuota") or 0) / period_us(limits)
+    cpus = (limits.get("NanoCpus") or 0) / NANOCPUS_PER_CPU or max(0, limits.get("CpuQuota") or 0) / get_period_us(
+        limits
+    )
     return Size(cpus=cpus or None, memory_bytes=limits.get("Memory") or None)

@@ -4,10 +4,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import PurePosixPath
 
 from console.api import MALFORMED, Immutable, Size, parse_digits
-from plugins._shared.host.node_commands import Commands, Unread
+from plugins._shared.host.node_commands import CommandRunner, ReadError
 
-ROOT = "/sys/fs/cgroup"
-LIMITS = (
+CGROUP_ROOT = "/sys/fs/cgroup"
+LIMIT_FILES = (
     "{}/memory.max",
     "{}/cpu.max",
     "memory/{}/memory.limit_in_bytes",
@@ -15,35 +15,34 @@ LIMITS = (
     "cpu/{}/cpu.cfs_period_us",
 )
 """The files of cgroup v2, then those of v1."""
-USAGE = ("{}/memory.current", "{}/cpu.stat", "memory/{}/memory.usage_in_bytes", "cpuacct/{}/cpuacct.usage")
-UPTIME = "/proc/uptime"
-MEASURED_S = 1.0
-"""The shortest interval in seconds for measuring CPU use; the host's uptime has a resolution of 0.01 s."""
+USAGE_FILES = ("{}/memory.current", "{}/cpu.stat", "memory/{}/memory.usage_in_bytes", "cpuacct/{}/cpuacct.usage")
+UPTIME_FILE = "/proc/uptime"
+MIN_SAMPLE_INTERVAL_S = 1.0
+"""The host's uptime has a resolution of only 0.01 s."""
 KIB = 1024
-BEYOND_BYTES = 2**62
+UNLIMITED_BYTES = 2**62
 """Values from here on mean "no limit" in v1."""
 
 
-async def whole_host(commands: Commands) -> Size:
-    """Memory and CPUs of the whole host. Raises Unread."""
+async def read_host_size(commands: CommandRunner) -> Size:
     memory = await commands.read(["cat", "/proc/meminfo"])
     kib = next(
-        (parse_digits(words[1]) for line in memory.splitlines() if (words := [*line.split(), ""])[0] == "MemTotal:"),
+        (parse_digits(fields[1]) for line in memory.splitlines() if (fields := [*line.split(), ""])[0] == "MemTotal:"),
         None,
     )
     cpus = parse_digits((await commands.read(["nproc", "--all"])).strip())
     if kib is None or cpus is None:
-        raise Unread(f"cannot read the memory and the number of CPUs of {commands.where}")
+        raise ReadError(f"cannot read the memory and the number of CPUs of {commands.host_label}")
     return Size(cpus=float(cpus), memory_bytes=kib * KIB)
 
 
-async def cgroup_of(commands: Commands, process_id: int) -> str:
-    """The cgroup path of a process; that of the memory controller if there are several. Raises Unread."""
+async def find_cgroup(commands: CommandRunner, process_id: int) -> str:
+    """The cgroup path of a process; that of the memory controller if there are several. Raises ReadError."""
     lines = (await commands.read(["cat", f"/proc/{process_id}/cgroup"])).splitlines()
     groups = {names: path for _, names, path in (line.split(":", 2) for line in lines if line.count(":") >= 2)}
-    if found := groups.get("memory") or groups.get(""):
-        return found
-    raise Unread(f"cannot find the cgroup of process {process_id} on {commands.where}")
+    if cgroup := groups.get("memory") or groups.get(""):
+        return cgroup
+    raise ReadError(f"cannot find the cgroup of process {process_id} on {commands.host_label}")
 
 
 class Usage(Immutable):
@@ -57,52 +56,60 @@ class Usage(Immutable):
     """CPUs used since the previous reading; None for the first one, or if the kernel does not count them."""
 
 
-class CpuUse:
+class CpuMeter:
     """Measures the CPUs in use from a counter of CPU time."""
 
     def __init__(self) -> None:
-        self._since: tuple[str, float, float] | None = None
-        """The previous reading: what was counted, the time, and the CPU time, both in seconds."""
+        self._previous: tuple[str, float, float] | None = None
+        """The previous reading: counter ID, time and CPU time, both in seconds."""
         self._cpus: float | None = None
 
-    def at(self, counted: str, now_s: float, used_s: float | None) -> float | None:
+    def measure(self, counter_id: str, now_s: float, used_s: float | None) -> float | None:
         """CPUs used since the previous reading; None for the first one, and after a restart."""
         if used_s is None:
-            self._since = self._cpus = None
+            self._previous = self._cpus = None
             return None
-        name, then_s, used_then_s = self._since or ("", 0.0, 0.0)
-        if name != counted or now_s < then_s or used_s < used_then_s:  # the service or its host has restarted
-            self._since, self._cpus = (counted, now_s, used_s), None
-        elif now_s - then_s >= MEASURED_S:
-            self._since, self._cpus = (counted, now_s, used_s), (used_s - used_then_s) / (now_s - then_s)
+        last_id, last_s, last_used_s = self._previous or ("", 0.0, 0.0)
+        if last_id != counter_id or now_s < last_s or used_s < last_used_s:  # the service or its host has restarted
+            self._previous, self._cpus = (counter_id, now_s, used_s), None
+        elif now_s - last_s >= MIN_SAMPLE_INTERVAL_S:
+            self._previous, self._cpus = (counter_id, now_s, used_s), (used_s - last_used_s) / (now_s - last_s)
         return self._cpus
 
 
-class Meter:
+class CgroupMeter:
     """Reads the cgroup of one service, and measures its CPU use between two readings."""
 
-    def __init__(self, commands: Commands) -> None:
+    def __init__(self, commands: CommandRunner) -> None:
         self._commands = commands
-        self._cpu = CpuUse()
+        self._cpu = CpuMeter()
 
     async def read(self, cgroup: str) -> Usage:
-        """Limits and usage, read with one command. Raises Unread."""
+        """Limits and usage, read with one command. Raises ReadError."""
         group = PurePosixPath(cgroup.strip("/"))
-        above = [one for one in group.parents if one.name]
-        paths = [UPTIME, *_paths(group, LIMITS + USAGE), *(path for one in above for path in _paths(one, LIMITS))]
+        parents = [parent for parent in group.parents if parent.name]
+        paths = [
+            UPTIME_FILE,
+            *_list_paths(group, LIMIT_FILES + USAGE_FILES),
+            *(path for parent in parents for path in _list_paths(parent, LIMIT_FILES)),
+        ]
         # Each version has only some of these files: `head` prints those that exist.
-        found = _files((await self._commands.completed(["head", "-v", "-n", "1", *paths])).stdout)
+        contents = _parse_head_output((await self._commands.run_unchecked(["head", "-v", "-n", "1", *paths])).stdout)
         try:
             # The limits of parent groups apply too, such as those of a systemd slice.
-            limits = [_limits(_values(one, found)) for one in (group, *above)]
-            values, uptime_s = _values(group, found), float(found.get(UPTIME, "0").split()[0])
-            return Usage(_least(limits), _memory_bytes(values), self._cpu.at(cgroup, uptime_s, _cpu_s(values)))
+            limits = [_parse_limits(_select_values(level, contents)) for level in (group, *parents)]
+            values, uptime_s = _select_values(group, contents), float(contents.get(UPTIME_FILE, "0").split()[0])
+            return Usage(
+                _find_lowest(limits),
+                _parse_memory_bytes(values),
+                self._cpu.measure(cgroup, uptime_s, _parse_cpu_s(values)),
+            )
         except MALFORMED as problem:
-            where = self._commands.where
-            raise Unread(f"cannot read the limits of {cgroup} on {where}: {problem}") from None
+            where = self._commands.host_label
+            raise ReadError(f"cannot read the limits of {cgroup} on {where}: {problem}") from None
 
 
-def filled(size: Size, host: Size) -> Size:
+def get_effective_size(size: Size, host: Size) -> Size:
     """The size of the service; without a limit that of the whole host."""
     return Size(
         cpus=host.cpus if size.cpus is None else size.cpus,
@@ -110,38 +117,42 @@ def filled(size: Size, host: Size) -> Size:
     )
 
 
-def _paths(group: PurePosixPath, files: Iterable[str]) -> list[str]:
-    return [f"{ROOT}/{file.format(group)}" for file in files]
+def _list_paths(group: PurePosixPath, files: Iterable[str]) -> list[str]:
+    return [f"{CGROUP_ROOT}/{file.format(group)}" for file in files]
 
 
-def _values(group: PurePosixPath, found: Mapping[str, str]) -> dict[str, str]:
+def _select_values(group: PurePosixPath, contents: Mapping[str, str]) -> dict[str, str]:
     """The values found for one cgroup, by file name."""
-    return {path.rpartition("/")[2]: found[path] for path in _paths(group, LIMITS + USAGE) if path in found}
+    return {
+        path.rpartition("/")[2]: contents[path]
+        for path in _list_paths(group, LIMIT_FILES + USAGE_FILES)
+        if path in contents
+    }
 
 
-def _least(limits: Sequence[Size]) -> Size:
+def _find_lowest(limits: Sequence[Size]) -> Size:
     return Size(
-        cpus=min((one.cpus for one in limits if one.cpus is not None), default=None),
-        memory_bytes=min((one.memory_bytes for one in limits if one.memory_bytes is not None), default=None),
+        cpus=min((size.cpus for size in limits if size.cpus is not None), default=None),
+        memory_bytes=min((size.memory_bytes for size in limits if size.memory_bytes is not None), default=None),
     )
 
 
-def _files(text: str) -> dict[str, str]:
+def _parse_head_output(text: str) -> dict[str, str]:
     """The first line of each file, by path, from the output of `head -v`."""
-    found, path = {}, ""
+    contents, path = {}, ""
     for line in text.splitlines():
         if line.startswith("==> ") and line.endswith(" <=="):
             path = line[4:-4]
         elif line and path:
-            found[path] = line.strip()
-    return found
+            contents[path] = line.strip()
+    return contents
 
 
-def _limits(values: Mapping[str, str]) -> Size:
-    return _v2(values) if "memory.max" in values or "cpu.max" in values else _v1(values)
+def _parse_limits(values: Mapping[str, str]) -> Size:
+    return _parse_v2(values) if "memory.max" in values or "cpu.max" in values else _parse_v1(values)
 
 
-def _v2(values: Mapping[str, str]) -> Size:
+def _parse_v2(values: Mapping[str, str]) -> Size:
     limit, (quota, _, period) = values.get("memory.max", "max"), values.get("cpu.max", "max").partition(" ")
     return Size(
         cpus=None if quota == "max" else int(quota) / int(period),
@@ -149,20 +160,20 @@ def _v2(values: Mapping[str, str]) -> Size:
     )
 
 
-def _v1(values: Mapping[str, str]) -> Size:
-    limit, quota = int(values.get("memory.limit_in_bytes", BEYOND_BYTES)), int(values.get("cpu.cfs_quota_us", -1))
+def _parse_v1(values: Mapping[str, str]) -> Size:
+    limit, quota = int(values.get("memory.limit_in_bytes", UNLIMITED_BYTES)), int(values.get("cpu.cfs_quota_us", -1))
     return Size(
         cpus=quota / int(values["cpu.cfs_period_us"]) if quota > 0 else None,
-        memory_bytes=limit if limit < BEYOND_BYTES else None,
+        memory_bytes=limit if limit < UNLIMITED_BYTES else None,
     )
 
 
-def _memory_bytes(values: Mapping[str, str]) -> int | None:
+def _parse_memory_bytes(values: Mapping[str, str]) -> int | None:
     current = values.get("memory.current", values.get("memory.usage_in_bytes"))
     return None if current is None else int(current)
 
 
-def _cpu_s(values: Mapping[str, str]) -> float | None:
+def _parse_cpu_s(values: Mapping[str, str]) -> float | None:
     """CPU time of the group's processes since it was created."""
     if values.get("cpu.stat", "").startswith("usage_usec "):  # v1 has a file of that name with other contents
         return int(values["cpu.stat"].split()[1]) / 1e6

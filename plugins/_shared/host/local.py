@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from console.api import Completed, ShellError, copy_safe_environment
-from plugins._shared.host.output import text_of
+from plugins._shared.host.output import read_output
 
 
 class LocalShell:
@@ -46,13 +46,13 @@ async def _communicate(process: Process, stdin: bytes) -> tuple[str, str]:
     assert process.stdout
     assert process.stderr
     stdout, stderr, *_ = await asyncio.gather(
-        text_of(process.stdout), text_of(process.stderr), _send(process.stdin, stdin), process.wait()
+        read_output(process.stdout), read_output(process.stderr), _send(process.stdin, stdin), process.wait()
     )
     return stdout, stderr
 
 
-async def _send(to: StreamWriter, data: bytes) -> None:
+async def _send(writer: StreamWriter, data: bytes) -> None:
     with suppress(BrokenPipeError, ConnectionResetError):  # the command ended without reading it
-        to.write(data)
-        await to.drain()
-    to.close()
+        writer.write(data)
+        await writer.drain()
+    writer.close()

@@ -7,13 +7,12 @@ from typing import Protocol
 
 from console.api import Completed, clean
 
-LIMIT_BYTES = 256 * 1024
-TRUNCATED = "\n(truncated here: the output is larger than 256 KiB)\n"
+MAX_OUTPUT_BYTES = 256 * 1024
+TRUNCATION_MARK = "\n(truncated here: the output is larger than 256 KiB)\n"
 """Replaces the middle of a longer output; it counts towards the limit, so a size can always be compared."""
 CHUNK_BYTES = 64 * 1024
-SHOWN_CHARACTERS = 200
-"""Of a line in a message."""
-_limit_bytes = ContextVar("output_limit_bytes", default=LIMIT_BYTES)
+MAX_EXCERPT_LENGTH = 200
+_limit_bytes = ContextVar("output_limit_bytes", default=MAX_OUTPUT_BYTES)
 """Not a parameter of `Shell.run`, because the shells of existing plugins would not accept it."""
 
 
@@ -26,7 +25,7 @@ class Stream(Protocol):
 
 
 @contextmanager
-def allow_output(limit_bytes: int) -> Iterator[None]:
+def raise_output_limit(limit_bytes: int) -> Iterator[None]:
     """Raise the limit for the commands that the current task runs within this block."""
     token = _limit_bytes.set(limit_bytes)
     try:
@@ -35,26 +34,26 @@ def allow_output(limit_bytes: int) -> Iterator[None]:
         _limit_bytes.reset(token)
 
 
-async def text_of(stream: Stream) -> str:
+async def read_output(stream: Stream) -> str:
     """The output as text; of a longer one the beginning and the end, which has the newest lines and the errors."""
     limit_bytes = _limit_bytes.get()
     half_bytes = limit_bytes // 2
-    kept, truncated = bytearray(), False
+    buffer, truncated = bytearray(), False
     while chunk := await stream.read(CHUNK_BYTES):  # to the end: a command whose output is not read would block
-        kept += chunk
-        if len(kept) > limit_bytes:
+        buffer += chunk
+        if len(buffer) > limit_bytes:
             truncated = True
-            del kept[half_bytes:-half_bytes]
+            del buffer[half_bytes:-half_bytes]
     if truncated:
-        kept[half_bytes - len(TRUNCATED) : half_bytes] = TRUNCATED.encode()
-    return kept.decode("utf-8", "replace")
+        buffer[half_bytes - len(TRUNCATION_MARK) : half_bytes] = TRUNCATION_MARK.encode()
+    return buffer.decode("utf-8", "replace")
 
 
-def first_line(text: str) -> str:
+def get_first_line(text: str) -> str:
     """The first line that is not empty, safe to show."""
-    return clean(next((line.strip() for line in text.splitlines() if line.strip()), ""), SHOWN_CHARACTERS)
+    return clean(next((line.strip() for line in text.splitlines() if line.strip()), ""), MAX_EXCERPT_LENGTH)
 
 
-def message_of(done: Completed) -> str:
+def get_message(result: Completed) -> str:
     """What a command reports: the first line on stderr, otherwise on stdout."""
-    return first_line(done.stderr) or first_line(done.stdout)
+    return get_first_line(result.stderr) or get_first_line(result.stdout)

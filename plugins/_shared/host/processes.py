@@ -5,24 +5,24 @@ from ipaddress import ip_address
 from itertools import pairwise
 
 from console.api import MALFORMED, Immutable, Shell, split
-from plugins._shared.host.output import TRUNCATED, first_line
+from plugins._shared.host.output import TRUNCATION_MARK, get_first_line
 
-END = "end of list"
-LIST = f"""
+END_MARKER = "end of list"
+LIST_SCRIPT = f"""
 [ -r /proc/1/status ] || {{ echo "/proc does not show the processes of other users" >&2; exit 1; }}
 for file in $(echo /proc/[0-9]*/comm | xargs grep -slE "$1"); do
     grep -sHE '^(State|PPid|Uid|NSpid):' "${{file%comm}}status"
     grep -saH '' "${{file%comm}}cmdline"
 done
-echo /proc/1/comm | xargs grep -q '' && echo {END}
+echo /proc/1/comm | xargs grep -q '' && echo {END_MARKER}
 """
 """The last line proves that the programs work: without it, an empty list would mean nothing."""
-ESTABLISHED = "01"
+TCP_ESTABLISHED = "01"
 UID_COLUMN, INODE_COLUMN = 7, 9
 """In /proc/net/tcp."""
 
 
-class ProcessesUnknown(Exception):
+class ProcessListError(Exception):
     """The processes of a host cannot be listed; the message has the reason."""
 
 
@@ -30,9 +30,9 @@ class HostProcess(Immutable, kw_only=True):
     """One running process."""
 
     pid: int
-    own_pid: int
+    namespace_pid: int
     """The ID that it reports itself, which differs in a container."""
-    parent: int
+    parent_pid: int
     uid: str
     arguments: tuple[str, ...]
 
@@ -44,48 +44,48 @@ class HostProcess(Immutable, kw_only=True):
     @property
     def in_container(self) -> bool:
         """Its paths may not be those of the host."""
-        return self.pid != self.own_pid
+        return self.pid != self.namespace_pid
 
 
 async def list_processes(shell: Shell, name: str, deadline_s: float) -> list[HostProcess]:
-    """The processes whose name matches a regular expression. Raises ProcessesUnknown or ShellError."""
-    done = await shell.run(["sh", "-c", LIST, "sh", name], timeout_s=deadline_s)
-    if not done.stdout.rstrip().endswith(END) or TRUNCATED in done.stdout:
-        raise ProcessesUnknown(first_line(done.stderr) or "the list of processes is incomplete")
+    """The processes whose name matches a regular expression. Raises ProcessListError or ShellError."""
+    result = await shell.run(["sh", "-c", LIST_SCRIPT, "sh", name], timeout_s=deadline_s)
+    if not result.stdout.rstrip().endswith(END_MARKER) or TRUNCATION_MARK in result.stdout:
+        raise ProcessListError(get_first_line(result.stderr) or "the list of processes is incomplete")
     fields: dict[str, dict[str, str]] = {}
-    for line in done.stdout.split("\n"):
+    for line in result.stdout.split("\n"):
         if line.startswith("/proc/"):
             pid, _, rest = line.removeprefix("/proc/").partition("/")
             key, _, value = rest.removeprefix("status:").partition(":")
             fields.setdefault(pid, {}).setdefault(key, value.strip())
     try:
-        return [_parse(pid, found) for pid, found in fields.items() if not found["State"].startswith(("Z", "X"))]
+        return [_parse(pid, status) for pid, status in fields.items() if not status["State"].startswith(("Z", "X"))]
     except MALFORMED as problem:
-        raise ProcessesUnknown(f"unexpected content of /proc: a value is missing or invalid ({problem})") from None
+        raise ProcessListError(f"unexpected content of /proc: a value is missing or invalid ({problem})") from None
 
 
 def _parse(pid: str, fields: dict[str, str]) -> HostProcess:
     return HostProcess(
         pid=int(pid),
-        own_pid=int(fields.get("NSpid", pid).split()[-1]),
-        parent=int(fields["PPid"]),
+        namespace_pid=int(fields.get("NSpid", pid).split()[-1]),
+        parent_pid=int(fields["PPid"]),
         uid=fields["Uid"].split()[-1],
         arguments=tuple(filter(None, fields.get("cmdline", "").split("\0"))),
     )
 
 
-def find_values(arguments: Sequence[str], option: str) -> list[str]:
+def find_option_values(arguments: Sequence[str], option: str) -> list[str]:
     """The values of an option in a command line."""
-    return [value for word, value in pairwise(arguments) if word == option]
+    return [value for argument, value in pairwise(arguments) if argument == option]
 
 
 async def resolve_paths(shell: Shell, paths: Sequence[str], deadline_s: float) -> dict[str, str]:
-    """Each absolute path without symbolic links, as far as they can be read. Raises ProcessesUnknown or ShellError."""
+    """Each absolute path without symbolic links, as far as they can be read. Raises ProcessListError or ShellError."""
     absolute = sorted({path for path in paths if path.startswith("/")})
     script = 'for path; do readlink -f "$path" || printf "%s\\n" "$path"; done'
     lines = (await shell.run(["sh", "-c", script, "sh", *absolute], timeout_s=deadline_s)).stdout.splitlines()
     if len(lines) != len(absolute):
-        raise ProcessesUnknown("the paths of the processes cannot be resolved")
+        raise ProcessListError("the paths of the processes cannot be resolved")
     return dict(zip(absolute, lines, strict=True))
 
 
@@ -102,14 +102,14 @@ async def count_connections(
     if not all(patterns):
         return None
     tables = [f"/proc/{processes[0].pid}/net/{name}" for name in ("tcp", "tcp6")]
-    done = await shell.run(["grep", "-shE", "|".join(["local_address", *patterns]), *tables], timeout_s=deadline_s)
-    if "local_address" not in done.stdout or TRUNCATED in done.stdout:
+    result = await shell.run(["grep", "-shE", "|".join(["local_address", *patterns]), *tables], timeout_s=deadline_s)
+    if "local_address" not in result.stdout or TRUNCATION_MARK in result.stdout:
         return None
-    rows = [row for row in map(str.split, done.stdout.splitlines()) if len(row) > INODE_COLUMN and row[0] != "sl"]
+    rows = [row for row in map(str.split, result.stdout.splitlines()) if len(row) > INODE_COLUMN and row[0] != "sl"]
     if not rows:
         return 0
     files = await shell.run(["ls", "-l", *(f"/proc/{process.pid}/fd" for process in processes)], timeout_s=deadline_s)
-    if files.status or files.stderr or TRUNCATED in files.stdout:
+    if files.status or files.stderr or TRUNCATION_MARK in files.stdout:
         users = {process.uid for process in processes}
         return sum(row[UID_COLUMN] in users for row in rows)
     targets = set(files.stdout.split())
@@ -124,7 +124,7 @@ def _make_pattern(address: str) -> str:
     try:
         packed = ip_address(host).packed
     except ValueError:
-        return f":{port:04X} {ESTABLISHED} "
+        return f":{port:04X} {TCP_ESTABLISHED} "
     # The kernel prints groups of four bytes in the byte order of the host.
     swapped = b"".join(packed[start : start + 4][::-1] for start in range(0, len(packed), 4))
-    return f"({swapped.hex().upper()}|{packed.hex().upper()}):{port:04X} {ESTABLISHED} "
+    return f"({swapped.hex().upper()}|{packed.hex().upper()}):{port:04X} {TCP_ESTABLISHED} "

@@ -10,105 +10,104 @@ from fnmatch import fnmatchcase
 
 from console.api import Completed, Immutable, Permission, ShellError
 
-SUDO = ("sudo", "-n")
+SUDO_PREFIX = ("sudo", "-n")
 """Fails instead of asking for a password."""
-LIST_ALL = (*SUDO, "-l", "-l")
-WITHOUT_PASSWORD = "!authenticate"
-REFUSED = re.compile(
+LIST_RULES_COMMAND = (*SUDO_PREFIX, "-l", "-l")
+NO_PASSWORD_OPTION = "!authenticate"
+DENIAL_PATTERN = re.compile(
     r"^(sudo|sudo-rs): .*(password is required|terminal is required|askpass|authentication|PAM error|I'm afraid)"
     r"|^((sudo|sudo-rs): )?Sorry, user .* (not allowed|may not run)",
     re.MULTILINE,
 )
 """The errors of sudo and sudo-rs if no rule allows a command without a password."""
-ESCAPED = re.compile(r"\\(.)")
-"""An escaped character in a list of rules."""
-LOOK_UP = """id -un; sudo --version | head -n 1
+ESCAPE_PATTERN = re.compile(r"\\(.)")
+LOOKUP_SCRIPT = """id -un; sudo --version | head -n 1
 for folder in /usr/local/sbin /usr/local/bin /usr/sbin /usr/bin /sbin /bin; do
   case "$1" in /*) echo "$1"; exit;; esac
   [ -x "$folder/$1" ] && echo "$folder/$1" && exit
 done"""
 """Prints the user, the version of sudo, and the path of a program in Debian's secure_path."""
-SPECIAL = re.compile(r"[,:=\\#]")
+SPECIAL_CHARACTERS = re.compile(r"[,:=\\#]")
 """Characters with a special meaning in the arguments of a command in sudoers."""
-WILDCARD = re.compile(r"[*?\[\]\\]|^\^")
+WILDCARD_PATTERN = re.compile(r"[*?\[\]\\]|^\^")
 """Wildcards of sudo; sudo-rs has none in arguments."""
-NUMBER = "-?[0-9][0-9.]*"
-"""A number in a command, as a regular expression."""
-PLAIN_USER = re.compile(r"[\w.\\-]+")
-WITH_EXPRESSIONS = (1, 9, 10)
-"""The first version of sudo with regular expressions."""
-Run = Callable[[Sequence[str]], Awaitable[Completed]]
-"""Runs a command on the host."""
+NUMBER_PATTERN = "-?[0-9][0-9.]*"
+UNQUOTED_USER_PATTERN = re.compile(r"[\w.\\-]+")
+MIN_REGEX_VERSION = (1, 9, 10)
+RunCommand = Callable[[Sequence[str]], Awaitable[Completed]]
 
 
-async def unallowed(run: Run, argvs: Sequence[Sequence[str]]) -> tuple[Sequence[str], Completed | None] | None:
+async def find_denied_command(
+    run: RunCommand, argvs: Sequence[Sequence[str]]
+) -> tuple[Sequence[str], Completed | None] | None:
     """The first command not allowed without a password, and sudo's answer if it refused; None: all are allowed.
 
     Raises the errors of `run`.
     """
-    rules = (await run(LIST_ALL)).stdout
+    rules = (await run(LIST_RULES_COMMAND)).stdout
     for argv in argvs:
-        done = await run([*SUDO, "-l", *argv])  # the answer is the command with its full path
-        if done.status:
-            return argv, done
-        if asks_password(done.stdout.strip(), rules):
+        result = await run([*SUDO_PREFIX, "-l", *argv])  # the answer is the command with its full path
+        if result.status:
+            return argv, result
+        if needs_password(result.stdout.strip(), rules):
             return argv, None
     return None
 
 
-def as_run(argv: Sequence[str], *, sudo: bool) -> tuple[str, ...]:
-    """The command, with `sudo -n` if needed."""
-    return (*SUDO, *argv) if sudo else tuple(argv)
+def with_sudo(argv: Sequence[str], *, sudo: bool) -> tuple[str, ...]:
+    return (*SUDO_PREFIX, *argv) if sudo else tuple(argv)
 
 
-def asks_password(command: str, rules: str) -> bool:
+def needs_password(command: str, rules: str) -> bool:
     """Whether the rule for a command needs a password, from the output of `sudo -l -l`."""
-    asks = WITHOUT_PASSWORD not in rules.partition("Sudoers entry:")[0]
-    found = asks
-    for options, patterns in _entries(rules):
-        if any(_matches(command, pattern) for pattern in patterns):
-            words = [option.strip() for option in options.split(",")]
-            found = "authenticate" in words or (asks and WITHOUT_PASSWORD not in words)
-    return found
+    by_default = NO_PASSWORD_OPTION not in rules.partition("Sudoers entry:")[0]
+    required = by_default
+    for options, patterns in _parse_rules(rules):
+        if any(_matches_rule(command, pattern) for pattern in patterns):
+            flags = [option.strip() for option in options.split(",")]
+            required = "authenticate" in flags or (by_default and NO_PASSWORD_OPTION not in flags)
+    return required
 
 
-def _entries(rules: str) -> Iterator[tuple[str, list[str]]]:
+def _parse_rules(rules: str) -> Iterator[tuple[str, list[str]]]:
     """Options and command patterns of each rule, in the order in which sudo reads them."""
     for entry in rules.split("Sudoers entry:")[1:]:
-        options, patterns, listing = "", [], False
+        options, patterns, in_commands = "", [], False
         for line in entry.splitlines():
-            word = line.strip()
-            if word.startswith("Options:"):
-                options = word.removeprefix("Options:")
-            elif listing and word and not word.startswith("!"):
-                patterns.append(word)
-            listing = listing or word == "Commands:"
+            text = line.strip()
+            if text.startswith("Options:"):
+                options = text.removeprefix("Options:")
+            elif in_commands and text and not text.startswith("!"):
+                patterns.append(text)
+            in_commands = in_commands or text == "Commands:"
         yield options, patterns
 
 
-def _matches(command: str, pattern: str) -> bool:
+def _matches_rule(command: str, pattern: str) -> bool:
     """A pattern without arguments allows any; `""` allows none."""
     if pattern == "ALL":
         return True
     program, _, arguments = command.partition(" ")
-    wanted, _, pattern_arguments = pattern.partition(" ")
-    if not _fits(program, wanted):
+    pattern_program, _, pattern_arguments = pattern.partition(" ")
+    if not _matches_pattern(program, pattern_program):
         return False
-    return not pattern_arguments or _fits(arguments, pattern_arguments.replace('""', ""))
+    return not pattern_arguments or _matches_pattern(arguments, pattern_arguments.replace('""', ""))
 
 
-def _fits(text: str, pattern: str) -> bool:
+def _matches_pattern(text: str, pattern: str) -> bool:
     """Match by wildcards, or by a regular expression between `^` and `$` (sudo 1.9.10 and newer)."""
     if pattern.startswith("^") and pattern.endswith("$"):
         try:
             return re.fullmatch(pattern, text) is not None
         except re.error:  # a POSIX expression that Python does not support, such as [[:digit:]]
             return False
-    return fnmatchcase(text, ESCAPED.sub(lambda found: f"[{found[1]}]" if found[1] in "*?[" else found[1], pattern))
+    return fnmatchcase(
+        text, ESCAPE_PATTERN.sub(lambda match: f"[{match[1]}]" if match[1] in "*?[" else match[1], pattern)
+    )
 
 
-class Sudo(Immutable):
-    """The values on the host that the line depends on."""
+class SudoEnvironment(Immutable):
+    """The facts about a host that a line for sudoers depends on."""
 
     user: str
     version: str
@@ -116,27 +115,27 @@ class Sudo(Immutable):
     program: str
     """The full path of the program."""
 
-    def line(self, arguments: Sequence[str], pattern: str = "") -> str:
+    def format_line(self, arguments: Sequence[str], pattern: str = "") -> str:
         """The line for sudoers; `pattern` is a regular expression for all arguments that will be needed."""
         user = self.user.replace("\\", "\\\\")
-        named = user if PLAIN_USER.fullmatch(user) else f'"{self.user}"'
-        allowed = f"^{pattern}$" if pattern and self._takes_expressions else self._literal(" ".join(arguments))
-        return f"{named} ALL=(root) NOPASSWD: {self.program} {allowed}"
+        quoted_user = user if UNQUOTED_USER_PATTERN.fullmatch(user) else f'"{self.user}"'
+        allowed = f"^{pattern}$" if pattern and self._supports_regex else self._format_arguments(" ".join(arguments))
+        return f"{quoted_user} ALL=(root) NOPASSWD: {self.program} {allowed}"
 
     @property
-    def _takes_expressions(self) -> bool:
-        found = re.match(r"Sudo version (\d+)\.(\d+)\.(\d+)", self.version)
-        return found is not None and tuple(map(int, found.groups())) >= WITH_EXPRESSIONS
+    def _supports_regex(self) -> bool:
+        match = re.match(r"Sudo version (\d+)\.(\d+)\.(\d+)", self.version)
+        return match is not None and tuple(map(int, match.groups())) >= MIN_REGEX_VERSION
 
-    def _literal(self, arguments: str) -> str:
+    def _format_arguments(self, arguments: str) -> str:
         if not arguments:
             return '""'  # an empty list would allow any arguments
         if not self.version.startswith("sudo-rs"):
-            arguments = WILDCARD.sub(r"\\\g<0>", arguments)
-        return _escaped(arguments)
+            arguments = WILDCARD_PATTERN.sub(r"\\\g<0>", arguments)
+        return _escape(arguments)
 
 
-class Needed(Immutable):
+class SudoCommand(Immutable):
     """A command that runs with sudo."""
 
     argv: Sequence[str]
@@ -144,43 +143,43 @@ class Needed(Immutable):
     """A regular expression for its arguments, if they vary; `argv` is then an example."""
 
     @classmethod
-    def with_numbers(cls, argv: Sequence[str]) -> "Needed":
+    def with_any_numbers(cls, argv: Sequence[str]) -> "SudoCommand":
         """This command, with any numbers in the place of its own."""
-        words = (NUMBER if re.fullmatch(NUMBER, word) else literal(word) for word in argv[1:])
-        return cls(argv, " ".join(words))
+        patterns = (NUMBER_PATTERN if re.fullmatch(NUMBER_PATTERN, arg) else escape_regex(arg) for arg in argv[1:])
+        return cls(argv, " ".join(patterns))
 
 
-def literal(text: str) -> str:
+def escape_regex(text: str) -> str:
     """A regular expression that matches only this text."""
     return re.sub(r"[][\\.+*?^$(){}|]", r"\\\g<0>", text)
 
 
-async def permissions(run: Run, host: str, commands: Sequence[Needed]) -> tuple[Permission, ...]:
+async def list_sudo_permissions(run: RunCommand, host: str, commands: Sequence[SudoCommand]) -> tuple[Permission, ...]:
     """One line for each of these commands on one host, or why they are unknown."""
     where = f"sudoers on {host} (edit it with visudo)"
-    found = []
+    permissions = []
     try:
-        for needed in commands:
-            allowed = await sudoers_line(run, needed.argv, needed.pattern)
-            missing = "" if allowed else f"{needed.argv[0]} or sudo is not installed on {host}"
-            found.append(Permission(where=where, text=allowed, problem=missing))
+        for command in commands:
+            line = await make_sudoers_line(run, command.argv, command.pattern)
+            missing = "" if line else f"{command.argv[0]} or sudo is not installed on {host}"
+            permissions.append(Permission(where=where, text=line, problem=missing))
     except ShellError as problem:
         return (Permission(where=where, problem=str(problem)),)
-    return tuple(found)
+    return tuple(permissions)
 
 
-async def sudoers_line(run: Run, argv: Sequence[str], pattern: str = "") -> str:
+async def make_sudoers_line(run: RunCommand, argv: Sequence[str], pattern: str = "") -> str:
     """The line to add for a command; empty if the host does not answer. Raises the errors of `run`."""
-    lines = (await run(["sh", "-c", LOOK_UP, "sh", argv[0]])).stdout.splitlines()
+    lines = (await run(["sh", "-c", LOOKUP_SCRIPT, "sh", argv[0]])).stdout.splitlines()
     if len(lines) != 3:
         return ""
-    return Sudo(*lines).line(argv[1:], pattern)
+    return SudoEnvironment(*lines).format_line(argv[1:], pattern)
 
 
-def sudoers_rule(argv: Sequence[str]) -> str:
+def format_sudoers_rule(argv: Sequence[str]) -> str:
     """The tag and command for a rule in sudoers, without the path of the program."""
-    return f"NOPASSWD: {_escaped(' '.join(argv))}"
+    return f"NOPASSWD: {_escape(' '.join(argv))}"
 
 
-def _escaped(arguments: str) -> str:
-    return SPECIAL.sub(r"\\\g<0>", arguments)
+def _escape(arguments: str) -> str:
+    return SPECIAL_CHARACTERS.sub(r"\\\g<0>", arguments)

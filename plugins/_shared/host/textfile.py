@@ -7,13 +7,18 @@ from contextlib import suppress
 from pathlib import PurePosixPath
 
 from console import api
-from plugins._shared.host.output import allow_output, message_of
-from plugins._shared.host.sudo import Needed, as_run, sudoers_line, sudoers_rule, unallowed
+from plugins._shared.host.output import get_message, raise_output_limit
+from plugins._shared.host.sudo import (
+    SudoCommand,
+    find_denied_command,
+    format_sudoers_rule,
+    make_sudoers_line,
+    with_sudo,
+)
 
-COMMAND_S = 10.0
-"""Seconds for one command."""
+COMMAND_TIMEOUT_S = 10.0
 
-Check = Callable[[str], Awaitable[str]]
+Validator = Callable[[str], Awaitable[str]]
 """Checks a new file by its path: returns the error, or an empty string."""
 
 
@@ -28,147 +33,148 @@ class TextFile(api.Immutable):
 
     async def read(self) -> str:
         """The whole text. Raises Refused if it could not be written back unchanged."""
-        size = await self._must("stat", "-L", "-c", "%s", "--", self.path)
+        size = await self._run_checked("stat", "-L", "-c", "%s", "--", self.path)
         if (api.parse_digits(size.strip()) or 0) > api.CONFIG_LIMIT_BYTES:
             raise api.Refused(
                 f"cannot edit {self.path} on {self.host}: it is larger than {api.CONFIG_LIMIT_BYTES // 1024} KiB"
             )
-        with allow_output(api.CONFIG_LIMIT_BYTES):
-            text = await self._must("cat", "--", self.path)
+        with raise_output_limit(api.CONFIG_LIMIT_BYTES):
+            text = await self._run_checked("cat", "--", self.path)
         if "\ufffd" in text or len(text.encode()) != api.parse_digits(size.strip()):
             raise api.Refused(f"cannot edit {self.path} on {self.host}: it is not UTF-8 text, or is too large")
         return text
 
-    async def refuses_edits(self) -> str:
+    async def check_writable(self) -> str:
         """Why the file cannot be replaced, from a dry run; empty: it can."""
         try:
-            target = await self._target()
+            target = await self._resolve_path()
             await self.read()
             if self.sudo:
-                found = await unallowed(self._tried, self._commands(target))
-                if not found:
+                denied = await find_denied_command(self._run_as_user, self._list_write_commands(target))
+                if not denied:
                     return ""
-                allowed = await sudoers_line(self._tried, found[0]) or sudoers_rule(found[0])
+                rule = await make_sudoers_line(self._run_as_user, denied[0]) or format_sudoers_rule(denied[0])
                 return api.Reason(
-                    f"sudo requires a password for '{shlex.join(found[0])}'", fix=f"add `{allowed}` to sudoers"
+                    f"sudo requires a password for '{shlex.join(denied[0])}'", fix=f"add `{rule}` to sudoers"
                 )
             for argv in (("test", "-w", target), ("test", "-w", str(PurePosixPath(target).parent))):
-                if (await self._tried(argv)).status:
+                if (await self._run_as_user(argv)).status:
                     fix = "set `sudo = true` if sudo is allowed there"
                     return api.Reason(f"'{shlex.join(argv)}' failed: this user has no write permission", fix=fix)
         except (api.Refused, api.ShellError) as problem:
             return str(problem)
         return ""
 
-    async def replace(self, before: str, after: str, checked: Check | None = None) -> None:
-        """Replace the text if it is still `before` and `checked` returns no error for the new file.
+    async def replace(self, before: str, after: str, validate: Validator | None = None) -> None:
+        """Replace the text if it is still `before` and `validate` returns no error for the new file.
 
         Raises Refused (nothing changed) or Unclear.
         """
-        target = await self._target()
-        new, kept = _beside(target, "new"), _beside(target, "before")
+        target = await self._resolve_path()
+        new, backup = _make_sibling_path(target, "new"), _make_sibling_path(target, "before")
         try:
-            await self._must("cp", "-p", "--", target, new)
-            await self._must("cp", "-p", "--", target, kept)
-            await self._must(*_writing(new), stdin=after.encode())
-            if await self._owner(new) != await self._owner(target):
+            await self._run_checked("cp", "-p", "--", target, new)
+            await self._run_checked("cp", "-p", "--", target, backup)
+            await self._run_checked(*_make_write_argv(new), stdin=after.encode())
+            if await self._read_ownership(new) != await self._read_ownership(target):
                 raise api.Refused(
                     f"the new {target} on {self.host} would have a different owner or mode: set `sudo = true`"
                 )
             if await TextFile(self.host, self.shell, new, self.sudo).read() != after:
                 raise api.Refused(f"{new} on {self.host} differs from what was written: check for a full disk")
-            if checked and (why := await checked(new)):
-                raise api.Refused(why)
-            if (now := await self.read()) != before:
-                raise api.Refused(f"{target} on {self.host} was changed in the meantime: {_difference(before, now)}")
+            if validate and (reason := await validate(new)):
+                raise api.Refused(reason)
+            if (current := await self.read()) != before:
+                raise api.Refused(
+                    f"{target} on {self.host} was changed in the meantime: {_format_diff(before, current)}"
+                )
         except api.Refused:
-            await self._away(new)
+            await self._remove(new)
             raise
-        await self._renamed(new, target)
+        await self._rename(new, target)
 
     async def restore(self) -> None:
         """Restore the text from before the last `replace`. Raises Unclear with the path of the backup."""
-        target = await self._target()
-        new, kept = _beside(target, "new"), _beside(target, "before")
+        target = await self._resolve_path()
+        new, backup = _make_sibling_path(target, "new"), _make_sibling_path(target, "before")
         try:
-            await self._must("cp", "-p", "--", kept, new)
-            await self._renamed(new, target)
+            await self._run_checked("cp", "-p", "--", backup, new)
+            await self._rename(new, target)
         except (api.Refused, api.Unclear) as problem:
-            raise api.Unclear(f"cannot restore {target} on {self.host} from {kept}: {problem}") from None
+            raise api.Unclear(f"cannot restore {target} on {self.host} from {backup}: {problem}") from None
 
-    async def needed(self, *, restores: bool = False) -> list[Needed]:
+    async def list_sudo_commands(self, *, restores: bool = False) -> list[SudoCommand]:
         """Every command that reads and replaces the file, and restores it; none without sudo."""
         if not self.sudo:
             return []
         target = self.path
         with suppress(api.ShellError):
-            found = await self._tried(("readlink", "-f", "--", self.path))
-            target = found.stdout.rstrip("\n") or target
-        new, kept = _beside(target, "new"), _beside(target, "before")
+            result = await self._run_as_user(("readlink", "-f", "--", self.path))
+            target = result.stdout.rstrip("\n") or target
+        new, backup = _make_sibling_path(target, "new"), _make_sibling_path(target, "before")
         commands = [
             ("readlink", "-f", "--", self.path),
             *(("stat", "-L", "-c", "%s", "--", path) for path in (self.path, new)),
             *(("cat", "--", path) for path in (self.path, new)),
-            *self._commands(target),
+            *self._list_write_commands(target),
             *(("stat", "-c", "%u %g %a", "--", path) for path in (new, target)),
             ("rm", "-f", "--", new),
-            *([("cp", "-p", "--", kept, new)] if restores else []),
+            *([("cp", "-p", "--", backup, new)] if restores else []),
         ]
-        return [Needed(command) for command in commands]
+        return [SudoCommand(command) for command in commands]
 
-    async def _tried(self, argv: Sequence[str]) -> api.Completed:
-        return await self.shell.run(argv, timeout_s=COMMAND_S)
+    async def _run_as_user(self, argv: Sequence[str]) -> api.Completed:
+        return await self.shell.run(argv, timeout_s=COMMAND_TIMEOUT_S)
 
-    def _commands(self, target: str) -> list[tuple[str, ...]]:
-        """Every command of a replacement."""
-        new, kept = _beside(target, "new"), _beside(target, "before")
-        copies = [("cp", "-p", "--", target, copy) for copy in (new, kept)]
-        return [*copies, _writing(new), ("mv", "-f", "-T", "--", new, target)]
+    def _list_write_commands(self, target: str) -> list[tuple[str, ...]]:
+        new, backup = _make_sibling_path(target, "new"), _make_sibling_path(target, "before")
+        copies = [("cp", "-p", "--", target, copy) for copy in (new, backup)]
+        return [*copies, _make_write_argv(new), ("mv", "-f", "-T", "--", new, target)]
 
-    async def _target(self) -> str:
-        return (await self._must("readlink", "-f", "--", self.path)).rstrip("\n")
+    async def _resolve_path(self) -> str:
+        return (await self._run_checked("readlink", "-f", "--", self.path)).rstrip("\n")
 
-    async def _owner(self, path: str) -> str:
-        return await self._must("stat", "-c", "%u %g %a", "--", path)
+    async def _read_ownership(self, path: str) -> str:
+        return await self._run_checked("stat", "-c", "%u %g %a", "--", path)
 
-    async def _renamed(self, new: str, target: str) -> None:
+    async def _rename(self, new: str, target: str) -> None:
         try:
-            done = await self._run(("mv", "-f", "-T", "--", new, target))
+            result = await self._run(("mv", "-f", "-T", "--", new, target))
         except api.ShellError as problem:
             raise api.Unclear(f"cannot confirm that {new} was renamed to {target} on {self.host}: {problem}") from None
-        if done.status:
-            await self._away(new)
-            raise api.Refused(f"cannot rename {new} to {target} on {self.host}: {message_of(done)}")
+        if result.status:
+            await self._remove(new)
+            raise api.Refused(f"cannot rename {new} to {target} on {self.host}: {get_message(result)}")
 
-    async def _away(self, path: str) -> None:
+    async def _remove(self, path: str) -> None:
         with suppress(api.ShellError):  # the error that led here is more useful
             await self._run(("rm", "-f", "--", path))
 
-    async def _must(self, *argv: str, stdin: bytes = b"") -> str:
+    async def _run_checked(self, *argv: str, stdin: bytes = b"") -> str:
         """The output of a command. Raises Refused, because none of these commands changes the file itself."""
         try:
-            done = await self._run(argv, stdin)
+            result = await self._run(argv, stdin)
         except api.ShellError as problem:
             raise api.Refused(str(problem)) from None
-        if done.status:
-            raise api.Refused(f"{self.host}: {message_of(done) or f'{argv[0]} exited with status {done.status}'}")
-        return done.stdout
+        if result.status:
+            raise api.Refused(f"{self.host}: {get_message(result) or f'{argv[0]} exited with status {result.status}'}")
+        return result.stdout
 
     async def _run(self, argv: Sequence[str], stdin: bytes = b"") -> api.Completed:
-        return await self.shell.run(as_run(argv, sudo=self.sudo), timeout_s=COMMAND_S, stdin=stdin)
+        return await self.shell.run(with_sudo(argv, sudo=self.sudo), timeout_s=COMMAND_TIMEOUT_S, stdin=stdin)
 
 
-def _writing(path: str) -> tuple[str, ...]:
+def _make_write_argv(path: str) -> tuple[str, ...]:
     """The command that writes its input to an existing file and flushes it to disk."""
     return ("dd", f"of={path}", "conv=fsync", "status=none")
 
 
-def _beside(target: str, word: str) -> str:
+def _make_sibling_path(target: str, suffix: str) -> str:
     """A hidden name in the same directory: not matched by `include *`, and atomic to rename."""
     path = PurePosixPath(target)
-    return str(path.with_name(f".{path.name}.watchkeeper-{word}"))
+    return str(path.with_name(f".{path.name}.watchkeeper-{suffix}"))
 
 
-def _difference(before: str, now: str) -> str:
-    lines = [line for line in difflib.ndiff(before.splitlines(), now.splitlines()) if line[:1] in "+-"]
+def _format_diff(before: str, current: str) -> str:
+    lines = [line for line in difflib.ndiff(before.splitlines(), current.splitlines()) if line[:1] in "+-"]
     return api.clean("; ".join(lines[:4]))

@@ -7,98 +7,104 @@ from urllib.parse import quote, urlsplit
 
 from console.api import Health, Immutable, Reason, ReasonCode, Refused, Secret, Unclear, clean
 from plugins._shared.http.client import Client
-from plugins._shared.http.settings import Endpoint, Unfit
+from plugins._shared.http.settings import Endpoint, RequestError
 
-ANSWER_LIMIT_BYTES = 8 * 1024 * 1024
+MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 
 
-class Where(Endpoint, kw_only=True, forbid_unknown_fields=True):
+class ApiSettings(Endpoint, kw_only=True, forbid_unknown_fields=True):
     """The settings of an API with a username and password; `url` is its base, including the version."""
 
     username: str = ""
     password: Secret | None = None
 
     @property
-    def login(self) -> tuple[str, str] | None:
+    def credentials(self) -> tuple[str, str] | None:
         """Username and password, if both are set."""
         return (self.username, self.password.reveal()) if self.username and self.password else None
 
 
-class Answer(Immutable):
-    """An answer of the API."""
+class ApiResponse(Immutable):
+    """A response with a decoded body."""
 
     status: int
     body: Any
     """The decoded JSON; None if empty."""
-    phrase: str = ""
+    reason_phrase: str = ""
     """The text next to the status, which some APIs use for the error."""
 
     @property
     def ok(self) -> bool:
-        """Whether the request succeeded."""
         return 200 <= self.status < 300
 
 
-class Api:
+class ApiClient:
     """One HTTP API."""
 
     def __init__(
-        self, place: Endpoint, *, login: tuple[str, str] | None = None, headers: Mapping[str, str] | None = None
+        self,
+        endpoint: Endpoint,
+        *,
+        credentials: tuple[str, str] | None = None,
+        headers: Mapping[str, str] | None = None,
     ) -> None:
-        """Raises ValueError for an invalid ca_file, or a URL that is no base."""
-        if urlsplit(place.url).query:
+        """Raises ValueError for an invalid ca_file, or a URL with a query."""
+        if urlsplit(endpoint.url).query:
             raise ValueError("url: must not contain a query")
-        self._base = place.url.rstrip("/")
+        self._base = endpoint.url.rstrip("/")
         accept = {"Accept": "application/json", **(headers or {})}
-        self._client = Client(place, place.scheme, limit_bytes=ANSWER_LIMIT_BYTES, login=login, headers=accept)
+        self._client = Client(
+            endpoint, endpoint.scheme, limit_bytes=MAX_RESPONSE_BYTES, credentials=credentials, headers=accept
+        )
 
     async def get(self, *path: str, **query: str) -> Any:
-        """Read one resource. Raises Unfit."""
-        answer = await self._ask("GET", path, query)
-        if answer.status in (401, 403):
-            reason = Reason(f"{said(answer)}: check the credentials in the cluster file", ReasonCode.LOGIN_REFUSED)
-            raise Unfit(reason, Health.UNKNOWN)
-        if not answer.ok:
-            raise Unfit(f"{'/'.join(path)}: {said(answer)}", Health.UNKNOWN)
-        return answer.body
+        response = await self._request("GET", path, query)
+        if response.status in (401, 403):
+            reason = Reason(
+                f"{describe_error(response)}: check the credentials in the cluster file", ReasonCode.LOGIN_REFUSED
+            )
+            raise RequestError(reason, Health.UNKNOWN)
+        if not response.ok:
+            raise RequestError(f"{'/'.join(path)}: {describe_error(response)}", Health.UNKNOWN)
+        return response.body
 
-    async def ask(
+    async def send(
         self, method: str, *path: str, body: object = None, form: Mapping[str, str] | None = None, **query: str
-    ) -> Answer:
+    ) -> ApiResponse:
         """Send a change and return the answer, even an error. Raises Refused if nothing was sent, otherwise Unclear."""
         try:
-            return await self._ask(method, path, query, json=body, data=form)
-        except Unfit as problem:
+            return await self._request(method, path, query, json=body, data=form)
+        except RequestError as problem:
             if problem.sent:
                 raise Unclear(f"{method} {'/'.join(path)} was sent: {clean(str(problem))}") from None
             raise Refused(f"cannot send the request: {clean(str(problem))}") from None
 
-    def command(self, method: str, *path: str, body: object = None) -> str:
+    def format_request(self, method: str, *path: str, body: object = None) -> str:
         """The request as shown in the plan and the journal."""
         text = "" if body is None else f" {json.dumps(body)}"
-        return f"{method} {self._base}/{_joined(path)}{text}"
+        return f"{method} {self._base}/{_join_path(path)}{text}"
 
     async def close(self) -> None:
         await self._client.close()
 
-    async def _ask(self, method: str, path: tuple[str, ...], query: dict[str, str], **content: Any) -> Answer:
-        url = f"{self._base}/{_joined(path)}"
-        answer = await self._client.answer(method, url, params=query or None, **content)
+    async def _request(self, method: str, path: tuple[str, ...], query: dict[str, str], **content: Any) -> ApiResponse:
+        url = f"{self._base}/{_join_path(path)}"
+        response = await self._client.request(method, url, params=query or None, **content)
         try:
-            body = json.loads(answer.body()) if answer.raw.strip() else None
-        except (Unfit, ValueError, RecursionError) as problem:
-            raise Unfit(f"{answer.unexpected()} without valid JSON: {problem}", Health.UNKNOWN) from None
-        return Answer(answer.status, body, answer.phrase)
+            body = json.loads(response.get_body()) if response.raw_body.strip() else None
+        except (RequestError, ValueError, RecursionError) as problem:
+            raise RequestError(f"{response.describe_status()} without valid JSON: {problem}", Health.UNKNOWN) from None
+        return ApiResponse(response.status, body, response.reason_phrase)
 
 
-def said(answer: Answer) -> str:
+def describe_error(response: ApiResponse) -> str:
     """The error message in an answer, in any of the known formats."""
-    body = answer.body if isinstance(answer.body, dict) else {}
+    body = response.body if isinstance(response.body, dict) else {}
     error = body.get("error")
-    words = error.get("text") if isinstance(error, dict) else body.get("message")
+    message = error.get("text") if isinstance(error, dict) else body.get("message")
     code = f" ({error['code']})" if isinstance(error, dict) and error.get("code") else ""
-    return clean(f"{words}{code}" if words else f"HTTP {answer.status} {answer.phrase}".strip())
+    return clean(f"{message}{code}" if message else f"HTTP {response.status} {response.reason_phrase}".strip())
 
 
-def _joined(path: tuple[str, ...]) -> str:
+def _join_path(path: tuple[str, ...]) -> str:
     return "/".join(quote(part, safe="") for part in path)

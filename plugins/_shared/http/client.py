@@ -9,9 +9,16 @@ from typing import Any
 import httpx
 
 from console.api import Health, describe_timeout
-from plugins._shared.http.settings import BODY_LIMIT_BYTES, Answer, Connection, Unfit, transport_problem, trust
+from plugins._shared.http.settings import (
+    MAX_BODY_BYTES,
+    ClientSettings,
+    RequestError,
+    Response,
+    make_tls_context,
+    to_request_error,
+)
 
-NOTHING: Mapping[str, str] = {}
+NO_HEADERS: Mapping[str, str] = {}
 
 for _name in ("httpx", "httpcore"):
     # They log every URL, and a URL may contain a token.
@@ -23,12 +30,12 @@ class Client:
 
     def __init__(
         self,
-        settings: Connection,
+        settings: ClientSettings,
         scheme: str,
         *,
-        headers: Mapping[str, str] = NOTHING,
-        login: tuple[str, str] | None = None,
-        limit_bytes: int = BODY_LIMIT_BYTES,
+        headers: Mapping[str, str] = NO_HEADERS,
+        credentials: tuple[str, str] | None = None,
+        limit_bytes: int = MAX_BODY_BYTES,
     ) -> None:
         """Raises ValueError for an invalid ca_file."""
         self._deadline_s = settings.deadline_s
@@ -36,43 +43,43 @@ class Client:
         # No compression: a small answer could expand to a very large one.
         self._headers = {"Accept-Encoding": "identity", "User-Agent": "watchkeeper", **headers}
         self._client = httpx.AsyncClient(
-            auth=login,
-            verify=trust(scheme, settings.ca_file),
+            auth=credentials,
+            verify=make_tls_context(scheme, settings.ca_file),
             trust_env=False,
             timeout=None,  # one total deadline instead: httpx restarts its timeouts with every byte
             # As many connections as servers, so that one without an answer does not delay the others.
             limits=httpx.Limits(max_connections=None),
         )
 
-    async def answer(
-        self, method: str, url: str, *, headers: Mapping[str, str] = NOTHING, read: bool = True, **content: Any
-    ) -> Answer:
-        """The answer with any status; `content` is passed to `httpx.Request`. Raises Unfit."""
+    async def request(
+        self, method: str, url: str, *, headers: Mapping[str, str] = NO_HEADERS, read_body: bool = True, **content: Any
+    ) -> Response:
+        """The answer with any status; `content` is passed to `httpx.Request`. Raises RequestError."""
         try:
             request = httpx.Request(method, url, headers={**self._headers, **headers}, **content)
         except (httpx.InvalidURL, ValueError):
-            raise Unfit(f"invalid URL {url.partition('?')[0]}", Health.UNKNOWN, sent=False) from None
+            raise RequestError(f"invalid URL {url.partition('?')[0]}", Health.UNKNOWN, sent=False) from None
         try:
             async with (
                 asyncio.timeout(self._deadline_s),
-                aclosing(await self._client.send(request, stream=True)) as found,
+                aclosing(await self._client.send(request, stream=True)) as response,
             ):
-                raw = await self._bounded(found) if read else b""
+                raw = await self._read_body(response) if read_body else b""
         except TimeoutError:
-            raise Unfit(describe_timeout(self._deadline_s), Health.UNKNOWN) from None
+            raise RequestError(describe_timeout(self._deadline_s), Health.UNKNOWN) from None
         except (httpx.HTTPError, OSError) as error:
-            problem = transport_problem(error, request.url.host)
+            problem = to_request_error(error, request.url.host)
             if isinstance(error, httpx.RemoteProtocolError):
-                nothing = "without sending a response" in str(error)
-                problem = Unfit("empty answer" if nothing else "not an HTTP answer")
+                is_empty = "without sending a response" in str(error)
+                problem = RequestError("empty answer" if is_empty else "not an HTTP answer")
             problem.sent = not isinstance(error, httpx.ConnectError)
             raise problem from None
-        return Answer(found.status_code, found.reason_phrase, found.headers, raw, self._limit_bytes)
+        return Response(response.status_code, response.reason_phrase, response.headers, raw, self._limit_bytes)
 
     async def close(self) -> None:
         await self._client.aclose()
 
-    async def _bounded(self, response: httpx.Response) -> bytes:
+    async def _read_body(self, response: httpx.Response) -> bytes:
         body = bytearray()
         async for chunk in response.aiter_raw():
             body += chunk

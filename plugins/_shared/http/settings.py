@@ -11,12 +11,12 @@ import msgspec
 
 from console.api import Health, Immutable, Reason, ReasonCode, Secret
 
-BODY_LIMIT_BYTES = 64 * 1024
+MAX_BODY_BYTES = 64 * 1024
 STATUS_REASONS = {401: ReasonCode.HTTP_DENIED, 403: ReasonCode.HTTP_DENIED, 404: ReasonCode.HTTP_NOT_FOUND}
-LOCAL = ("127.0.0.1", "::1", "localhost")
+LOOPBACK_HOSTS = ("127.0.0.1", "::1", "localhost")
 
 
-class Unfit(Exception):
+class RequestError(Exception):
     """There is no answer, or not the expected one; the message has the reason."""
 
     def __init__(self, reason: str, health: Health = Health.DOWN, *, sent: bool = True) -> None:
@@ -26,7 +26,7 @@ class Unfit(Exception):
         """Whether the request may have reached the server."""
 
 
-class Connection(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+class ClientSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """The settings of every HTTP client."""
 
     ca_file: str = ""
@@ -38,14 +38,13 @@ class Connection(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
             raise ValueError("deadline_s must be more than 0")
 
 
-class Endpoint(Connection, kw_only=True, forbid_unknown_fields=True):
+class Endpoint(ClientSettings, kw_only=True, forbid_unknown_fields=True):
     """The settings of every plugin with one URL; their secrets are sent over https only."""
 
     url: str
 
     @property
     def scheme(self) -> str:
-        """http or https."""
         return urlsplit(self.url).scheme
 
     def __post_init__(self) -> None:
@@ -55,31 +54,30 @@ class Endpoint(Connection, kw_only=True, forbid_unknown_fields=True):
             raise ValueError("url: expected http:// or https:// and a host")
         if parts.username or parts.password:
             raise ValueError("url: must not contain credentials; use the separate settings for them")
-        secrets = any(isinstance(getattr(self, name), Secret) for name in self.__struct_fields__)
-        if secrets and self.scheme == "http" and parts.hostname not in LOCAL:
+        has_secrets = any(isinstance(getattr(self, name), Secret) for name in self.__struct_fields__)
+        if has_secrets and self.scheme == "http" and parts.hostname not in LOOPBACK_HOSTS:
             raise ValueError(f"url: credentials are sent over https only; got http://{parts.hostname}")
 
 
-class Answer(Immutable):
-    """An answer, truncated soon after the size limit."""
+class Response(Immutable):
+    """An HTTP response, truncated soon after the size limit."""
 
     status: int
-    phrase: str
+    reason_phrase: str
     """The text next to the status, which some APIs use for the error."""
     headers: Mapping[str, str]
     """By lower-case name."""
-    raw: bytes
+    raw_body: bytes
     limit_bytes: int
     certificate_expires_at: datetime | None = None
 
-    def body(self) -> bytes:
-        """The whole body. Raises Unfit if it exceeds the size limit."""
-        if len(self.raw) > self.limit_bytes:
-            raise Unfit(f"more than {self.limit_bytes // 1024} KiB")
-        return self.raw
+    def get_body(self) -> bytes:
+        """The whole body. Raises RequestError if it exceeds the size limit."""
+        if len(self.raw_body) > self.limit_bytes:
+            raise RequestError(f"more than {self.limit_bytes // 1024} KiB")
+        return self.raw_body
 
-    def unexpected(self) -> Reason:
-        """The status as shown to operators."""
+    def describe_status(self) -> Reason:
         location = self.headers.get("location", "")
         if 300 <= self.status < 400 and location:
             # Without the query, which may repeat a token.
@@ -88,37 +86,39 @@ class Answer(Immutable):
         return Reason(f"HTTP {self.status}", STATUS_REASONS.get(self.status, code))
 
 
-def trust(scheme: str, ca_file: str) -> ssl.SSLContext:
+def make_tls_context(scheme: str, ca_file: str) -> ssl.SSLContext:
     """TLS settings with the authorities in a file, or those of this system. Raises ValueError for an invalid file."""
     if scheme != "https":
         return ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # has no authorities, and is fast to create
     try:
         return ssl.create_default_context(cafile=Path(ca_file).expanduser() if ca_file else None)
     except OSError as error:
-        why = error.strerror or "no certificates in PEM format"
-        raise ValueError(f"cannot use ca_file {ca_file}: {why}") from None
+        reason = error.strerror or "no certificates in PEM format"
+        raise ValueError(f"cannot use ca_file {ca_file}: {reason}") from None
 
 
-def transport_problem(error: Exception, host: str) -> Unfit:
+def to_request_error(error: Exception, host: str) -> RequestError:
     """Why a request failed: down if the host refused or closed the connection, otherwise unknown."""
-    for cause in _causes(error):
+    for cause in _walk_causes(error):
         match cause:
             case socket.gaierror():
-                return Unfit(Reason(f"name {host} cannot be resolved", ReasonCode.UNRESOLVED_NAME), Health.UNKNOWN)
+                return RequestError(
+                    Reason(f"name {host} cannot be resolved", ReasonCode.UNRESOLVED_NAME), Health.UNKNOWN
+                )
             case ssl.SSLCertVerificationError():
-                return Unfit(Reason(f"TLS: {cause.verify_message}", ReasonCode.TLS), Health.UNKNOWN)
+                return RequestError(Reason(f"TLS: {cause.verify_message}", ReasonCode.TLS), Health.UNKNOWN)
             case ssl.SSLError():
-                return Unfit(Reason(f"TLS: {cause.reason or cause}", ReasonCode.TLS), Health.UNKNOWN)
+                return RequestError(Reason(f"TLS: {cause.reason or cause}", ReasonCode.TLS), Health.UNKNOWN)
             case ConnectionRefusedError():
-                return Unfit(Reason("connection refused", ReasonCode.CONNECTION_REFUSED))
+                return RequestError(Reason("connection refused", ReasonCode.CONNECTION_REFUSED))
             case ConnectionError():
-                return Unfit(Reason("connection closed", ReasonCode.CONNECTION_CLOSED))
+                return RequestError(Reason("connection closed", ReasonCode.CONNECTION_CLOSED))
             case OSError() if cause.strerror:
-                return Unfit(f"cannot connect: {cause.strerror}", Health.UNKNOWN)
-    return Unfit(f"request failed: {type(error).__name__}", Health.UNKNOWN)
+                return RequestError(f"cannot connect: {cause.strerror}", Health.UNKNOWN)
+    return RequestError(f"request failed: {type(error).__name__}", Health.UNKNOWN)
 
 
-def _causes(error: BaseException | None) -> Iterator[BaseException]:
+def _walk_causes(error: BaseException | None) -> Iterator[BaseException]:
     while error is not None:
         yield error
         if isinstance(error, BaseExceptionGroup):

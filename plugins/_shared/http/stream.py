@@ -13,13 +13,13 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from console.api import Health, Immutable, open_connection
-from plugins._shared.http.settings import Answer, Unfit
+from plugins._shared.http.settings import RequestError, Response
 
-STATUS = re.compile(rb"HTTP/1\.[01] ([1-9]\d\d)(?: (.*))?")
-HEADER = re.compile(rb"([!#$%&'*+.^_`|~0-9A-Za-z-]+):(.*)")
-CHUNK = re.compile(rb"([0-9A-Fa-f]{1,8})(?:[;\s].*)?")
-HEADERS_MOST = 200
-WITHOUT_BODY = (204, 304)
+STATUS_LINE_PATTERN = re.compile(rb"HTTP/1\.[01] ([1-9]\d\d)(?: (.*))?")
+HEADER_PATTERN = re.compile(rb"([!#$%&'*+.^_`|~0-9A-Za-z-]+):(.*)")
+CHUNK_SIZE_PATTERN = re.compile(rb"([0-9A-Fa-f]{1,8})(?:[;\s].*)?")
+MAX_HEADERS = 200
+BODYLESS_STATUSES = (204, 304)
 
 
 class Request(Immutable, kw_only=True):
@@ -30,90 +30,94 @@ class Request(Immutable, kw_only=True):
     headers: Mapping[str, str]
     body: bytes = b""
 
-    def encoded(self) -> bytes:
-        """Raises Unfit if a text contains a line break or another character that HTTP does not allow."""
+    def encode(self) -> bytes:
+        """Raises RequestError if a text contains a line break or another character that HTTP does not allow."""
         lines = [f"{self.method} {self.target} HTTP/1.1", *(f"{name}: {value}" for name, value in self.headers.items())]
         if not all(line.isascii() and line.isprintable() for line in lines):
-            raise Unfit("the request contains characters that HTTP does not allow", Health.UNKNOWN, sent=False)
+            raise RequestError("the request contains characters that HTTP does not allow", Health.UNKNOWN, sent=False)
         return "\r\n".join([*lines, "Connection: close", "", ""]).encode("ascii") + self.body
 
 
-async def answer_to(
+async def send_request(
     request: Request, host: str, port: int, *, tls: ssl.SSLContext | None, name: str, read: bool, limit_bytes: int
-) -> Answer:
-    """The final answer; `name` is the one in the certificate. Raises Unfit, OSError or ValueError."""
-    sent = request.encoded()
+) -> Response:
+    """The final answer; `name` is the one in the certificate. Raises RequestError, OSError or ValueError."""
+    data = request.encode()
     options = {"ssl": tls, "server_hostname": name, "ssl_shutdown_timeout": 1.0} if tls else {}
     reader, writer = await open_connection(host, port, **options)
     try:
-        end = (writer.get_extra_info("peercert") or {}).get("notAfter")
-        expires_at = datetime.fromtimestamp(ssl.cert_time_to_seconds(end), UTC) if end else None
-        writer.write(sent)
-        return replace(await _answer(reader, read, limit_bytes), certificate_expires_at=expires_at)
+        not_after = (writer.get_extra_info("peercert") or {}).get("notAfter")
+        expires_at = datetime.fromtimestamp(ssl.cert_time_to_seconds(not_after), UTC) if not_after else None
+        writer.write(data)
+        return replace(await _read_response(reader, read, limit_bytes), certificate_expires_at=expires_at)
     except (IncompleteReadError, ValueError):
-        raise Unfit("not an HTTP answer") from None
+        raise RequestError("not an HTTP answer") from None
     finally:
         writer.close()
 
 
-async def _answer(reader: StreamReader, read: bool, limit_bytes: int) -> Answer:
+async def _read_response(reader: StreamReader, read: bool, limit_bytes: int) -> Response:
     """Informational answers precede the final one."""
     while True:
         if not (first := await reader.readline()):
-            raise Unfit("empty answer")
-        if (status_line := STATUS.fullmatch(first.rstrip(b"\r\n"))) is None:
+            raise RequestError("empty answer")
+        if (status_line := STATUS_LINE_PATTERN.fullmatch(first.rstrip(b"\r\n"))) is None:
             raise ValueError
-        status, phrase, headers = int(status_line[1]), (status_line[2] or b"").decode("latin-1"), await _headers(reader)
+        status, phrase, headers = (
+            int(status_line[1]),
+            (status_line[2] or b"").decode("latin-1"),
+            await _read_headers(reader),
+        )
         if status >= 200:
-            raw = await _body(reader, headers, limit_bytes) if read and status not in WITHOUT_BODY else b""
-            return Answer(status, phrase, headers, raw, limit_bytes)
+            raw = await _read_body(reader, headers, limit_bytes) if read and status not in BODYLESS_STATUSES else b""
+            return Response(status, phrase, headers, raw, limit_bytes)
 
 
-async def _headers(reader: StreamReader) -> dict[str, str]:
+async def _read_headers(reader: StreamReader) -> dict[str, str]:
     """By lower-case name; different values of a repeated one are joined. Raises ValueError."""
     headers: dict[str, str] = {}
     name = ""
-    for _ in range(HEADERS_MOST):
-        if not (line := await _line(reader)):
+    for _ in range(MAX_HEADERS):
+        if not (line := await _read_line(reader)):
             return headers
         if name and line.startswith((b" ", b"\t")):  # continues the previous line
             headers[name] += f" {line.strip().decode('latin-1')}"
             continue
-        if (found := HEADER.fullmatch(line)) is None:
+        if (match := HEADER_PATTERN.fullmatch(line)) is None:
             raise ValueError
-        name, value = found[1].decode("ascii").lower(), found[2].strip().decode("latin-1")
+        name, value = match[1].decode("ascii").lower(), match[2].strip().decode("latin-1")
         headers[name] = f"{headers[name]}, {value}" if headers.get(name, value) != value else value
     raise ValueError
 
 
-async def _body(reader: StreamReader, headers: Mapping[str, str], limit_bytes: int) -> bytes:
+async def _read_body(reader: StreamReader, headers: Mapping[str, str], limit_bytes: int) -> bytes:
     """The body, or its beginning if it exceeds the limit. Raises IncompleteReadError or ValueError."""
     if headers.get("transfer-encoding", "").lower().endswith("chunked"):
-        return await _chunks(reader, limit_bytes)
+        return await _read_chunks(reader, limit_bytes)
     if (length := headers.get("content-length")) is not None:
         if not (length.isascii() and length.isdigit()):
             raise ValueError
         return await reader.readexactly(min(int(length), limit_bytes + 1))
     body = bytearray()
-    while len(body) <= limit_bytes and (more := await reader.read(limit_bytes)):
-        body += more
+    while len(body) <= limit_bytes and (chunk := await reader.read(limit_bytes)):
+        body += chunk
     return bytes(body)
 
 
-async def _chunks(reader: StreamReader, limit_bytes: int) -> bytes:
+async def _read_chunks(reader: StreamReader, limit_bytes: int) -> bytes:
     body = bytearray()
     while len(body) <= limit_bytes:
-        if (size := CHUNK.fullmatch(await _line(reader))) is None:
+        if (size := CHUNK_SIZE_PATTERN.fullmatch(await _read_line(reader))) is None:
             raise ValueError
         if not (length := int(size[1], 16)):
             break
         body += await reader.readexactly(min(length, limit_bytes + 1))
         if len(body) <= limit_bytes:
-            await _line(reader)
+            await _read_line(reader)
     return bytes(body)
 
 
-async def _line(reader: StreamReader) -> bytes:
+async def _read_line(reader: StreamReader) -> bytes:
     """A line without its end. Raises ValueError if it is incomplete or too long."""
     line = await reader.readline()
     if not line.endswith(b"\n"):

@@ -23,16 +23,16 @@ YES = Confirmation("a test")
 
 
 async def finished(run: Run) -> Outcome:
-    return await asyncio.wait_for(run.finished(), 30)
+    return await asyncio.wait_for(run.wait(), 30)
 
 
 def last(run: Run) -> str:
-    return run.events[-1].says
+    return run.events[-1].message
 
 
 def kinds(session: Session) -> list[str]:
     assert session.journal
-    return [record.kind for record in session.journal.records()]
+    return [record.kind for record in session.journal.read_records()]
 
 
 async def seen(session: Session, words: str) -> Lease:
@@ -49,7 +49,7 @@ async def test_two_consoles_on_two_machines_only_one_acts_and_the_other_says_who
         memory_session(tmp_path / "one") as (one, world),
         memory_session(tmp_path / "two", name=one.cluster) as (two, _),
     ):
-        runs = [s.start(s.plan("drain", "app2"), Confirmation("kernel 6.18")) for s in (one, two)]
+        runs = [s.start(s.make_plan("drain", "app2"), Confirmation("kernel 6.18")) for s in (one, two)]
         outcomes = [await finished(run) for run in runs]
         assert sorted(outcomes) == [Outcome.DONE, Outcome.REFUSED]
         refused = runs[outcomes.index(Outcome.REFUSED)]
@@ -67,14 +67,14 @@ async def test_the_last_two_servers_are_not_drained_by_two_consoles_one_each(tmp
     ):
         world.kill("app3")
         for session in (one, two):
-            await session.look()
-        first = one.start(one.plan("drain", "app1"), Confirmation("x", words="app1"))
-        second = two.start(two.plan("drain", "app2"), Confirmation("x", words="app2"))
+            await session.refresh()
+        first = one.start(one.make_plan("drain", "app1"), Confirmation("x", typed_name="app1"))
+        second = two.start(two.make_plan("drain", "app2"), Confirmation("x", typed_name="app2"))
         assert sorted([await finished(first), await finished(second)]) == [Outcome.DONE, Outcome.REFUSED]
-        await two.look()
-        again = two.start(two.plan("drain", "app2"), Confirmation("x", words=two.cluster))
+        await two.refresh()
+        again = two.start(two.make_plan("drain", "app2"), Confirmation("x", typed_name=two.cluster))
         assert await finished(again) is Outcome.REFUSED
-        assert {Admin.READY} in [world.admins("app1"), world.admins("app2")]
+        assert {Admin.READY} in [world.get_admin_states("app1"), world.get_admin_states("app2")]
 
 
 async def test_other_consoles_see_who_has_the_lease_and_follow_the_run(tmp_path: Path) -> None:
@@ -83,10 +83,10 @@ async def test_other_consoles_see_who_has_the_lease_and_follow_the_run(tmp_path:
         memory_session(tmp_path / "two", name=one.cluster) as (two, _),
     ):
         world.set_sessions("app2", 3)
-        run = one.start(one.plan("drain", "app2"), Confirmation("kernel"))
+        run = one.start(one.make_plan("drain", "app2"), Confirmation("kernel"))
         lease = await seen(two, "Drain app2: 12 sessions left")
         assert (lease.run, lease.reason, lease.ours, lease.fence) == (run.id, "kernel", False, 1)
-        [check] = [c for c in two.plan("drain", "app1").checks if c.says == "other running changes"]
+        [check] = [c for c in two.make_plan("drain", "app1").checks if c.name == "other running changes"]
         assert run.id in check.value
         run.stop("the test")
         await finished(run)
@@ -95,30 +95,30 @@ async def test_other_consoles_see_who_has_the_lease_and_follow_the_run(tmp_path:
 async def test_a_lease_that_is_lost_stops_the_run_before_its_next_step(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 1)
-        run = session.start(session.plan("maint", "app2"), YES)
+        run = session.start(session.make_plan("maint", "app2"), YES)
         async for event in run.follow():
             if event.step == 2:
                 break
-        world.kept.take_away("bob@two")
+        world.lease_store.grant_to("bob@two")
         world.set_sessions("app2", 0)
         assert await finished(run) is Outcome.PARTIAL
         assert "stopped by the loss of the lease: lease held by bob@two since" in last(run)
-        assert world.admins("app2") == {Admin.DRAIN}
+        assert world.get_admin_states("app2") == {Admin.DRAIN}
         assert "lease.lost" in kinds(session)
-        assert world.kept.state.rid == "another"
+        assert world.lease_store.state.rid == "another"
 
 
 async def test_a_holder_that_died_elsewhere_is_refused_in_its_time_and_told_of_after_it(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.kept.take_away("bob@two")
-        run = session.start(session.plan("drain", "app2"), YES)
+        world.lease_store.grant_to("bob@two")
+        run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.REFUSED
         assert "lease held by bob@two since" in last(run)
         assert "it expires in 60 s unless it is renewed" in last(run)
-        world.kept.pass_time(61)
-        run = session.start(session.plan("drain", "app2"), YES)
+        world.lease_store.advance_time(61)
+        run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.DONE
-        assert "lease taken over (fence 2); not released before: lease held by bob@two" in run.events[0].says
+        assert "lease taken over (fence 2); not released before: lease held by bob@two" in run.events[0].message
         assert "lease.taken_over" in kinds(session)
 
 
@@ -126,8 +126,8 @@ async def test_without_a_primary_a_server_is_changed_only_when_that_is_confirmed
     async with memory_session(tmp_path) as (session, world):
         for member in ("db1", "db2"):
             world.kill(member)
-        await session.look()
-        plan = session.plan("drain", "app2")
+        await session.refresh()
+        plan = session.make_plan("drain", "app2")
         run = session.start(plan, YES)
         assert await finished(run) is Outcome.REFUSED
         assert "Could not acquire the lease: the replica set has no Primary" in last(run)
@@ -136,16 +136,16 @@ async def test_without_a_primary_a_server_is_changed_only_when_that_is_confirmed
         assert await finished(run) is Outcome.REFUSED
         assert f"Type {session.cluster} to confirm" in last(run)
         assert world.commands == []
-        run = session.start(plan, Confirmation("x", words=session.cluster, without_lease=True))
+        run = session.start(plan, Confirmation("x", typed_name=session.cluster, without_lease=True))
         assert await finished(run) is Outcome.DONE
         assert "lease.degraded" in kinds(session)
 
 
 async def test_without_a_primary_the_set_is_not_changed_whatever_is_confirmed(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        plan = session.plan("step-down", "db1")
-        world.kept.refuses = "the user 'operator' may not keep it"
-        run = session.start(plan, Confirmation("x", words=session.cluster, without_lease=True))
+        plan = session.make_plan("step-down", "db1")
+        world.lease_store.refusal_reason = "the user 'operator' may not keep it"
+        run = session.start(plan, Confirmation("x", typed_name=session.cluster, without_lease=True))
         assert await finished(run) is Outcome.REFUSED
         assert "you can only change app servers and load balancers, or repair the replica set" in last(run)
         assert world.commands == []
@@ -153,43 +153,45 @@ async def test_without_a_primary_the_set_is_not_changed_whatever_is_confirmed(tm
 
 async def test_a_lease_that_another_has_is_not_gone_round_by_going_without(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.kept.take_away("bob@two")
-        confirmation = Confirmation("x", words=session.cluster, without_lease=True)
-        assert await finished(session.start(session.plan("drain", "app2"), confirmation)) is Outcome.REFUSED
+        world.lease_store.grant_to("bob@two")
+        confirmation = Confirmation("x", typed_name=session.cluster, without_lease=True)
+        assert await finished(session.start(session.make_plan("drain", "app2"), confirmation)) is Outcome.REFUSED
         assert world.commands == []
 
 
 async def test_a_cluster_that_keeps_no_lease_is_changed_without_a_word_of_it(tmp_path: Path) -> None:
     async with memory_session(tmp_path, more="\n[safety]\nlease = false\n") as (session, world):
-        world.kept.take_away("bob@two")
-        run = session.start(session.plan("drain", "app2"), YES)
+        world.lease_store.grant_to("bob@two")
+        run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.DONE
-        assert not [event for event in run.events if "lease" in event.says]
+        assert not [event for event in run.events if "lease" in event.message]
 
 
 async def test_a_set_that_was_just_changed_is_left_alone_unless_that_is_acknowledged(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        assert await finished(session.start(session.plan("step-down", ""), YES)) is Outcome.DONE
-        await session.look()
-        run = session.start(session.plan("step-down", ""), YES)
+        assert await finished(session.start(session.make_plan("step-down", ""), YES)) is Outcome.DONE
+        await session.refresh()
+        run = session.start(session.make_plan("step-down", ""), YES)
         assert await finished(run) is Outcome.REFUSED
         assert "the replica set has just been changed: step-down db1 by " in last(run)
         assert "less than 300 s. Wait, or check the set and give --again" in last(run)
-        run = session.start(session.plan("step-down", ""), Confirmation("back to db1", again=True))
+        run = session.start(session.make_plan("step-down", ""), Confirmation("back to db1", skip_cooldown=True))
         assert await finished(run) is Outcome.DONE
         assert "override" in kinds(session)
-        assert await finished(session.start(session.plan("drain", "app2"), YES)) is Outcome.DONE
+        assert await finished(session.start(session.make_plan("drain", "app2"), YES)) is Outcome.DONE
 
 
 async def test_a_change_of_the_set_that_died_blocks_the_next_whatever_time_has_passed(tmp_path: Path) -> None:
     async with memory_session(tmp_path, more="\n[safety]\nblock_s = 0\n") as (session, world):
-        assert await finished(session.start(session.plan("step-down", ""), YES)) is Outcome.DONE
-        change = world.kept.state.set_change
+        assert await finished(session.start(session.make_plan("step-down", ""), YES)) is Outcome.DONE
+        change = world.lease_store.state.set_change
         assert change
         assert change.finished
-        world.kept.state = replace(world.kept.state, set_change=replace(change, finished=False, run="dead"))
-        await session.look()
-        run = session.start(session.plan("step-down", ""), YES)
+        world.lease_store.state = replace(
+            world.lease_store.state, set_change=replace(change, finished=False, run="dead")
+        )
+        await session.refresh()
+        run = session.start(session.make_plan("step-down", ""), YES)
         assert await finished(run) is Outcome.REFUSED
         assert "and its run has not ended" in last(run)
 
@@ -197,25 +199,25 @@ async def test_a_change_of_the_set_that_died_blocks_the_next_whatever_time_has_p
 async def test_a_set_that_elects_again_and_again_is_not_changed(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         for _ in range(3):
-            successor = world.successor(world.primary, 10)
+            successor = world.find_successor(world.primary, 10)
             assert successor
             await world.hand_over(successor)
-            await session.look()
-        plan = session.plan("step-down", "")
-        assert [(c.says, c.value) for c in plan.refusals] == [("elections in the last minute", "3")]
-        assert not session.plan("drain", "app2").refusals
+            await session.refresh()
+        plan = session.make_plan("step-down", "")
+        assert [(c.name, c.value) for c in plan.refusals] == [("elections in the last minute", "3")]
+        assert not session.make_plan("drain", "app2").refusals
 
 
 async def test_the_lease_is_given_back_whatever_the_outcome(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.refuse("lb2")
-        assert await finished(session.start(session.plan("drain", "app2"), YES)) is Outcome.FAILED
+        world.refuse_changes("lb2")
+        assert await finished(session.start(session.make_plan("drain", "app2"), YES)) is Outcome.FAILED
         world.kill("app1")
         world.kill("app3")
-        await session.look()
-        refused = session.start(session.plan("drain", "app2"), Confirmation("x", words=session.cluster))
+        await session.refresh()
+        refused = session.start(session.make_plan("drain", "app2"), Confirmation("x", typed_name=session.cluster))
         assert await finished(refused) is Outcome.REFUSED
-        assert world.kept.state.holder is None
+        assert world.lease_store.state.holder is None
         assert [event.kind for event in refused.events] == [EventKind.REFUSED]
 
 
@@ -224,11 +226,11 @@ def test_of_two_on_one_machine_one_has_the_turn_and_clusters_do_not_disturb_each
     with pytest.raises(HostLockTaken, match=r"drain app2 \(run aaaa, by .*\) in another console on this machine"):
         HostLock.acquire(tmp_path, "prod", "bbbb", "drain app1")
     other = HostLock.acquire(tmp_path, "staging", "cccc", "drain app1")
-    first.release(settled=True)
+    first.release(forget_dead=True)
     again = HostLock.acquire(tmp_path, "prod", "bbbb", "drain app1")
-    assert again.dead == ()
-    again.release(settled=True)
-    other.release(settled=True)
+    assert again.dead_runs == ()
+    again.release(forget_dead=True)
+    other.release(forget_dead=True)
     assert {path.stat().st_mode & 0o777 for path in tmp_path.iterdir()} == {0o600}
 
 
@@ -245,12 +247,12 @@ def test_whoever_died_having_the_turn_is_told_to_the_next_until_that_is_settled(
     for run in ("aaaa", "bbbb"):
         subprocess.run([sys.executable, "-c", DYING, str(tmp_path), run, "prod"], check=False)
     lock = HostLock.acquire(tmp_path, "prod", "cccc", "drain app1")
-    assert lock.dead == ("aaaa", "bbbb")
-    lock.release(settled=False)
+    assert lock.dead_runs == ("aaaa", "bbbb")
+    lock.release(forget_dead=False)
     lock = HostLock.acquire(tmp_path, "prod", "cccc", "drain app1")
-    assert lock.dead == ("aaaa", "bbbb")
-    lock.release(settled=True)
-    assert HostLock.acquire(tmp_path, "prod", "cccc", "drain app1").dead == ()
+    assert lock.dead_runs == ("aaaa", "bbbb")
+    lock.release(forget_dead=True)
+    assert HostLock.acquire(tmp_path, "prod", "cccc", "drain app1").dead_runs == ()
 
 
 async def test_a_run_that_died_on_this_machine_is_not_shown_as_running(tmp_path: Path) -> None:
@@ -258,19 +260,19 @@ async def test_a_run_that_died_on_this_machine_is_not_shown_as_running(tmp_path:
         memory_session(tmp_path / "here") as (here, world),
         memory_session(tmp_path / "elsewhere", name=here.cluster) as (elsewhere, _),
     ):
-        world.kept.take_away("ann@one")
-        run = world.kept.state.holder.run if world.kept.state.holder else ""
+        world.lease_store.grant_to("ann@one")
+        run = world.lease_store.state.holder.run if world.lease_store.state.holder else ""
         lock = HostLock.acquire(tmp_path / "here", here.cluster, run, "drain app2")
-        lease = (await here.look()).lease
+        lease = (await here.refresh()).lease
         assert lease
         assert lease.run == run, "its process is alive"
-        lock.release(settled=True)
+        lock.release(forget_dead=True)
         words = [str(tmp_path / "here"), run, here.cluster]
         await asyncio.to_thread(subprocess.run, [sys.executable, "-c", DYING, *words], check=False)
-        assert (await here.look()).lease is None
-        assert not [c for c in here.plan("drain", "app1").checks if c.says == "other running changes"]
-        assert (await elsewhere.look()).lease
-        [check] = [c for c in elsewhere.plan("drain", "app1").checks if c.says == "other running changes"]
+        assert (await here.refresh()).lease is None
+        assert not [c for c in here.make_plan("drain", "app1").checks if c.name == "other running changes"]
+        assert (await elsewhere.refresh()).lease
+        [check] = [c for c in elsewhere.make_plan("drain", "app1").checks if c.name == "other running changes"]
         assert re.search(r"lease until \d\d:\d\d:\d\d UTC unless renewed", check.value)
 
 
@@ -311,23 +313,23 @@ async def test_holds_are_told_to_every_console_until_the_server_is_ready(tmp_pat
         memory_session(tmp_path / "one") as (one, _),
         memory_session(tmp_path / "two", name=one.cluster) as (two, _),
     ):
-        run = one.start(one.plan("drain", "app2", {"until": "30m"}), Confirmation("kernel"))
+        run = one.start(one.make_plan("drain", "app2", {"until": "30m"}), Confirmation("kernel"))
         assert await finished(run) is Outcome.DONE
         assert "; hold until " in last(run)
-        await two.look()
+        await two.refresh()
         [hold] = two.snapshot.holds
         assert (hold.target, hold.admin, hold.reason) == ("app2", Admin.DRAIN, "kernel")
         assert hold.until
         assert (hold.until - hold.since).total_seconds() == 1800
-        assert await finished(two.start(two.plan("ready", "app2"), YES)) is Outcome.DONE
-        await one.look()
+        assert await finished(two.start(two.make_plan("ready", "app2"), YES)) is Outcome.DONE
+        await one.refresh()
         assert one.snapshot.holds == ()
 
 
 async def test_a_hold_that_the_set_cannot_keep_does_not_undo_the_drain(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 1)
-        run = session.start(session.plan("drain", "app2"), YES)
+        run = session.start(session.make_plan("drain", "app2"), YES)
         async for event in run.follow():
             if event.step == 2:
                 break
@@ -339,16 +341,16 @@ async def test_a_hold_that_the_set_cannot_keep_does_not_undo_the_drain(tmp_path:
             "recorded in the local journal only, other consoles will not show it: the replica set has no Primary"
             in last(run)
         )
-        assert world.admins("app2") == {Admin.DRAIN}
+        assert world.get_admin_states("app2") == {Admin.DRAIN}
         assert "hold.begun" in kinds(session)
 
 
 async def test_a_journal_keeps_the_fence_and_the_whole_plan(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        await finished(session.start(session.plan("drain", "app2"), YES))
+        await finished(session.start(session.make_plan("drain", "app2"), YES))
         journal: Journal | None = session.journal
         assert journal
-        [confirmed] = [record for record in journal.records() if record.kind == "plan.confirmed"]
+        [confirmed] = [record for record in journal.read_records() if record.kind == "plan.confirmed"]
         assert confirmed.detail["fence"] == 1
         assert [step["op"]["is"] for step in confirmed.detail["plan"]["steps"]] == ["SetAdmin", "Wait"]
 
@@ -357,12 +359,12 @@ async def test_a_journal_keeps_the_fence_and_the_whole_plan(tmp_path: Path) -> N
 async def test_a_person_takes_over_only_after_seeing_the_unfinished_change(tmp_path: Path, was_shown: bool) -> None:
     confirmation = Confirmation("a test", interactive=True)
     async with memory_session(tmp_path) as (session, world):
-        plan = session.plan("drain", "app2")
-        world.kept.take_away("bob@two")
-        world.kept.pass_time(61)
+        plan = session.make_plan("drain", "app2")
+        world.lease_store.grant_to("bob@two")
+        world.lease_store.advance_time(61)
         if was_shown:
-            await session.look()
-            plan = session.plan("drain", "app2")
+            await session.refresh()
+            plan = session.make_plan("drain", "app2")
             [warning] = [check for check in plan.checks if not check.ok]
             assert warning.value.startswith("Drain app1 by bob@two")
         else:
@@ -372,7 +374,7 @@ async def test_a_person_takes_over_only_after_seeing_the_unfinished_change(tmp_p
             assert world.commands == []
         assert await finished(session.start(plan, confirmation)) is Outcome.DONE
         assert kinds(session).count("lease.taken_over") == 1
-        assert (await session.look()).expired_lease is None
+        assert (await session.refresh()).expired_lease is None
 
 
 @pytest.mark.parametrize("without_lease", [False, True])
@@ -382,13 +384,13 @@ async def test_capacity_is_checked_again_after_another_console_has_drained(tmp_p
         memory_session(tmp_path / "bob", name=ann.cluster) as (bob, _),
     ):
         world.kill("app3")
-        world.kept.refuses = "the replica set has no Primary" if without_lease else ""
-        await asyncio.gather(ann.look(), bob.look())
-        first, second = ann.plan("drain", "app1"), bob.plan("drain", "app2")
+        world.lease_store.refusal_reason = "the replica set has no Primary" if without_lease else ""
+        await asyncio.gather(ann.refresh(), bob.refresh())
+        first, second = ann.make_plan("drain", "app1"), bob.make_plan("drain", "app2")
         assert not second.refusals
         for session, plan, outcome in ((ann, first, Outcome.DONE), (bob, second, Outcome.REFUSED)):
             words = session.cluster if without_lease else plan.target
             run = session.start(plan, Confirmation("a test", words, without_lease=without_lease))
             assert await finished(run) is outcome
         assert "other servers in service in every backend of app2: 0" in last(run)
-        assert world.admins("app2") == {Admin.READY}
+        assert world.get_admin_states("app2") == {Admin.READY}

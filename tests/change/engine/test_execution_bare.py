@@ -19,12 +19,12 @@ YES = Confirmation("a test")
 
 async def bare(session: Session, world: World, *balancers: str) -> None:
     for name in balancers:
-        world.balancers[name].bare = True
-    await session.look("app2")
+        world.balancers[name].maint_only = True
+    await session.refresh("app2")
 
 
 async def finished(run: Run) -> Outcome:
-    return await asyncio.wait_for(run.finished(), 60)
+    return await asyncio.wait_for(run.wait(), 60)
 
 
 def told(world: World, balancer: str) -> list[str]:
@@ -36,9 +36,9 @@ async def test_a_server_of_a_mixed_set_is_drained_where_it_can_be_and_in_mainten
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, "lb2")
-        plan = session.plan("maint", "app2")
+        plan = session.make_plan("maint", "app2")
         assert not plan.refusals
-        assert [step.does for step in plan.steps] == [
+        assert [step.description for step in plan.steps] == [
             "drain app2 on lb1",
             "wait until app2 has no sessions",
             "put app2 into maintenance on every load balancer",
@@ -46,17 +46,17 @@ async def test_a_server_of_a_mixed_set_is_drained_where_it_can_be_and_in_mainten
         ]
         assert [note for note in plan.notes if note.startswith("No drain in app on lb2 and web on lb2")]
         assert await finished(session.start(plan, YES)) is Outcome.DONE
-        assert world.admins("app2") == {Admin.MAINT}
+        assert world.get_admin_states("app2") == {Admin.MAINT}
         assert told(world, "lb2") == ["set server app/app2 state maint", "set server web/app2 state maint"]
 
 
 async def test_where_nothing_drains_maintenance_is_followed_by_a_grace_period(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, "lb1", "lb2")
-        run = session.start(session.plan("maint", "app2"), YES)
+        run = session.start(session.make_plan("maint", "app2"), YES)
         assert await finished(run) is Outcome.DONE
         assert len(run.plan.steps) == 2
-        output = "\n".join(event.says for event in run.events)
+        output = "\n".join(event.message for event in run.events)
         assert "the sessions of app2 on lb1 cannot be seen: the grace period of 30 s is over" in output
         assert "no session left" not in output
 
@@ -64,9 +64,9 @@ async def test_where_nothing_drains_maintenance_is_followed_by_a_grace_period(tm
 async def test_a_drain_that_one_balancer_has_not_is_refused_with_what_does_nearly_the_same(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, "lb2")
-        run = session.start(session.plan("drain", "app2"), YES)
+        run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.REFUSED
-        assert "drain in backend app on lb2: not supported" in run.events[-1].says
+        assert "drain in backend app on lb2: not supported" in run.events[-1].message
         assert world.commands == []
 
 
@@ -76,11 +76,11 @@ async def test_what_is_ready_again_without_a_check_is_proved_by_its_own_word_and
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, *balancers)
-        assert await finished(session.start(session.plan("maint", "app2"), YES)) is Outcome.DONE
-        await session.look()
-        run = session.start(session.plan("ready", "app2"), YES)
+        assert await finished(session.start(session.make_plan("maint", "app2"), YES)) is Outcome.DONE
+        await session.refresh()
+        run = session.start(session.make_plan("ready", "app2"), YES)
         assert await finished(run) is Outcome.DONE
-        [proof] = [step.proof.says for step in run.plan.steps]
+        [proof] = [step.proof.description for step in run.plan.steps]
         assert (
             proof
             == {
@@ -93,20 +93,20 @@ async def test_what_is_ready_again_without_a_check_is_proved_by_its_own_word_and
 async def test_what_is_not_well_by_its_own_word_is_not_put_back_on_trust(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, "lb1", "lb2")
-        assert await finished(session.start(session.plan("maint", "app2"), YES)) is Outcome.DONE
-        await session.look()
-        plan = session.plan("ready", "app2")
-        world.balancers["lb1"].before = lambda command: world.kill("app2")
+        assert await finished(session.start(session.make_plan("maint", "app2"), YES)) is Outcome.DONE
+        await session.refresh()
+        plan = session.make_plan("ready", "app2")
+        world.balancers["lb1"].before_command = lambda command: world.kill("app2")
         run = session.start(plan, YES)
         assert await finished(run) is Outcome.FAILED
-        assert run.events[-1].says.endswith("Rolled back; no changes remain")
-        assert world.admins("app2") == {Admin.MAINT}
+        assert run.events[-1].message.endswith("Rolled back; no changes remain")
+        assert world.get_admin_states("app2") == {Admin.MAINT}
 
 
 async def test_a_server_joins_and_leaves_a_mixed_set(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, "lb2")
-        plan = session.plan("add-server", "app4", {"hold": 1})
+        plan = session.make_plan("add-server", "app4", {"hold": 1})
         assert not [note for note in plan.notes if "will not survive a reload of" in note and "lb2" in note]
         assert await finished(session.start(plan, YES)) is Outcome.DONE
         assert [command for command in told(world, "lb2") if "app/app4" in command] == [
@@ -115,39 +115,39 @@ async def test_a_server_joins_and_leaves_a_mixed_set(tmp_path: Path) -> None:
             "set server app/app4 weight 50",
             "set server app/app4 weight 100",
         ]
-        await session.look()
-        plan = session.plan("remove-server", "app4")
+        await session.refresh()
+        plan = session.make_plan("remove-server", "app4")
         assert await finished(session.start(plan, YES)) is Outcome.DONE
-        assert world.places("app4") == set()
+        assert world.get_entries("app4") == set()
 
 
 async def test_a_server_that_is_not_well_when_it_joins_a_mixed_set_is_gone_again(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, "lb1", "lb2")
-        plan = session.plan("add-server", "app4", {"hold": 1})
-        world.balancers["lb2"].before = lambda command: world.kill("app4")
+        plan = session.make_plan("add-server", "app4", {"hold": 1})
+        world.balancers["lb2"].before_command = lambda command: world.kill("app4")
         assert await finished(session.start(plan, YES)) is Outcome.FAILED
-        assert world.places("app4") == set()
+        assert world.get_entries("app4") == set()
 
 
 async def test_a_restart_of_a_server_waits_although_sessions_are_not_counted(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, "lb1", "lb2")
-        plan = session.plan("restart", "app2")
-        assert [step.does for step in plan.steps][:3] == [
+        plan = session.make_plan("restart", "app2")
+        assert [step.description for step in plan.steps][:3] == [
             "put app2 into maintenance on every load balancer",
             "wait until app2 has no requests in flight",
             "stop the service of app2",
         ]
         run = session.start(plan, YES)
         assert await finished(run) is Outcome.DONE
-        assert world.admins("app2") == {Admin.READY}
+        assert world.get_admin_states("app2") == {Admin.READY}
 
 
 async def test_a_weight_that_is_written_anyway_is_not_said_to_be_lost_by_a_reload(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         await bare(session, world, "lb2")
-        [note] = session.plan("set-weight", "app2", {"weight": 30}).notes
+        [note] = session.make_plan("set-weight", "app2", {"weight": 30}).notes
         assert note.startswith("The next reload reverts this change: the configuration has weight 100 in app on lb1")
 
 
@@ -158,5 +158,5 @@ async def test_sessions_that_one_balancer_does_not_tell_are_not_known_and_not_no
         server = session.snapshot.app_server("app2")
         assert server
         assert server.sessions is None
-        assert [pool.sessions for pool in server.pools] == [3, 3, None, None]
-        assert {pool.check for pool in server.pools} == {Health.UP, Health.UNKNOWN}
+        assert [pool.sessions for pool in server.entries] == [3, 3, None, None]
+        assert {pool.check for pool in server.entries} == {Health.UP, Health.UNKNOWN}

@@ -17,25 +17,25 @@ YES = Confirmation("a test")
 
 
 async def finished(run: Run) -> Outcome:
-    return await asyncio.wait_for(run.finished(), 30)
+    return await asyncio.wait_for(run.wait(), 30)
 
 
 async def test_a_run_that_a_bug_has_ended_can_be_resumed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async with memory_session(tmp_path) as (session, world):
         with monkeypatch.context() as bug:
-            bug.setattr(StepRunner, "_at_deadline", lambda *_: {}["no such thing"])
+            bug.setattr(StepRunner, "_handle_timeout", lambda *_: {}["no such thing"])
             world.set_sessions("app2", 1)
-            run = session.start(session.plan("maint", "app2", {"deadline": 1}), YES)
+            run = session.start(session.make_plan("maint", "app2", {"deadline": 1}), YES)
             assert await finished(run) is Outcome.UNKNOWN
         message = "internal error: KeyError: 'no such thing'. Check the cluster before any other change"
-        assert run.events[-1].says == message
+        assert run.events[-1].message == message
         assert session.journal
-        last = list(session.journal.records())[-1]
+        last = list(session.journal.read_records())[-1]
         assert (last.kind, last.outcome, last.detail["says"]) == ("plan.finished", "unknown", message)
         world.set_sessions("app2", 0)
-        assert [left.run for left in session.unfinished()] == [run.id]
+        assert [left.run for left in session.list_unfinished_runs()] == [run.id]
         assert await finished(session.resume(run.id, YES)) is Outcome.DONE
-        assert world.admins("app2") == {Admin.MAINT}
+        assert world.get_admin_states("app2") == {Admin.MAINT}
 
 
 async def test_an_operation_that_fails_by_a_bug_of_its_plugin_has_an_unknown_result_and_is_rolled_back(
@@ -43,17 +43,17 @@ async def test_an_operation_that_fails_by_a_bug_of_its_plugin_has_an_unknown_res
 ) -> None:
 
     def bug(command: str) -> None:
-        world.balancers["lb2"].before = lambda command: None
+        world.balancers["lb2"].before_command = lambda command: None
         raise KeyError(command)
 
     async with memory_session(tmp_path) as (session, world):
-        world.balancers["lb2"].before = bug
-        run = session.start(session.plan("drain", "app2"), YES)
+        world.balancers["lb2"].before_command = bug
+        run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is Outcome.FAILED
-        assert [event.says for event in run.events if event.kind is EventKind.UNKNOWN] == [
+        assert [event.message for event in run.events if event.kind is EventKind.UNKNOWN] == [
             "internal error: KeyError: 'set server app/app2 state drain'. Result unknown, checking the cluster"
         ]
-        assert world.admins("app2") == {Admin.READY}
+        assert world.get_admin_states("app2") == {Admin.READY}
 
 
 @pytest.mark.parametrize(
@@ -77,8 +77,8 @@ async def test_nothing_is_sent_without_its_intent_in_the_journal(
 
     monkeypatch.setattr(Journal, "append", full)
     async with memory_session(tmp_path) as (session, world):
-        run = session.start(session.plan("drain", "app2"), YES)
+        run = session.start(session.make_plan("drain", "app2"), YES)
         assert await finished(run) is outcome
-        assert run.events[-1].says == message
-        assert world.admins("app2") == {Admin.DRAIN if writable else Admin.READY}
-        assert [left.run for left in session.unfinished()] == [run.id] * writable
+        assert run.events[-1].message == message
+        assert world.get_admin_states("app2") == {Admin.DRAIN if writable else Admin.READY}
+        assert [left.run for left in session.list_unfinished_runs()] == [run.id] * writable

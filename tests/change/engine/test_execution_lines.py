@@ -9,8 +9,8 @@ import pytest
 
 from console.change.engine.run import Confirmation, Run
 from console.change.model.events import Outcome
-from console.change.planning.plan_storage import decoded, encoded
-from console.change.planning.planner import way_back
+from console.change.planning.plan_storage import decode_plan, encode_plan
+from console.change.planning.planner import find_reversal
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
 from console.session import Session
@@ -31,18 +31,18 @@ EACH = pytest.mark.parametrize(("action", "target", "given"), CHANGES, ids=[chan
 
 
 async def change(session: Session, action: str, target: str, given: dict[str, Any]) -> Run:
-    run = session.start(session.plan(action, target, given), YES)
-    await asyncio.wait_for(run.finished(), 60)
-    await session.look(target)
+    run = session.start(session.make_plan(action, target, given), YES)
+    await asyncio.wait_for(run.wait(), 60)
+    await session.refresh(target)
     return run
 
 
 def lines(world: World) -> list[dict[tuple[str, str], str]]:
-    return [balancer.lines.copy() for balancer in world.balancers.values()]
+    return [balancer.config_lines.copy() for balancer in world.balancers.values()]
 
 
 def states(world: World) -> list[Any]:
-    return [(b.admins.copy(), b.weights.copy(), b.lines.copy()) for b in world.balancers.values()]
+    return [(b.admin_states.copy(), b.weights.copy(), b.config_lines.copy()) for b in world.balancers.values()]
 
 
 def reload(world: World) -> None:
@@ -54,9 +54,9 @@ async def test_a_server_that_joins_stands_in_every_configuration_and_outlives_a_
     async with memory_session(tmp_path) as (session, world):
         run = await change(session, *CHANGES[0])
         assert run.outcome is Outcome.DONE
-        assert {b.lines["app", "app4"] for b in world.balancers.values()} == {LINE}
+        assert {b.config_lines["app", "app4"] for b in world.balancers.values()} == {LINE}
         reload(world)
-        assert (world.admins("app4"), world.weights("app4")) == ({Admin.READY}, {100})
+        assert (world.get_admin_states("app4"), world.get_weights("app4")) == ({Admin.READY}, {100})
 
 
 async def test_a_maintenance_a_weight_and_a_way_out_outlive_a_reload(tmp_path: Path) -> None:
@@ -64,12 +64,12 @@ async def test_a_maintenance_a_weight_and_a_way_out_outlive_a_reload(tmp_path: P
         for action, target, given in CHANGES[2:]:
             assert (await change(session, action, target, given)).outcome is Outcome.DONE
         reload(world)
-        assert (world.admins("app2"), world.weights("app2")) == ({Admin.MAINT}, {30})
-        await session.look()
+        assert (world.get_admin_states("app2"), world.get_weights("app2")) == ({Admin.MAINT}, {30})
+        await session.refresh()
         assert (await change(session, "ready", "app2", {"persist": "yes"})).outcome is Outcome.DONE
         assert (await change(session, *CHANGES[1])).outcome is Outcome.DONE
         reload(world)
-        assert world.places("app2") == set()
+        assert world.get_entries("app2") == set()
 
 
 @EACH
@@ -83,10 +83,10 @@ async def test_where_the_second_configuration_cannot_be_written_all_is_as_it_was
             if command.startswith("write "):
                 raise Refused("lb2: haproxy -c says no")
 
-        world.balancers["lb2"].before = refuse
+        world.balancers["lb2"].before_command = refuse
         run = await change(session, action, target, given)
         assert run.outcome is Outcome.FAILED
-        assert run.events[-1].says.endswith(". Rolled back; no changes remain")
+        assert run.events[-1].message.endswith(". Rolled back; no changes remain")
         assert states(world) == before
 
 
@@ -95,17 +95,17 @@ async def test_a_line_that_changed_since_the_plan_is_not_overwritten(
     tmp_path: Path, action: str, target: str, given: dict[str, Any]
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
-        plan = session.plan(action, target, given)
+        plan = session.make_plan(action, target, given)
 
         def write(command: str) -> None:
             if not command.startswith("write "):
-                world.balancers["lb1"].lines["app", target] = f"server {target} elsewhere:1 check weight 5"
+                world.balancers["lb1"].config_lines["app", target] = f"server {target} elsewhere:1 check weight 5"
 
-        world.balancers["lb1"].before = write
+        world.balancers["lb1"].before_command = write
         run = session.start(plan, YES)
-        assert await asyncio.wait_for(run.finished(), 60) is Outcome.FAILED
-        assert "the line was changed in the meantime" in run.events[-1].says
-        assert "elsewhere:1" in world.balancers["lb1"].lines["app", target]
+        assert await asyncio.wait_for(run.wait(), 60) is Outcome.FAILED
+        assert "the line was changed in the meantime" in run.events[-1].message
+        assert "elsewhere:1" in world.balancers["lb1"].config_lines["app", target]
 
 
 @EACH
@@ -114,10 +114,10 @@ async def test_without_it_nothing_is_written_and_the_plan_does_not_speak_of_it(
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
         before = lines(world)
-        plan = session.plan(action, target, {**given, "persist": "no"})
+        plan = session.make_plan(action, target, {**given, "persist": "no"})
         assert "persist" not in plan.parameters
-        assert plan.hash == session.plan(action, target, {k: v for k, v in given.items() if k != "persist"}).hash
-        await asyncio.wait_for(session.start(plan, YES).finished(), 60)
+        assert plan.hash == session.make_plan(action, target, {k: v for k, v in given.items() if k != "persist"}).hash
+        await asyncio.wait_for(session.start(plan, YES).wait(), 60)
         assert lines(world) == before
 
 
@@ -126,10 +126,10 @@ async def test_where_a_configuration_cannot_be_written_the_plan_is_refused_with_
     tmp_path: Path, action: str, target: str, given: dict[str, Any]
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.balancers["lb2"].refuses_lines = "this user may not write there"
-        await session.look()
-        plan = session.plan(action, target, given)
-        assert {check.says for check in plan.refusals} == {
+        world.balancers["lb2"].config_refusal = "this user may not write there"
+        await session.refresh()
+        plan = session.make_plan(action, target, given)
+        assert {check.name for check in plan.refusals} == {
             f"lb2 can write the configuration of backend {backend}" for backend in ("app", "web")
         }
         assert {check.value for check in plan.refusals} == {"this user may not write there"}
@@ -137,8 +137,8 @@ async def test_where_a_configuration_cannot_be_written_the_plan_is_refused_with_
 
 async def test_what_writes_itself_needs_no_line(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.balancers["lb2"].bare = True
-        await session.look()
+        world.balancers["lb2"].maint_only = True
+        await session.refresh()
         run = await change(session, "maint", "app2", {"persist": "yes"})
         assert run.outcome is Outcome.DONE
         assert not [command for command in world.commands if command.startswith("lb2: write")]
@@ -148,12 +148,12 @@ async def test_what_writes_itself_needs_no_line(tmp_path: Path) -> None:
 async def test_the_way_back_of_what_was_written_is_written_too(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 0)
-        plan = session.plan("set-weight", "app2", {"weight": 30, "persist": "yes"})
-        back = way_back(plan, session.snapshot)
+        plan = session.make_plan("set-weight", "app2", {"weight": 30, "persist": "yes"})
+        back = find_reversal(plan, session.snapshot)
         assert str(back) == "set-weight app2 --weight 100 --persist yes"
 
 
 async def test_a_plan_that_writes_is_kept_in_the_journal_whole(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        plan = session.plan("maint", "app2", {"persist": "yes"})
-        assert decoded(json.loads(json.dumps(encoded(plan)))) == plan
+        plan = session.make_plan("maint", "app2", {"persist": "yes"})
+        assert decode_plan(json.loads(json.dumps(encode_plan(plan)))) == plan

@@ -19,21 +19,21 @@ FOREVER = float("inf")
 
 
 async def finished(run: Run) -> Outcome:
-    return await asyncio.wait_for(run.finished(), 300)
+    return await asyncio.wait_for(run.wait(), 300)
 
 
 def start(session: Session, action: str, target: str, **parameters: str | int | float) -> Run:
-    plan = session.plan(action, target, {name.replace("_", "-"): value for name, value in parameters.items()})
+    plan = session.make_plan(action, target, {name.replace("_", "-"): value for name, value in parameters.items()})
     assert not plan.refusals, plan.refusals
-    return session.start(plan, Confirmation("a test", words=plan.confirm_words, again=True))
+    return session.start(plan, Confirmation("a test", typed_name=plan.confirm_text, skip_cooldown=True))
 
 
 def votes(world: World) -> dict[str, int]:
-    return {name: line.votes for name in world.members if (line := world.line(name))}
+    return {name: line.votes for name in world.members if (line := world.find_config(name))}
 
 
 def last(run: Run) -> str:
-    return run.events[-1].says
+    return run.events[-1].message
 
 
 async def until(run: Run, step: int) -> None:
@@ -44,26 +44,26 @@ async def until(run: Run, step: int) -> None:
 
 async def test_a_spare_member_joins_copies_and_votes(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.sync_s = 1.0
+        world.sync_duration_s = 1.0
         run = start(session, "add-secondary", "db4")
         assert await finished(run) is Outcome.DONE, last(run)
         assert votes(world) == {"db1": 1, "db2": 1, "db3": 1, "db4": 1}
-        told = [event.says for event in run.events if event.step == 2]
+        told = [event.message for event in run.events if event.step == 2]
         assert "db4 is STARTUP2: 1.0 of 2.0 GiB, 50 %" in told
         assert not any("100 %" in says for says in told)
-        snapshot = await session.look()
+        snapshot = await session.refresh()
         assert snapshot.spare_members == ()
         assert [member.name for member in snapshot.replica_set.members] == ["db1", "db2", "db3", "db4"]
 
 
 async def test_a_copy_that_does_not_end_is_a_question_and_undo_takes_the_member_out_again(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.sync_s = FOREVER
+        world.sync_duration_s = FOREVER
         run = start(session, "add-secondary", "db4", deadline=1)
         async for event in run.follow():
             if event.choices:
                 assert event.choices == ("wait", "extend", "undo")
-                run.decide("undo")
+                run.answer("undo")
         assert run.outcome is Outcome.FAILED
         assert last(run).endswith("Rolled back; no changes remain")
         assert world.members == ("db1", "db2", "db3")
@@ -71,27 +71,27 @@ async def test_a_copy_that_does_not_end_is_a_question_and_undo_takes_the_member_
 
 async def test_a_vote_is_not_given_on_a_configuration_that_another_changed_meanwhile(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.sync_s = FOREVER
+        world.sync_duration_s = FOREVER
         run = start(session, "add-secondary", "db4")
         await until(run, 2)
         world.configure(replace(line, priority=3.0) if line.address == "db1:27017" else line for line in world.config)
-        world._synced("db4")
+        world._finish_sync("db4")
         assert await finished(run) is Outcome.FAILED
         failed = next(event for event in run.events if event.kind is EventKind.FAILED)
-        assert failed.says.endswith(
+        assert failed.message.endswith(
             "the configuration has changed since the plan was made: db1:27017 has priority 3 instead of 1"
         )
         assert world.members == ("db1", "db2", "db3")
-        line = world.line("db1")
+        line = world.find_config("db1")
         assert line
         assert line.priority == 3.0
 
 
 async def test_a_foreign_change_before_the_yes_is_refused_with_the_difference(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        plan = session.plan("remove-member", "db3")
+        plan = session.make_plan("remove-member", "db3")
         world.configure(replace(line, priority=0.5) if line.address == "db2:27017" else line for line in world.config)
-        run = session.start(plan, Confirmation("a test", words="db3"))
+        run = session.start(plan, Confirmation("a test", typed_name="db3"))
         assert await finished(run) is Outcome.REFUSED
         assert "db2:27017 in the configuration was votes 1 priority 1, is votes 1 priority 0.5" in last(run)
         assert world.commands == []
@@ -99,9 +99,9 @@ async def test_a_foreign_change_before_the_yes_is_refused_with_the_difference(tm
 
 async def test_a_higher_version_alone_is_no_foreign_change(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        plan = session.plan("remove-member", "db3")
+        plan = session.make_plan("remove-member", "db3")
         world.configure(world.config)
-        run = session.start(plan, Confirmation("a test", words="db3"))
+        run = session.start(plan, Confirmation("a test", typed_name="db3"))
         assert await finished(run) is Outcome.DONE, last(run)
 
 
@@ -110,7 +110,7 @@ async def test_a_removed_spare_may_join_again_with_its_data(tmp_path: Path) -> N
         for action in ("add-secondary", "remove-member", "add-secondary"):
             run = start(session, action, "db4")
             assert await finished(run) is Outcome.DONE, last(run)
-            await session.look("db4")
+            await session.refresh("db4")
         assert world.spares["db4"].former
         assert votes(world)["db4"] == 1
 
@@ -119,9 +119,9 @@ async def test_a_removed_member_that_is_no_spare_is_a_finding(tmp_path: Path) ->
     async with memory_session(tmp_path) as (session, _):
         run = start(session, "remove-member", "db3")
         assert await finished(run) is Outcome.DONE, last(run)
-        snapshot = await session.look()
+        snapshot = await session.refresh()
         [found] = [finding for finding in snapshot.findings if finding.code == "member-outside"]
-        assert (found.subject, "REMOVED" in found.says) == ("db3", True)
+        assert (found.subject, "REMOVED" in found.message) == ("db3", True)
         assert (snapshot.replica_set.votes, snapshot.replica_set.majority) == (2, 2)
 
 
@@ -130,7 +130,7 @@ async def test_a_lost_answer_is_judged_by_what_is_seen(
     tmp_path: Path, applied: bool, outcome: Outcome, left: int
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.lose_set_answers(applied=applied)
+        world.lose_reconfig_answers(applied=applied)
         run = start(session, "remove-member", "db3")
         assert await finished(run) is outcome
         assert EventKind.UNKNOWN in [event.kind for event in run.events]
@@ -139,7 +139,7 @@ async def test_a_lost_answer_is_judged_by_what_is_seen(
 
 async def test_a_refused_reconfiguration_changes_nothing_and_is_no_unknown(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.set_refuses = "another reconfiguration is in progress; try again when it has finished"
+        world.reconfig_refusal = "another reconfiguration is in progress; try again when it has finished"
         run = start(session, "set-priority", "db2", priority=0.5)
         assert await finished(run) is Outcome.FAILED
         assert last(run).startswith("another reconfiguration is in progress")
@@ -148,7 +148,7 @@ async def test_a_refused_reconfiguration_changes_nothing_and_is_no_unknown(tmp_p
 
 async def test_a_priority_above_the_primarys_moves_the_role(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.takeover_s = 0.05
+        world.takeover_delay_s = 0.05
         run = start(session, "set-priority", "db3", priority=2)
         assert await finished(run) is Outcome.DONE, last(run)
         await asyncio.sleep(0.1)
@@ -170,8 +170,8 @@ async def test_a_step_down_that_is_refused_sets_the_priority_back(tmp_path: Path
         before = world.config
         run = start(session, "step-down", "", to="db3")
         await until(run, 1)
-        world.lag("db3", 99.0)
-        world.lag("db2", 99.0)
+        world.set_lag("db3", 99.0)
+        world.set_lag("db2", 99.0)
         assert await finished(run) is Outcome.FAILED
         assert world.primary == "db1"
         assert world.config == before
@@ -199,7 +199,7 @@ async def test_a_freeze_is_done_by_its_answer(tmp_path: Path) -> None:
         run = start(session, "freeze", "db2", seconds=300)
         assert await finished(run) is Outcome.DONE, last(run)
         assert world.frozen == {"db2": 300}
-        assert "a freeze cannot be read back" in next(e.says for e in run.events if e.kind is EventKind.PROVED)
+        assert "a freeze cannot be read back" in next(e.message for e in run.events if e.kind is EventKind.PROVED)
         run = start(session, "unfreeze", "db2")
         assert await finished(run) is Outcome.DONE, last(run)
         assert world.frozen == {}
@@ -207,7 +207,7 @@ async def test_a_freeze_is_done_by_its_answer(tmp_path: Path) -> None:
 
 async def test_a_freeze_whose_answer_is_lost_is_never_called_done(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.lose_set_answers(applied=True)
+        world.lose_reconfig_answers(applied=True)
         run = start(session, "freeze", "db2", seconds=300)
         assert await finished(run) is Outcome.UNKNOWN
         assert "whether the freeze is active cannot be read back" in last(run)
@@ -218,17 +218,17 @@ async def test_after_a_lost_majority_the_one_that_is_left_is_forced_to_go_on(tmp
     async with memory_session(tmp_path) as (session, world):
         world.kill("db1")
         world.kill("db3")
-        await session.look()
-        plan = session.plan("force-reconfigure", "db2")
-        run = session.start(plan, Confirmation("a test", words=session.cluster))
+        await session.refresh()
+        plan = session.make_plan("force-reconfigure", "db2")
+        run = session.start(plan, Confirmation("a test", typed_name=session.cluster))
         assert await finished(run) is Outcome.REFUSED
         assert "give --without-lease" in last(run)
-        run = session.start(plan, Confirmation("a test", words=session.cluster, without_lease=True))
+        run = session.start(plan, Confirmation("a test", typed_name=session.cluster, without_lease=True))
         assert await finished(run) is Outcome.DONE, last(run)
         assert (world.primary, world.members) == ("db2", ("db2",))
         assert world.commands == ["force on db2:27017: db1:27017 is missing; db3:27017 is missing"]
         world.revive("db1")
-        snapshot = await session.look()
+        snapshot = await session.refresh()
         outside = {f.subject: f.severity for f in snapshot.findings if f.code == "member-outside"}
         assert outside == {"db1": "warning", "db3": "info"}, "db1 runs again"
 
@@ -237,9 +237,9 @@ async def test_force_without_the_clusters_name_is_refused(tmp_path: Path) -> Non
     async with memory_session(tmp_path) as (session, world):
         world.kill("db1")
         world.kill("db3")
-        await session.look()
-        confirmation = Confirmation("a test", words="db2", without_lease=True)
-        run = session.start(session.plan("force-reconfigure", "db2"), confirmation)
+        await session.refresh()
+        confirmation = Confirmation("a test", typed_name="db2", without_lease=True)
+        run = session.start(session.make_plan("force-reconfigure", "db2"), confirmation)
         assert await finished(run) is Outcome.REFUSED
         assert f"Type {session.cluster} to confirm" in last(run)
         assert world.commands == []
@@ -249,9 +249,9 @@ async def test_a_step_down_while_the_primary_is_unknown_is_refused_with_the_reas
     async with memory_session(tmp_path, more="\n[safety]\nlease = false\n") as (session, world):
         for name in ("db1", "db2"):
             world.pause(name)
-        await session.look()
-        plan = session.plan("step-down", "")
-        run = session.start(plan, Confirmation("a test", words=plan.confirm_words, again=True))
+        await session.refresh()
+        plan = session.make_plan("step-down", "")
+        run = session.start(plan, Confirmation("a test", typed_name=plan.confirm_text, skip_cooldown=True))
         assert await finished(run) is Outcome.REFUSED
         assert "Primary: unknown, no answer from db1 and db2" in last(run)
 
@@ -259,12 +259,12 @@ async def test_a_step_down_while_the_primary_is_unknown_is_refused_with_the_reas
 async def test_a_lag_that_passes_before_the_step_down_refuses_nothing(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         for name in ("db2", "db3"):
-            world.lag(name, 12.0)
-        await session.look()
+            world.set_lag(name, 12.0)
+        await session.refresh()
         run = start(session, "step-down", "")
         await asyncio.sleep(0.3)
         assert world.primary == "db1"
-        world.lag("db3", 0.0)
+        world.set_lag("db3", 0.0)
         assert await finished(run) is Outcome.DONE, last(run)
         assert world.primary == "db3"
 
@@ -273,7 +273,7 @@ async def test_a_member_joins_a_lone_one_and_its_arbiter_and_votes_before_it_may
     async with memory_session(tmp_path) as (session, world):
         db1, _, db3 = world.config
         world.configure((db1, replace(db3, arbiter=True, priority=0.0)))
-        await session.look("db4")
+        await session.refresh("db4")
         run = start(session, "add-secondary", "db4")
         assert await finished(run) is Outcome.DONE, last(run)
         assert len(run.plan.steps) == 4

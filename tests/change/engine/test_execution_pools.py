@@ -24,16 +24,16 @@ EACH = parametrize_examples("app")
 
 
 async def finished(run: Run) -> Outcome:
-    return await asyncio.wait_for(run.finished(), 300)
+    return await asyncio.wait_for(run.wait(), 300)
 
 
 def last(run: Run) -> str:
-    return run.events[-1].says
+    return run.events[-1].message
 
 
 def picture(world: World) -> list[Any]:
     """All that the balancers were told, to compare before with after."""
-    return [(b.admins, b.weights, b.addresses, b.checking) for b in world.balancers.values()]
+    return [(b.admin_states, b.weights, b.addresses, b.checked_entries) for b in world.balancers.values()]
 
 
 def copied(world: World) -> list[Any]:
@@ -43,14 +43,14 @@ def copied(world: World) -> list[Any]:
 async def at(run: Run, does: str, then: Callable[[], None]) -> None:
     """Do something as soon as a step of these words begins, or its command is told."""
     async for event in run.follow():
-        if event.kind is EventKind.DOING and does in event.says:
+        if event.kind is EventKind.DOING and does in event.message:
             then()
             return
     raise AssertionError(f"{last(run)}, and never {does!r}")
 
 
 async def change(session: Session, action: str, target: str, given: dict[str, Any]) -> Run:
-    return session.start(session.plan(action, target, given), YES)
+    return session.start(session.make_plan(action, target, given), YES)
 
 
 async def test_a_spare_server_joins_everywhere_by_rising_weights_and_is_counted(tmp_path: Path) -> None:
@@ -58,7 +58,11 @@ async def test_a_spare_server_joins_everywhere_by_rising_weights_and_is_counted(
         assert [spare.name for spare in session.snapshot.spare_servers] == ["app4"]
         run = await change(session, "add-server", "app4", {"hold": 1})
         assert await finished(run) is Outcome.DONE
-        assert (world.places("app4"), world.admins("app4"), world.weights("app4")) == (EVERYWHERE, {Admin.READY}, {100})
+        assert (world.get_entries("app4"), world.get_admin_states("app4"), world.get_weights("app4")) == (
+            EVERYWHERE,
+            {Admin.READY},
+            {100},
+        )
         assert [command for command in world.commands if command.startswith("lb1") and "app/" in command] == [
             "lb1: add server app/app4 app4:8080 check inter 500ms fall 2 rise 2 weight 10",
             "lb1: enable health app/app4",
@@ -67,25 +71,25 @@ async def test_a_spare_server_joins_everywhere_by_rising_weights_and_is_counted(
             "lb1: set server app/app4 weight 50",
             "lb1: set server app/app4 weight 100",
         ]
-        snapshot = await session.look()
-        assert (snapshot.tolerates.app_servers, snapshot.spare_servers) == (3, ())
+        snapshot = await session.refresh()
+        assert (snapshot.tolerance.app_servers, snapshot.spare_servers) == (3, ())
 
 
 async def test_a_server_leaves_everywhere_and_a_spare_one_is_a_spare_again(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         before = copied(world)
         assert await finished(await change(session, "add-server", "app4", {"hold": 1})) is Outcome.DONE
-        await session.look()
+        await session.refresh()
         run = await change(session, "remove-server", "app4", {})
         assert await finished(run) is Outcome.DONE
         assert picture(world) == before
-        assert [spare.name for spare in (await session.look()).spare_servers] == ["app4"]
+        assert [spare.name for spare in (await session.refresh()).spare_servers] == ["app4"]
 
 
 async def test_a_weight_reaches_every_place(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         assert await finished(await change(session, "set-weight", "app2", {"weight": 30})) is Outcome.DONE
-        assert (world.weights("app2"), world.weights("app1")) == ({30}, {100})
+        assert (world.get_weights("app2"), world.get_weights("app1")) == ({30}, {100})
 
 
 @EACH
@@ -95,7 +99,7 @@ async def test_when_the_second_balancer_refuses_everything_is_as_it_was(
     async with memory_session(tmp_path) as (session, world):
         plan = await example.prepare(session, action)
         before = copied(world)
-        world.refuse("lb2")
+        world.refuse_changes("lb2")
         run = start_confirmed(session, plan)
         assert await finished(run) is Outcome.FAILED
         assert last(run) == "lb2: Permission denied. Rolled back; no changes remain"
@@ -152,7 +156,7 @@ async def test_a_second_balancer_that_refuses_in_mid_plan_takes_every_step_back(
             if told == command:
                 raise Refused("lb2: it is the wrong moment")
 
-        world.balancers["lb2"].before = refuse
+        world.balancers["lb2"].before_command = refuse
         run = await change(session, action, target, given)
         assert await finished(run) is Outcome.FAILED
         assert last(run) == "lb2: it is the wrong moment. Rolled back; no changes remain"
@@ -170,7 +174,7 @@ async def test_a_second_balancer_that_dies_in_mid_plan_leaves_an_unknown_that_sa
             if told == command:
                 world.kill("lb2")
 
-        world.balancers["lb2"].before = die
+        world.balancers["lb2"].before_command = die
         run = await change(session, action, target, given)
         assert await finished(run) is Outcome.UNKNOWN
         assert (
@@ -186,7 +190,7 @@ async def test_a_server_that_its_balancers_do_not_find_up_gets_no_traffic_and_is
         await at(run, "health-check app4", lambda: world.kill("app4"))
         assert await finished(run) is Outcome.FAILED
         assert not [command for command in world.commands if "app4 state ready" in command]
-        assert world.places("app4") == set()
+        assert world.get_entries("app4") == set()
 
 
 async def test_a_server_that_fails_requests_is_stopped_at_once_and_gone_again(tmp_path: Path) -> None:
@@ -196,7 +200,7 @@ async def test_a_server_that_fails_requests_is_stopped_at_once_and_gone_again(tm
         assert await finished(run) is Outcome.FAILED
         assert last(run).startswith("7 of 120 requests to app4 failed in app on lb")  # whichever is read first
         assert last(run).endswith("Rolled back; no changes remain")
-        assert world.places("app4") == set()
+        assert world.get_entries("app4") == set()
 
 
 async def test_a_server_that_answers_much_slower_than_the_others_is_gone_again(tmp_path: Path) -> None:
@@ -205,7 +209,7 @@ async def test_a_server_that_answers_much_slower_than_the_others_is_gone_again(t
         await at(run, "make app4 ready", lambda: world.latency_ms.update(app4=100.0))
         assert await finished(run) is Outcome.FAILED
         assert "app4 answers in 100 ms; the limit from the other servers is 59 ms" in last(run)
-        assert world.places("app4") == set()
+        assert world.get_entries("app4") == set()
 
 
 async def test_a_stop_between_two_weights_leaves_the_server_where_it_is(tmp_path: Path) -> None:
@@ -216,7 +220,7 @@ async def test_a_stop_between_two_weights_leaves_the_server_where_it_is(tmp_path
         assert last(run).startswith(
             "stopped by SIGHUP after step 3 of 5. Completed steps remain; `watchkeeper journal resume "
         )
-        assert (world.weights("app4"), world.admins("app4")) == ({10}, {Admin.READY})
+        assert (world.get_weights("app4"), world.get_admin_states("app4")) == ({10}, {Admin.READY})
 
 
 async def test_a_server_whose_joining_was_stopped_goes_on_joining(tmp_path: Path) -> None:
@@ -226,13 +230,13 @@ async def test_a_server_whose_joining_was_stopped_goes_on_joining(tmp_path: Path
         assert await finished(stopped) is Outcome.PARTIAL
         run = session.resume(stopped.id, YES)
         assert await finished(run) is Outcome.DONE, last(run)
-        assert (world.weights("app4"), world.admins("app4")) == ({100}, {Admin.READY})
-        assert session.unfinished() == []
+        assert (world.get_weights("app4"), world.get_admin_states("app4")) == ({100}, {Admin.READY})
+        assert session.list_unfinished_runs() == []
 
 
 async def test_a_plan_to_join_that_a_reload_overtook_is_refused(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        plan = session.plan("add-server", "app4")
+        plan = session.make_plan("add-server", "app4")
         world.reload("lb1")
         run = session.start(plan, YES)
         assert await finished(run) is Outcome.REFUSED
@@ -244,11 +248,11 @@ async def test_a_drain_that_a_reload_forgot_is_a_finding_until_it_is_set_again(t
     async with memory_session(tmp_path) as (session, world):
         assert await finished(await change(session, "drain", "app2", {})) is Outcome.DONE
         world.reload("lb1")
-        [lost] = [f for f in (await session.look()).findings if f.code == "drain-lost"]
-        action, _, target = lost.mend.partition(" ")
+        [lost] = [f for f in (await session.refresh()).findings if f.code == "drain-lost"]
+        action, _, target = lost.fix.partition(" ")
         assert await finished(await change(session, action, target, {})) is Outcome.DONE
-        assert not [f for f in (await session.look()).findings if f.code == "drain-lost"]
-        assert world.admins("app2") == {Admin.DRAIN}
+        assert not [f for f in (await session.refresh()).findings if f.code == "drain-lost"]
+        assert world.get_admin_states("app2") == {Admin.DRAIN}
 
 
 async def test_a_drain_that_a_reload_forgot_is_let_be_by_making_it_ready(tmp_path: Path) -> None:
@@ -256,20 +260,20 @@ async def test_a_drain_that_a_reload_forgot_is_let_be_by_making_it_ready(tmp_pat
         assert await finished(await change(session, "drain", "app2", {})) is Outcome.DONE
         for balancer in ("lb1", "lb2"):
             world.reload(balancer)
-        assert [f.mend for f in (await session.look()).findings if f.code == "drain-lost"] == ["drain app2"]
-        plan = session.plan("ready", "app2")
+        assert [f.fix for f in (await session.refresh()).findings if f.code == "drain-lost"] == ["drain app2"]
+        plan = session.make_plan("ready", "app2")
         assert [f.code for f in session.snapshot.findings if f.code == "drain-lost"] == ["drain-lost"]
         assert plan.steps == ()
-        session.settle(plan)  # as the screen of this plan does, which has nothing to start
-        assert not [f for f in (await session.look()).findings if f.code == "drain-lost"]
+        session.forget_lost_drain(plan)  # as the screen of this plan does, which has nothing to start
+        assert not [f for f in (await session.refresh()).findings if f.code == "drain-lost"]
 
 
 async def test_a_server_that_one_balancer_lost_at_a_reload_joins_it_again(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         assert await finished(await change(session, "add-server", "app4", {"hold": 1})) is Outcome.DONE
         world.reload("lb2")
-        snapshot = await session.look()
-        [lacks] = {f.mend for f in snapshot.findings if f.code == "pool-membership"}
+        snapshot = await session.refresh()
+        [lacks] = {f.fix for f in snapshot.findings if f.code == "pool-membership"}
         assert lacks == "add-server app4"
         assert await finished(await change(session, "add-server", "app4", {"hold": 1})) is Outcome.DONE
-        assert world.places("app4") == EVERYWHERE
+        assert world.get_entries("app4") == EVERYWHERE

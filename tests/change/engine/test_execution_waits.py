@@ -16,7 +16,7 @@ ASKS = ("wait", "extend", "end-sessions", "undo")
 
 
 async def finished(run: Run) -> Outcome:
-    return await asyncio.wait_for(run.finished(), 300)
+    return await asyncio.wait_for(run.wait(), 300)
 
 
 async def question(run: Run, number: int = 1) -> Event:
@@ -26,7 +26,7 @@ async def question(run: Run, number: int = 1) -> Event:
             number -= 1
             if not number:
                 return event
-    raise AssertionError(f"{run.events[-1].says}, and no such question")
+    raise AssertionError(f"{run.events[-1].message}, and no such question")
 
 
 async def beginning(run: Run, step: int) -> None:
@@ -39,24 +39,24 @@ async def beginning(run: Run, step: int) -> None:
 async def test_sessions_left_at_the_deadline_are_a_question_and_undo_answers_it(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 3)
-        run = session.start(session.plan("drain", "app2", {"deadline": 1}), YES)
+        run = session.start(session.make_plan("drain", "app2", {"deadline": 1}), YES)
         asked = await question(run)
         assert (asked.step, asked.choices) == (2, ASKS)
-        assert asked.says.startswith("12 sessions left (6 on lb1, 6 on lb2) after 1 s")
-        run.decide("undo")
+        assert asked.message.startswith("12 sessions left (6 on lb1, 6 on lb2) after 1 s")
+        run.answer("undo")
         assert await finished(run) is Outcome.FAILED
-        assert run.events[-1].says.endswith("Rolled back; no changes remain")
-        assert world.admins("app2") == {Admin.READY}
+        assert run.events[-1].message.endswith("Rolled back; no changes remain")
+        assert world.get_admin_states("app2") == {Admin.READY}
 
 
 async def test_sessions_that_are_left_can_be_ended(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 3)
-        run = session.start(session.plan("drain", "app2", {"deadline": 1}), YES)
+        run = session.start(session.make_plan("drain", "app2", {"deadline": 1}), YES)
         await question(run)
-        run.decide("end-sessions")
+        run.answer("end-sessions")
         assert await finished(run) is Outcome.DONE
-        assert world.admins("app2") == {Admin.DRAIN}
+        assert world.get_admin_states("app2") == {Admin.DRAIN}
         assert world.commands[4:] == [
             f"{balancer}: shutdown sessions server {backend}/app2"
             for balancer in ("lb1", "lb2")
@@ -67,9 +67,9 @@ async def test_sessions_that_are_left_can_be_ended(tmp_path: Path) -> None:
 async def test_to_wait_is_to_be_asked_no_more(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 1)
-        run = session.start(session.plan("drain", "app2", {"deadline": 1}), YES)
+        run = session.start(session.make_plan("drain", "app2", {"deadline": 1}), YES)
         await question(run)
-        run.decide("wait")
+        run.answer("wait")
         await asyncio.sleep(1.5)
         assert run.outcome is None
         world.set_sessions("app2", 0)
@@ -80,9 +80,9 @@ async def test_to_wait_is_to_be_asked_no_more(tmp_path: Path) -> None:
 async def test_to_extend_is_to_be_asked_again_after_the_same_time(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 1)
-        run = session.start(session.plan("drain", "app2", {"deadline": 1}), YES)
+        run = session.start(session.make_plan("drain", "app2", {"deadline": 1}), YES)
         first = await question(run)
-        run.decide("extend")
+        run.answer("extend")
         second = await question(run, 2)
         assert (second.at - first.at).total_seconds() > 0.9
         world.set_sessions("app2", 0)
@@ -92,19 +92,19 @@ async def test_to_extend_is_to_be_asked_again_after_the_same_time(tmp_path: Path
 async def test_a_word_that_is_no_choice_is_not_taken(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 1)
-        run = session.start(session.plan("drain", "app2", {"deadline": 1}), YES)
+        run = session.start(session.make_plan("drain", "app2", {"deadline": 1}), YES)
         await question(run)
-        run.decide("force")
+        run.answer("force")
         await asyncio.sleep(0.3)
         assert run.outcome is None
-        run.decide("undo")
+        run.answer("undo")
         assert await finished(run) is Outcome.FAILED
 
 
 async def test_sessions_that_end_while_the_question_stands_answer_it(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 1)
-        run = session.start(session.plan("drain", "app2", {"deadline": 1}), YES)
+        run = session.start(session.make_plan("drain", "app2", {"deadline": 1}), YES)
         await question(run)
         world.set_sessions("app2", 0)
         assert await finished(run) is Outcome.DONE
@@ -114,7 +114,7 @@ async def test_sessions_that_end_while_the_question_stands_answer_it(tmp_path: P
 async def test_a_choice_made_beforehand_is_not_asked_for(tmp_path: Path, choice: str, outcome: Outcome) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 1)
-        run = session.start(session.plan("drain", "app2", {"deadline": 1, "at-deadline": choice}), YES)
+        run = session.start(session.make_plan("drain", "app2", {"deadline": 1, "at-deadline": choice}), YES)
         assert await finished(run) is outcome
         assert not [event for event in run.events if event.choices]
 
@@ -123,52 +123,52 @@ async def test_a_choice_made_beforehand_is_not_asked_for(tmp_path: Path, choice:
 async def test_a_stop_ends_a_wait_at_once_and_says_what_stays(tmp_path: Path, at_the_question: bool) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 1)
-        run = session.start(session.plan("maint", "app2", {"deadline": 1 if at_the_question else 60}), YES)
+        run = session.start(session.make_plan("maint", "app2", {"deadline": 1 if at_the_question else 60}), YES)
         await (question(run) if at_the_question else beginning(run, 2))
         run.stop("SIGHUP")
-        assert await asyncio.wait_for(run.finished(), 300) is Outcome.PARTIAL
-        assert run.events[-1].says.startswith(
+        assert await asyncio.wait_for(run.wait(), 300) is Outcome.PARTIAL
+        assert run.events[-1].message.startswith(
             "stopped by SIGHUP after step 1 of 4. Completed steps remain; `watchkeeper journal resume "
         )
-        assert world.admins("app2") == {Admin.DRAIN}
+        assert world.get_admin_states("app2") == {Admin.DRAIN}
         assert session.journal
-        assert [record.kind for record in session.journal.records()][-2:] == ["session.lost", "plan.finished"]
-        assert [left.run for left in session.journal.unfinished()] == [run.id]
+        assert [record.kind for record in session.journal.read_records()][-2:] == ["session.lost", "plan.finished"]
+        assert [left.run for left in session.journal.list_unfinished()] == [run.id]
 
 
 async def test_a_reload_that_forgets_the_drain_is_no_end_of_the_wait(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 1)
-        run = session.start(session.plan("drain", "app2", {"deadline": 1}), YES)
+        run = session.start(session.make_plan("drain", "app2", {"deadline": 1}), YES)
         await beginning(run, 2)
         world.reload("lb1")
         world.set_sessions("app2", 0)
         asked = await question(run)
-        assert asked.says.startswith("lb1: app/app2 is ready again and receives new traffic")
-        run.decide("undo")
+        assert asked.message.startswith("lb1: app/app2 is ready again and receives new traffic")
+        run.answer("undo")
         assert await finished(run) is Outcome.FAILED
-        assert world.admins("app2") == {Admin.READY}
+        assert world.get_admin_states("app2") == {Admin.READY}
 
 
 async def test_sessions_are_ended_once_if_nobody_is_asked(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app2", 1)
         given = {"deadline": 1, "at-deadline": "end-sessions"}
-        run = session.start(session.plan("drain", "app2", given), YES)
+        run = session.start(session.make_plan("drain", "app2", given), YES)
         await beginning(run, 2)
         world.reload("lb1")  # app2 is ready there again, and receives new sessions
-        assert await asyncio.wait_for(run.finished(), 300) is Outcome.FAILED
+        assert await asyncio.wait_for(run.wait(), 300) is Outcome.FAILED
         assert world.commands.count("lb1: shutdown sessions server app/app2") == 1
-        assert "app2 is ready again and receives new traffic" in run.events[-1].says
-        assert world.admins("app2") == {Admin.READY}
+        assert "app2 is ready again and receives new traffic" in run.events[-1].message
+        assert world.get_admin_states("app2") == {Admin.READY}
 
 
 async def test_a_step_down_is_proved_by_a_higher_term_that_all_see(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        run = session.start(session.plan("step-down", ""), YES)
+        run = session.start(session.make_plan("step-down", ""), YES)
         assert await finished(run) is Outcome.DONE
         assert (world.primary, world.term) == ("db2", 2)
-        [proved] = [event.says for event in run.events if event.kind is EventKind.PROVED]
+        [proved] = [event.message for event in run.events if event.kind is EventKind.PROVED]
         assert re.fullmatch(
             r"db2 is Primary in term 2, confirmed by 3 members; no Primary for \d+ ms as seen from here", proved
         )
@@ -176,12 +176,12 @@ async def test_a_step_down_is_proved_by_a_higher_term_that_all_see(tmp_path: Pat
 
 async def test_a_step_down_that_the_server_refuses_changes_nothing(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.lag("db2", 8.0)
-        world.lag("db3", 8.0)
-        await session.look()
-        run = session.start(session.plan("step-down", "", {"catch-up": 1}), YES)
+        world.set_lag("db2", 8.0)
+        world.set_lag("db3", 8.0)
+        await session.refresh()
+        run = session.start(session.make_plan("step-down", "", {"catch-up": 1}), YES)
         assert await finished(run) is Outcome.FAILED
-        assert run.events[-1].says == "MongoDB refused: No electable secondaries caught up. No changes were made"
+        assert run.events[-1].message == "MongoDB refused: No electable secondaries caught up. No changes were made"
         assert (world.primary, world.term) == ("db1", 1)
 
 
@@ -191,8 +191,8 @@ async def test_a_lost_answer_to_a_step_down_is_judged_by_what_is_seen_and_never_
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.lose_step_down_answer(applied=applied)
-        run = session.start(session.plan("step-down", ""), YES)
+        run = session.start(session.make_plan("step-down", ""), YES)
         assert await finished(run) is outcome
         assert len(world.commands) == 1
         assert EventKind.UNKNOWN in [event.kind for event in run.events]
-        assert applied or run.events[-1].says.endswith("db1 is still Primary in term 1. No changes were made")
+        assert applied or run.events[-1].message.endswith("db1 is still Primary in term 1. No changes were made")

@@ -35,7 +35,7 @@ async def follow_until(run: Run, boundary: tuple[EventKind, int], failure: str) 
 
 def written(state_dir: Path, cluster: str) -> list[Record]:
     with closing(Journal.open(state_dir, cluster, read_only=True)) as journal:
-        return list(journal.records())
+        return list(journal.read_records())
 
 
 @pytest.mark.parametrize("failure", ["raises", "is cancelled"])
@@ -44,12 +44,12 @@ async def test_a_run_continues_when_a_follower_fails(
     tmp_path: Path, boundary: tuple[EventKind, int], failure: str
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
-        run = session.start(session.plan("maint", "app2"), YES)
+        run = session.start(session.make_plan("maint", "app2"), YES)
         followers = [asyncio.create_task(follow_until(run, boundary, failure)) for _ in range(3)]
         found = await asyncio.gather(*followers, return_exceptions=True)
         assert {type(one) for one in found} == {FrontEndError if failure == "raises" else asyncio.CancelledError}
-        assert await asyncio.wait_for(run.finished(), 30) is Outcome.DONE
-        assert world.admins("app2") == {Admin.MAINT}
+        assert await asyncio.wait_for(run.wait(), 30) is Outcome.DONE
+        assert world.get_admin_states("app2") == {Admin.MAINT}
         assert [event async for event in run.follow()] == run.events
     assert written(tmp_path, session.cluster)[-1].kind == "plan.finished"
 
@@ -63,7 +63,7 @@ async def test_a_console_that_fails_lets_the_current_step_finish(
 
     async def console() -> None:
         async with memory_session(tmp_path, name="failing") as (session, _):
-            await follow_until(session.start(session.plan("maint", "app2"), YES), boundary, failure)
+            await follow_until(session.start(session.make_plan("maint", "app2"), YES), boundary, failure)
 
     with suppress(FrontEndError, asyncio.CancelledError):
         await asyncio.create_task(console())
@@ -73,7 +73,7 @@ async def test_a_console_that_fails_lets_the_current_step_finish(
     assert len(verified) >= boundary[1] - (
         boundary in ((EventKind.DOING, 2), (EventKind.DOING, 4))
     )  # a wait ends at once
-    assert world.admins("app2") == {Admin.MAINT if 3 in verified else Admin.DRAIN}
+    assert world.get_admin_states("app2") == {Admin.MAINT if 3 in verified else Admin.DRAIN}
     end = records[-1]
     assert end.kind == "plan.finished"
     if 4 in verified:
@@ -85,7 +85,7 @@ async def test_a_console_that_fails_lets_the_current_step_finish(
             len(verified),
         )
         assert "stopped by the end of the console" in end.detail["says"]
-    assert world.kept.state.holder is None
+    assert world.lease_store.state.holder is None
 
 
 def test_an_event_loop_that_ends_during_a_run_leaves_an_end_in_the_journal(tmp_path: Path) -> None:
@@ -94,7 +94,7 @@ def test_an_event_loop_that_ends_during_a_run_leaves_an_end_in_the_journal(tmp_p
 
     async def worker(waits: asyncio.Event) -> None:
         async with memory_session(tmp_path, name="ending") as (session, _):
-            async for event in session.start(session.plan("maint", "app2"), YES).follow():
+            async for event in session.start(session.make_plan("maint", "app2"), YES).follow():
                 if event.step == 2:
                     waits.set()
 
@@ -108,4 +108,4 @@ def test_an_event_loop_that_ends_during_a_run_leaves_an_end_in_the_journal(tmp_p
     records = written(tmp_path, "ending")
     assert (records[-1].kind, records[-1].outcome) == ("plan.finished", "unknown")
     assert "interrupted by the end of the console" in records[-1].detail["says"]
-    assert world.kept.state.holder is None
+    assert world.lease_store.state.holder is None

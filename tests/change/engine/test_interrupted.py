@@ -42,17 +42,17 @@ WHOLE: dict[str, "Whole"] = {}
 
 
 async def finished(run: Run) -> Outcome:
-    return await asyncio.wait_for(run.finished(), 30)
+    return await asyncio.wait_for(run.wait(), 30)
 
 
 def last(run: Run) -> str:
-    return run.events[-1].says
+    return run.events[-1].message
 
 
 @pytest.fixture(autouse=True)
 def quick_and_dead(monkeypatch: pytest.MonkeyPatch) -> None:
     """Sessions end at once, and whoever wrote the journal before is dead."""
-    monkeypatch.setattr("console.change.journal.unfinished.alive", lambda body: False)
+    monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)
 
 
 @dataclass(frozen=True)
@@ -66,10 +66,10 @@ class Whole:
 
 async def whole(state_dir: Path, action: str, target: str) -> Whole:
     async with memory_session(state_dir) as (session, world):
-        run = session.start(session.plan(action, target), YES)
+        run = session.start(session.make_plan(action, target), YES)
         assert await finished(run) is Outcome.DONE
         assert session.journal
-        return Whole(session.cluster, list(session.journal.records()), list(world.commands))
+        return Whole(session.cluster, list(session.journal.read_records()), list(world.commands))
 
 
 def written(state_dir: Path, cluster: str, records: list[Record]) -> None:
@@ -97,7 +97,7 @@ def tell(world: World, command: str) -> None:
         return turn(world, *words.split()[1:])
     _, _, place, _, admin = words.split()
     backend, server = place.split("/")
-    world.balancers[balancer].admins[backend, server] = Admin(admin)
+    world.balancers[balancer].admin_states[backend, server] = Admin(admin)
 
 
 def turn(world: World, verb: str, name: str) -> None:
@@ -132,13 +132,13 @@ async def test_a_maint_that_is_done_has_so_many_records(tmp_path: Path) -> None:
 @pytest.mark.parametrize("after", range(1, RECORDS))
 async def test_a_kill_after_any_record_is_resumed_to_the_end(tmp_path: Path, after: int, applied: bool) -> None:
     async with killed(tmp_path, after, applied=applied) as (session, world, run):
-        assert [left.run for left in session.unfinished()] == [run]
+        assert [left.run for left in session.list_unfinished_runs()] == [run]
         resumed = session.resume(run, Confirmation("a test"))
         assert await finished(resumed) is Outcome.DONE, last(resumed)
-        assert world.admins("app2") == {Admin.MAINT}
-        assert world.admins("app1") == {Admin.READY}
-        assert session.unfinished() == []
-        assert [hold.target for hold in (await session.look()).holds] == ["app2"]
+        assert world.get_admin_states("app2") == {Admin.MAINT}
+        assert world.get_admin_states("app1") == {Admin.READY}
+        assert session.list_unfinished_runs() == []
+        assert [hold.target for hold in (await session.refresh()).holds] == ["app2"]
 
 
 @pytest.mark.parametrize("applied", [True, False], ids=["applied", "not-applied"])
@@ -147,22 +147,22 @@ async def test_a_kill_after_any_record_is_undone_to_the_beginning(tmp_path: Path
     async with killed(tmp_path, after, applied=applied) as (session, world, run):
         undone = session.undo(run, Confirmation("go back"))
         assert await finished(undone) is Outcome.DONE, last(undone)
-        assert world.admins("app2") == {Admin.READY}
-        assert session.unfinished() == []
+        assert world.get_admin_states("app2") == {Admin.READY}
+        assert session.list_unfinished_runs() == []
 
 
 async def test_what_is_undone_is_no_longer_held_out(tmp_path: Path) -> None:
     async with killed(tmp_path, RECORDS - 1) as (session, world, run):
-        await MemoryLease(world.kept, lambda: True).hold(HOLD)
+        await MemoryLease(world.lease_store, lambda: True).hold(HOLD)
         assert await finished(session.undo(run, YES)) is Outcome.DONE
-        assert (await session.look()).holds == ()
+        assert (await session.refresh()).holds == ()
 
 
 async def test_without_a_primary_a_run_is_rolled_back_only_after_typing_the_name_of_the_cluster(tmp_path: Path) -> None:
     async with killed(tmp_path, RECORDS - 1) as (session, world, run):
         for member in ("db1", "db2"):
             world.kill(member)
-        await session.look()
+        await session.refresh()
         for confirmation, asks_for in (
             (Confirmation("x"), "give --without-lease"),
             (Confirmation("x", without_lease=True), f"Type {session.cluster} to confirm"),
@@ -170,10 +170,10 @@ async def test_without_a_primary_a_run_is_rolled_back_only_after_typing_the_name
             refused = session.undo(run, confirmation)
             assert await finished(refused) is Outcome.REFUSED
             assert asks_for in last(refused)
-            assert world.admins("app2") == {Admin.MAINT}
-        undone = session.undo(run, Confirmation("x", words=session.cluster, without_lease=True))
+            assert world.get_admin_states("app2") == {Admin.MAINT}
+        undone = session.undo(run, Confirmation("x", typed_name=session.cluster, without_lease=True))
         assert await finished(undone) is Outcome.DONE, last(undone)
-        assert world.admins("app2") == {Admin.READY}
+        assert world.get_admin_states("app2") == {Admin.READY}
 
 
 @pytest.mark.parametrize("applied", [True, False], ids=["applied", "not-applied"])
@@ -182,9 +182,9 @@ async def test_a_restart_that_was_killed_leaves_no_server_standing(tmp_path: Pat
     async with killed(tmp_path, after, applied=applied, action="restart") as (session, world, run):
         resumed = session.resume(run, Confirmation("a test"))
         assert await finished(resumed) is Outcome.DONE, last(resumed)
-        assert world.admins("app2") == {Admin.READY}
+        assert world.get_admin_states("app2") == {Admin.READY}
         assert world.stopped == set()
-        assert session.unfinished() == []
+        assert session.list_unfinished_runs() == []
         newest = {event.step: event.kind for event in resumed.events if event.step}
         assert newest == dict.fromkeys(range(1, len(resumed.plan.steps) + 1), EventKind.PROVED)
 
@@ -194,7 +194,7 @@ async def test_a_restart_that_was_killed_goes_back_too(tmp_path: Path) -> None:
         assert world.stopped == {"app2"}
         undone = session.undo(run, Confirmation("go back"))
         assert await finished(undone) is Outcome.DONE, last(undone)
-        assert world.admins("app2") == {Admin.READY}
+        assert world.get_admin_states("app2") == {Admin.READY}
         assert world.stopped == set()
 
 
@@ -202,7 +202,7 @@ async def test_the_rollback_of_a_restart_does_not_stop_the_service_again(tmp_pat
     async with killed(tmp_path, RESTART_RECORDS - 4, action="restart") as (session, world, run):
         undone = session.undo(run, Confirmation("go back"))
         assert await finished(undone) is Outcome.DONE, last(undone)
-        assert world.admins("app2") == {Admin.READY}
+        assert world.get_admin_states("app2") == {Admin.READY}
         assert not [command for command in world.commands if command.startswith("systemctl stop")]
 
 
@@ -213,7 +213,7 @@ async def test_a_rollback_that_would_stop_service_is_refused(tmp_path: Path) -> 
         undone = session.undo(run, Confirmation("go back"))
         assert await finished(undone) is Outcome.REFUSED
         assert "'make app2 ready in every pool' would stop service" in last(undone)
-        assert world.admins("app2") == {Admin.READY}
+        assert world.get_admin_states("app2") == {Admin.READY}
 
 
 async def test_what_had_its_effect_is_not_sent_again(tmp_path: Path) -> None:
@@ -226,36 +226,36 @@ async def test_the_steps_are_told_as_they_are_seen_before_anything_is_done(tmp_p
     async with killed(tmp_path, 8, applied=False) as (session, _, run):
         resumed = session.resume(run, YES)
         await finished(resumed)
-        first, second, third = [event.says for event in resumed.events[:3]]
+        first, second, third = [event.message for event in resumed.events[:3]]
         assert first.startswith("drain app2 on every load balancer: applied: app2 is draining on")
         assert second.startswith("wait until app2 has no sessions: applied: no session is counted")
         assert third.startswith("put app2 into maintenance on every load balancer: not applied: ")
         assert session.journal
-        found = [r.detail["found"] for r in session.journal.records() if r.kind == "step.reconciled"]
+        found = [r.detail["found"] for r in session.journal.read_records() if r.kind == "step.reconciled"]
         assert found == ["applied", "applied", "not applied"]
 
 
 async def test_an_unfinished_run_keeps_others_from_its_target_and_says_the_ways_out(tmp_path: Path) -> None:
     async with killed(tmp_path, 3) as (session, world, run):
-        refused = session.start(session.plan("ready", "app2"), YES)
+        refused = session.start(session.make_plan("ready", "app2"), YES)
         assert await finished(refused) is Outcome.REFUSED
         assert f"run {run}: maint app2 by " in last(refused)
         assert f"`watchkeeper journal resume {run}` resumes it, `undo {run}` rolls it back, `close {run}`" in last(
             refused
         )
         assert world.commands == []
-        other = session.start(session.plan("drain", "app1"), Confirmation("x", words="app1"))
+        other = session.start(session.make_plan("drain", "app1"), Confirmation("x", typed_name="app1"))
         assert await finished(other) is Outcome.DONE
 
 
 async def test_what_is_closed_keeps_nobody_from_anything_and_stands_in_the_journal(tmp_path: Path) -> None:
     async with killed(tmp_path, 3) as (session, _, run):
         await session.close_run(run, "the server is gone")
-        assert session.unfinished() == []
+        assert session.list_unfinished_runs() == []
         assert session.journal
-        [closed] = [record for record in session.journal.records() if record.kind == "plan.abandoned"]
+        [closed] = [record for record in session.journal.read_records() if record.kind == "plan.abandoned"]
         assert (closed.run, closed.target, closed.reason) == (run, "app2", "the server is gone")
-        assert await finished(session.start(session.plan("ready", "app2"), YES)) is Outcome.DONE
+        assert await finished(session.start(session.make_plan("ready", "app2"), YES)) is Outcome.DONE
         with pytest.raises(PlanError, match="outcome abandoned"):
             session.resume(run, YES)
 
@@ -263,11 +263,11 @@ async def test_what_is_closed_keeps_nobody_from_anything_and_stands_in_the_journ
 async def test_a_degraded_plan_is_resumed_only_with_its_words(tmp_path: Path) -> None:
     async with memory_session(tmp_path / "whole") as (session, world):
         world.kill("app3")
-        await session.look()
-        done = session.start(session.plan("drain", "app2"), Confirmation("x", words="app2"))
+        await session.refresh()
+        done = session.start(session.make_plan("drain", "app2"), Confirmation("x", typed_name="app2"))
         assert await finished(done) is Outcome.DONE
         assert session.journal
-        records, cluster = list(session.journal.records())[:2], session.cluster
+        records, cluster = list(session.journal.read_records())[:2], session.cluster
     WORLDS[cluster] = World()
     WORLDS[cluster].health = world.health
     written(tmp_path / "killed", cluster, records)
@@ -275,7 +275,7 @@ async def test_a_degraded_plan_is_resumed_only_with_its_words(tmp_path: Path) ->
         refused = session.resume(done.id, YES)
         assert await finished(refused) is Outcome.REFUSED
         assert "Type app2 to confirm" in last(refused)
-        assert await finished(session.resume(done.id, Confirmation("x", words="app2"))) is Outcome.DONE
+        assert await finished(session.resume(done.id, Confirmation("x", typed_name="app2"))) is Outcome.DONE
 
 
 async def test_what_must_hold_is_asked_again_before_a_run_goes_on(tmp_path: Path) -> None:
@@ -285,8 +285,8 @@ async def test_what_must_hold_is_asked_again_before_a_run_goes_on(tmp_path: Path
         refused = session.resume(run, YES)
         assert await finished(refused) is Outcome.REFUSED
         assert "of app2: 0 (expected: at least 1)" in last(refused)
-        assert world.admins("app2") == {Admin.READY}
-        assert [left.run for left in session.unfinished()] == [run]
+        assert world.get_admin_states("app2") == {Admin.READY}
+        assert [left.run for left in session.list_unfinished_runs()] == [run]
 
 
 async def test_a_kill_while_it_is_resumed_is_found_again(tmp_path: Path) -> None:
@@ -294,9 +294,9 @@ async def test_a_kill_while_it_is_resumed_is_found_again(tmp_path: Path) -> None
         world.set_sessions("app2", 1)
         resumed = session.resume(run, YES)
         async for event in resumed.follow():
-            if event.step == 2 and "sessions left" in event.says:
+            if event.step == 2 and "sessions left" in event.message:
                 break
-        assert [left.run for left in session.unfinished()] == [run]
+        assert [left.run for left in session.list_unfinished_runs()] == [run]
         resumed.stop("the test")
         assert await finished(resumed) is Outcome.PARTIAL
 
@@ -305,39 +305,39 @@ async def test_a_run_that_was_stopped_keeps_nobody_from_anything_and_can_still_g
     async with memory_session(tmp_path) as (session, world):
         for way, admin in (("undo", Admin.READY), ("resume", Admin.MAINT)):
             world.set_sessions("app2", 1)
-            run = session.start(session.plan("maint", "app2"), YES)
+            run = session.start(session.make_plan("maint", "app2"), YES)
             async for event in run.follow():
                 if event.step == 2:
                     break
             run.stop("SIGHUP")
             assert await finished(run) is Outcome.PARTIAL
             assert f"`watchkeeper journal resume {run.id}` resumes the run, `undo {run.id}` rolls it back" in last(run)
-            [left] = session.unfinished()
-            assert (left.run, left.ended, left.blocks) == (run.id, "partial", False)
-            assert "stopped after step 1 of 4; last started: " in left.says
+            [left] = session.list_unfinished_runs()
+            assert (left.run, left.outcome, left.blocks_target) == (run.id, "partial", False)
+            assert "stopped after step 1 of 4; last started: " in left.summary
             world.set_sessions("app2", 0)
             assert await finished(getattr(session, way)(run.id, YES)) is Outcome.DONE
-            assert session.unfinished() == []
-            assert world.admins("app2") == {admin}
+            assert session.list_unfinished_runs() == []
+            assert world.get_admin_states("app2") == {admin}
 
 
 async def test_an_unknown_result_keeps_others_from_its_target_until_somebody_has_looked(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.refuse("lb2")
-        run = session.start(session.plan("drain", "app2"), YES)
+        world.refuse_changes("lb2")
+        run = session.start(session.make_plan("drain", "app2"), YES)
         async for event in run.follow():
             if event.kind == "failed" and event.step:
-                world.refuse("lb1")
+                world.refuse_changes("lb1")
         assert await finished(run) is Outcome.UNKNOWN
         for balancer in ("lb1", "lb2"):
-            world.refuse(balancer, "")
-        assert [left.ended for left in session.unfinished()] == ["unknown"]
-        refused = session.start(session.plan("ready", "app2"), YES)
+            world.refuse_changes(balancer, "")
+        assert [left.outcome for left in session.list_unfinished_runs()] == ["unknown"]
+        refused = session.start(session.make_plan("ready", "app2"), YES)
         assert await finished(refused) is Outcome.REFUSED
         assert "outcome unknown" in last(refused)
         assert await finished(session.undo(run.id, YES)) is Outcome.DONE
-        assert world.admins("app2") == {Admin.READY}
-        assert session.unfinished() == []
+        assert world.get_admin_states("app2") == {Admin.READY}
+        assert session.list_unfinished_runs() == []
 
 
 @pytest.mark.parametrize("applied", [True, False])

@@ -7,16 +7,16 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from console.change.engine.lease import HeldLease, NotGranted
+from console.change.engine.lease import HeldLease, LeaseTaken
 from console.ports.protocols import LeaseState, Refused, Unclear
-from plugins.memory.lease import Kept, MemoryLease
+from plugins.memory.lease import LeaseStore, MemoryLease
 
 
 class Set:
     """A replica set that keeps a lease, and whether it has a Primary."""
 
     def __init__(self) -> None:
-        self.kept = Kept()
+        self.kept = LeaseStore()
         self.leads = True
 
     def console(self) -> MemoryLease:
@@ -32,18 +32,18 @@ def kept() -> Set:
 async def tenure(
     store: MemoryLease, run: str = "aaaa", ttl_s: float = 60.0, words: str = "Drain app2"
 ) -> AsyncIterator[HeldLease]:
-    held = await HeldLease.begin(
-        store, owner="ann@one", run=run, reason="kernel", words=lambda: words, ttl_s=ttl_s, takes_over=(run,)
+    held = await HeldLease.acquire(
+        store, owner="ann@one", run=run, reason="kernel", status=lambda: words, ttl_s=ttl_s, takes_over=(run,)
     )
     try:
         yield held
     finally:
-        await held.end()
+        await held.release()
 
 
 async def test_a_second_console_is_told_who_has_it_since_when_for_what_and_why(kept: Set) -> None:
     async with tenure(kept.console()):
-        with pytest.raises(NotGranted) as refused:
+        with pytest.raises(LeaseTaken) as refused:
             async with tenure(kept.console(), "bbbb"):
                 pass
     says = str(refused.value)
@@ -61,10 +61,10 @@ async def test_each_grant_has_a_fence_of_its_own_and_what_is_given_back_is_free(
 
 async def test_a_dead_holder_keeps_it_until_its_time_is_over_and_is_then_told_of(kept: Set) -> None:
     async with tenure(kept.console()):
-        with pytest.raises(NotGranted):
+        with pytest.raises(LeaseTaken):
             async with tenure(kept.console(), "bbbb"):
                 pass
-        kept.kept.pass_time(61)
+        kept.kept.advance_time(61)
         async with tenure(kept.console(), "bbbb") as taken:
             assert taken.state.fence == 2
             assert taken.state.before
@@ -78,45 +78,45 @@ async def test_a_run_that_is_known_to_be_dead_is_taken_over_at_once(kept: Set) -
 
 async def test_a_holder_that_slept_past_its_time_finds_it_lost_once_another_has_it(kept: Set) -> None:
     async with tenure(kept.console()) as held:
-        kept.kept.take_away("bob@two")
-        assert "the loss of the lease: lease held by bob@two since" in await held.lost()
-        assert "bob@two" in await held.lost()
+        kept.kept.grant_to("bob@two")
+        assert "the loss of the lease: lease held by bob@two since" in await held.detect_loss()
+        assert "bob@two" in await held.detect_loss()
 
 
 async def test_a_holder_that_slept_and_was_not_missed_goes_on(kept: Set) -> None:
     async with tenure(kept.console()) as held:
-        kept.kept.pass_time(100)
-        assert await held.lost() == ""
+        kept.kept.advance_time(100)
+        assert await held.detect_loss() == ""
         assert (await kept.console().look()).lease is not None
 
 
 async def test_without_a_primary_it_is_ours_until_its_time_is_over_and_no_longer(kept: Set) -> None:
     async with tenure(kept.console(), ttl_s=1.0) as held:
         kept.leads = False
-        assert await held.lost() == ""
+        assert await held.detect_loss() == ""
         await asyncio.sleep(1.0)
-        assert "could not be renewed: the replica set has no Primary" in await held.lost()
+        assert "could not be renewed: the replica set has no Primary" in await held.detect_loss()
 
 
 class LostAnswers(MemoryLease):
     """Whatever is asked for does not happen, its answer is lost, and the lease is read back as it was."""
 
     async def renew(self, rid: str, *, ttl_s: float, says: str, changes_set: str = "") -> LeaseState:
-        return self._now()
+        return self._read_state()
 
 
 async def test_what_is_read_back_after_a_lost_answer_counts_only_as_long_as_it_stands(kept: Set) -> None:
     async with tenure(LostAnswers(kept.kept, lambda: True), ttl_s=1.0) as held:
-        assert await held.lost() == ""
-        assert "the loss of the lease: it could not be renewed" in await held.lost("step-down db1")
+        assert await held.detect_loss() == ""
+        assert "the loss of the lease: it could not be renewed" in await held.detect_loss("step-down db1")
         await asyncio.sleep(0.95)
-        assert "the loss of the lease: it could not be renewed" in await held.lost()
+        assert "the loss of the lease: it could not be renewed" in await held.detect_loss()
 
 
 async def test_a_change_of_the_set_does_not_begin_while_it_cannot_be_written_down(kept: Set) -> None:
     async with tenure(kept.console()) as held:
         kept.leads = False
-        assert "could not be renewed" in await held.lost("step-down db1")
+        assert "could not be renewed" in await held.detect_loss("step-down db1")
 
 
 async def test_a_lost_answer_is_no_grant_and_leaves_nothing_behind(kept: Set) -> None:
@@ -138,8 +138,8 @@ async def test_without_a_primary_there_is_none_to_be_had(kept: Set) -> None:
 
 async def test_it_is_renewed_while_the_run_goes_on_and_its_newest_words_reach_the_others(kept: Set) -> None:
     words = ["Drain app2"]
-    held = await HeldLease.begin(
-        kept.console(), owner="ann@one", run="aaaa", reason="kernel", words=lambda: words[0], ttl_s=1.2
+    held = await HeldLease.acquire(
+        kept.console(), owner="ann@one", run="aaaa", reason="kernel", status=lambda: words[0], ttl_s=1.2
     )
     began_s = time.monotonic()
     words[0] = "Drain app2: 3 sessions left"
@@ -150,7 +150,7 @@ async def test_it_is_renewed_while_the_run_goes_on_and_its_newest_words_reach_th
         await asyncio.sleep(0.05)
     assert seen
     assert seen.says == "Drain app2: 3 sessions left"
-    await held.end()
+    await held.release()
     assert (await kept.console().look()).lease is None
 
 

@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from console.change.engine.run import Confirmation, Run
-from console.change.engine.sender import Answer, Sender
+from console.change.engine.sender import Sender, SendResult
 from console.change.journal import Journal
 from console.change.model.events import Outcome
-from console.change.model.operation import Op
+from console.change.model.operation import Operation
 from console.cluster.snapshot import Admin
 from console.session import Session
 from plugins.memory import World
@@ -21,7 +21,7 @@ LOSSES = ("lease", "host lock")
 
 
 async def finished(run: Run) -> Outcome:
-    return await asyncio.wait_for(run.finished(), 30)
+    return await asyncio.wait_for(run.wait(), 30)
 
 
 @pytest.fixture
@@ -30,7 +30,7 @@ def during(monkeypatch: pytest.MonkeyPatch) -> dict[int, Callable[[], None]]:
     events: dict[int, Callable[[], None]] = {}
     number, apply = 0, Sender._apply
 
-    async def observed(sender: Sender, op: Op, deadline_s: float) -> Answer:
+    async def observed(sender: Sender, op: Operation, deadline_s: float) -> SendResult:
         nonlocal number
         number += 1
         events[0]()
@@ -43,7 +43,7 @@ def during(monkeypatch: pytest.MonkeyPatch) -> dict[int, Callable[[], None]]:
 
 def lose(what: str, world: World, state_dir: Path) -> None:
     if what == "lease":
-        world.kept.take_away("bob@two")
+        world.lease_store.grant_to("bob@two")
     else:
         [path] = state_dir.glob("turn-*.lock")
         path.unlink()
@@ -52,7 +52,7 @@ def lose(what: str, world: World, state_dir: Path) -> None:
 def recorded(session: Session, run: Run) -> tuple[str, str]:
     """Outcome and message of the newest end of a run, and whether the loss was recorded before it."""
     assert session.journal
-    records = [record for record in session.journal.records() if record.run == run.id]
+    records = [record for record in session.journal.read_records() if record.run == run.id]
     assert "lease.lost" in [record.kind for record in records]
     assert records[-1].kind == "plan.finished"
     return str(records[-1].outcome), str(records[-1].detail["says"])
@@ -79,14 +79,16 @@ async def test_nothing_is_sent_after_the_loss_and_the_outcome_shows_what_remains
     async with memory_session(tmp_path) as (session, world):
         sent: list[int] = []
         during[0] = lambda: sent.append(len(sent) + 1)
-        during[3] = lambda: world.refuse("lb2")  # step 3 fails; operations 4 and 5 are its rollback and that of step 1
-        during[4] = lambda: world.refuse("lb2", "")
+        during[3] = lambda: world.refuse_changes(
+            "lb2"
+        )  # step 3 fails; operations 4 and 5 are its rollback and that of step 1
+        during[4] = lambda: world.refuse_changes("lb2", "")
         at_loss = during.get(last, lambda: None)
         during[last] = lambda: (at_loss(), lose(what, world, tmp_path))[0]
-        run = session.start(session.plan("maint", "app2"), YES)
+        run = session.start(session.make_plan("maint", "app2"), YES)
         assert await finished(run) is outcome
         assert sent[-1] == last
-        message = run.events[-1].says
+        message = run.events[-1].message
         assert f"stopped by the loss of the {'lease' if what == 'lease' else 'lock on this machine'}: " in message
         assert f"{remains}" in message
         assert f"`watchkeeper journal resume {run.id}` resumes the run, `undo {run.id}` rolls it back" in message
@@ -98,17 +100,17 @@ async def test_a_rollback_that_was_stopped_is_completed_with_a_new_lease(
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
         during[0] = lambda: None
-        during[3] = lambda: (world.refuse("lb2"), lose("lease", world, tmp_path))[0]
+        during[3] = lambda: (world.refuse_changes("lb2"), lose("lease", world, tmp_path))[0]
         during[4] = lambda: lose("lease", world, tmp_path)
-        run = session.start(session.plan("maint", "app2"), YES)
+        run = session.start(session.make_plan("maint", "app2"), YES)
         assert await finished(run) is Outcome.UNKNOWN
-        world.refuse("lb2", "")
+        world.refuse_changes("lb2", "")
         for expected in (Outcome.UNKNOWN, Outcome.DONE):
-            assert [left.run for left in session.unfinished()] == [run.id]
-            world.kept.pass_time(61)
+            assert [left.run for left in session.list_unfinished_runs()] == [run.id]
+            world.lease_store.advance_time(61)
             assert await finished(session.undo(run.id, YES)) is expected
-        assert world.admins("app2") == {Admin.READY}
-        assert session.unfinished() == []
+        assert world.get_admin_states("app2") == {Admin.READY}
+        assert session.list_unfinished_runs() == []
 
 
 async def test_a_hold_is_not_stored_for_other_consoles_after_the_loss(
@@ -117,10 +119,10 @@ async def test_a_hold_is_not_stored_for_other_consoles_after_the_loss(
     async with memory_session(tmp_path) as (session, world):
         during[0] = lambda: None
         during[4] = lambda: lose("lease", world, tmp_path)
-        run = session.start(session.plan("maint", "app2"), YES)
+        run = session.start(session.make_plan("maint", "app2"), YES)
         assert await finished(run) is Outcome.DONE
-        assert "the hold was recorded in the local journal only" in run.events[-1].says
-        assert world.kept.holds == {}
+        assert "the hold was recorded in the local journal only" in run.events[-1].message
+        assert world.lease_store.holds == {}
 
 
 async def test_nothing_is_sent_if_the_lease_is_lost_while_the_intent_is_written(
@@ -131,10 +133,10 @@ async def test_nothing_is_sent_if_the_lease_is_lost_while_the_intent_is_written(
     async def append_slowly(journal: Journal, kind: str, **fields: object) -> object:
         if kind == "step.intent":
             await asyncio.sleep(2)
-            world.kept.take_away("bob@two")
+            world.lease_store.grant_to("bob@two")
         return await append(journal, kind, **fields)
 
     monkeypatch.setattr(Journal, "append", append_slowly)
     async with memory_session(tmp_path) as (session, world):
-        assert await finished(session.start(session.plan("drain", "app2"), YES)) is Outcome.PARTIAL
+        assert await finished(session.start(session.make_plan("drain", "app2"), YES)) is Outcome.PARTIAL
         assert world.commands == []

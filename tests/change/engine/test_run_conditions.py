@@ -11,7 +11,13 @@ from msgspec.structs import replace
 
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.lease import HeldLease
-from console.change.engine.reconcile import StepState, cannot_be_undone, look_again, next_step, settled
+from console.change.engine.reconcile import (
+    StepState,
+    find_resume_step,
+    find_rollback_blocker,
+    is_settled,
+    observe_steps,
+)
 from console.change.engine.run import Confirmation, Run
 from console.change.engine.step_runner import StepRunner
 from console.change.journal import Journal, JournalError
@@ -37,41 +43,41 @@ def world(session: Session) -> World:
 
 
 async def finish(run: Run, outcome: Outcome = Outcome.DONE) -> str:
-    assert await run.finished() is outcome, run.events[-1].says
-    return run.events[-1].says
+    assert await run.wait() is outcome, run.events[-1].message
+    return run.events[-1].message
 
 
 async def interrupt(session: Session, world: World, action: str = "maint") -> str:
     """The id of a run that was stopped after its drain."""
-    run = session.start(session.plan(action, "app2"), YES)
-    world.balancers["lb2"].before = lambda _: run.stop("a test")
+    run = session.start(session.make_plan(action, "app2"), YES)
+    world.balancers["lb2"].before_command = lambda _: run.stop("a test")
     await finish(run, Outcome.PARTIAL)
     return run.id
 
 
 def read_details(session: Session, kind: str) -> list[dict[str, object]]:
-    return [record.detail for record in session.journal.records() if record.kind == kind]
+    return [record.detail for record in session.journal.read_records() if record.kind == kind]
 
 
 async def test_an_outdated_plan_names_the_last_change(session: Session) -> None:
-    plan = session.plan("set-weight", "app2", {"weight": 5})
-    await finish(session.start(session.plan("set-weight", "app2", {"weight": 9}), Confirmation("tuning")))
+    plan = session.make_plan("set-weight", "app2", {"weight": 5})
+    await finish(session.start(session.make_plan("set-weight", "app2", {"weight": 9}), Confirmation("tuning")))
     assert "reason: tuning" in await finish(session.start(plan, YES), Outcome.REFUSED)
     assert read_details(session, "plan.confirmed")[0]["fence"] == 1
 
 
 async def test_without_a_lease_a_run_can_be_closed_and_an_outdated_plan_is_refused(tmp_path: Path) -> None:
     async with memory_session(tmp_path, more="\n[safety]\nlease = false\n") as (session, world):
-        plan = session.plan("drain", "app2")
+        plan = session.make_plan("drain", "app2")
         await session.close_run(await interrupt(session, world), "checked")
-        assert session.unfinished() == []
+        assert session.list_unfinished_runs() == []
         assert (await finish(session.start(plan, YES), Outcome.REFUSED)).startswith("the cluster has changed")
 
 
 async def test_a_stopped_run_does_not_block_its_target(session: Session, world: World) -> None:
     await interrupt(session, world)
-    await finish(session.start(session.plan("ready", "app2"), YES))
-    assert world.admins("app2") == {Admin.READY}
+    await finish(session.start(session.make_plan("ready", "app2"), YES))
+    assert world.get_admin_states("app2") == {Admin.READY}
 
 
 async def test_a_run_cannot_be_closed_while_it_runs_or_from_another_cluster(
@@ -108,7 +114,7 @@ async def test_a_resumed_run_needs_a_valid_confirmation_and_other_servers(sessio
 
 async def test_a_rollback_without_the_lease_needs_the_name_of_the_cluster(session: Session, world: World) -> None:
     stopped = await interrupt(session, world)
-    world.kept.refuses = "denied"
+    world.lease_store.refusal_reason = "denied"
     run = session.undo(stopped, replace(YES, without_lease=True))
     assert f"Type {session.cluster} to confirm" in await finish(run, Outcome.REFUSED)
 
@@ -141,108 +147,113 @@ async def test_the_time_between_two_changes_of_the_set(
 ) -> None:
     changed_at = datetime.now(UTC) - timedelta(seconds=session.file.table.safety.block_s + margin_s)
     change = SetChange(what="step-down db2", by="ann", run="ffff", at=changed_at, finished=finished, ago_s=0)
-    world.kept.state = replace(world.kept.state, set_change=change)
-    assert await session.start(session.plan("step-down", "db1"), YES).finished() is outcome
+    world.lease_store.state = replace(world.lease_store.state, set_change=change)
+    assert await session.start(session.make_plan("step-down", "db1"), YES).wait() is outcome
 
 
 async def test_a_repeated_drain_keeps_the_hold_unless_it_sets_an_end(session: Session, world: World) -> None:
     for target, reason in (("app1", "other server"), ("app2", "kernel"), ("app2", "again")):
-        message = await finish(session.start(session.plan("drain", target), Confirmation(reason, target)))
+        message = await finish(session.start(session.make_plan("drain", target), Confirmation(reason, target)))
     assert "kernel" in message
-    assert world.kept.holds["app2"].reason == "kernel"
-    assert "hold until" in await finish(session.start(session.plan("drain", "app2", {"until": "1h"}), YES))
+    assert world.lease_store.holds["app2"].reason == "kernel"
+    assert "hold until" in await finish(session.start(session.make_plan("drain", "app2", {"until": "1h"}), YES))
     ends = [detail["until"] for detail in read_details(session, "hold.begun")]
-    assert ends == [None, None, world.kept.holds["app2"].until.isoformat()]
+    assert ends == [None, None, world.lease_store.holds["app2"].until.isoformat()]
 
 
 async def test_the_end_of_a_hold_that_cannot_be_stored_is_reported(session: Session, world: World) -> None:
     await interrupt(session, world)
-    world.balancers["lb2"].before = lambda _: world.kept.take_away("bob")
+    world.balancers["lb2"].before_command = lambda _: world.lease_store.grant_to("bob")
     assert "the end of the hold was recorded in the local" in await finish(
-        session.start(session.plan("ready", "app2"), YES)
+        session.start(session.make_plan("ready", "app2"), YES)
     )
     assert len(read_details(session, "hold.ended")) == 1
 
 
 async def test_a_lease_is_lost_after_a_suspension(session: Session) -> None:
-    lease = await HeldLease.begin(session.lease_store, owner="ann", run="aaaa", reason="", words=str, ttl_s=0.02)
+    lease = await HeldLease.acquire(session.lease_store, owner="ann", run="aaaa", reason="", status=str, ttl_s=0.02)
     time.sleep(0.03)  # noqa: ASYNC251 - blocks the console
-    assert "suspended or blocked" in await lease.lost()
-    await lease.end()
+    assert "suspended or blocked" in await lease.detect_loss()
+    await lease.release()
 
 
 async def test_an_unchanged_lease_is_renewed_four_times_in_its_lifetime(session: Session, world: World) -> None:
-    lease = await HeldLease.begin(session.lease_store, owner="ann", run="aaaa", reason="", words=str, ttl_s=4)
+    lease = await HeldLease.acquire(session.lease_store, owner="ann", run="aaaa", reason="", status=str, ttl_s=4)
     expiries = set()
     for _ in range(22):
         await asyncio.sleep(0.2)
-        expiries.add(world.kept.expires)
+        expiries.add(world.lease_store.expires_at)
     assert len(expiries) == 1 + 4
     await session.lease_store.release(lease.state.rid)
-    assert "it is free now" in await lease.lost()
-    await lease.end()
+    assert "it is free now" in await lease.detect_loss()
+    await lease.release()
 
 
 async def test_a_step_down_blocks_a_rollback_unless_it_certainly_had_no_effect(session: Session) -> None:
-    plan = session.plan("step-down", "db1")
-    seen, unseen = (look_again(plan, 1, session.snapshot, since_s) for since_s in (9, -1))
-    assert (seen[0].found, unseen[0].found) == (StepState.NOT_APPLIED, StepState.INDETERMINATE)
-    assert [bool(cannot_be_undone(plan, found)) for found in (seen, unseen)] == [False, True]
-    assert [settled(plan, found) for found in ((), seen, unseen)] == [True, True, False]
-    applied = (replace(unseen[0], found=StepState.APPLIED),)
-    assert (settled(plan, applied), next_step(plan, applied), next_step(plan, unseen)) == (True, 2, 1)
-    drain = session.plan("drain", "app2")
-    assert [settled(drain, look_again(drain, started, session.snapshot, 9)) for started in (1, 2)] == [False, True]
+    plan = session.make_plan("step-down", "db1")
+    seen, unseen = (observe_steps(plan, 1, session.snapshot, since_s) for since_s in (9, -1))
+    assert (seen[0].state, unseen[0].state) == (StepState.NOT_APPLIED, StepState.INDETERMINATE)
+    assert [bool(find_rollback_blocker(plan, found)) for found in (seen, unseen)] == [False, True]
+    assert [is_settled(plan, found) for found in ((), seen, unseen)] == [True, True, False]
+    applied = (replace(unseen[0], state=StepState.APPLIED),)
+    assert (is_settled(plan, applied), find_resume_step(plan, applied), find_resume_step(plan, unseen)) == (True, 2, 1)
+    drain = session.make_plan("drain", "app2")
+    assert [is_settled(drain, observe_steps(drain, started, session.snapshot, 9)) for started in (1, 2)] == [
+        False,
+        True,
+    ]
 
 
 async def test_a_pool_change_does_not_delay_the_next_change_of_the_set(session: Session, world: World) -> None:
     await interrupt(session, world)
-    assert world.kept.state.set_change is None
+    assert world.lease_store.state.set_change is None
 
 
 async def test_a_change_that_times_out_without_its_lease_is_not_reported_as_harmless(
     session: Session, world: World
 ) -> None:
     world.lose_answers("lb2", applied=False)
-    world.balancers["lb2"].before = lambda _: world.kept.take_away("bob")
-    assert "Not rolled back: step 1" in await finish(session.start(session.plan("drain", "app2"), YES), Outcome.UNKNOWN)
+    world.balancers["lb2"].before_command = lambda _: world.lease_store.grant_to("bob")
+    assert "Not rolled back: step 1" in await finish(
+        session.start(session.make_plan("drain", "app2"), YES), Outcome.UNKNOWN
+    )
 
 
 async def test_a_completed_wait_is_repeated_when_a_run_is_resumed(session: Session) -> None:
-    plan = session.plan("maint", "app2")
-    applied = [replace(found, found=StepState.APPLIED) for found in look_again(plan, 2, session.snapshot, 9)]
-    assert next_step(plan, applied) == 2
+    plan = session.make_plan("maint", "app2")
+    applied = [replace(found, state=StepState.APPLIED) for found in observe_steps(plan, 2, session.snapshot, 9)]
+    assert find_resume_step(plan, applied) == 2
 
 
 async def test_a_lease_is_released_after_its_renewal_has_crashed(session: Session, world: World) -> None:
-    lease = await HeldLease.begin(
-        session.lease_store, owner="ann", run="aaaa", reason="", words=["Drain app2"].pop, ttl_s=60
+    lease = await HeldLease.acquire(
+        session.lease_store, owner="ann", run="aaaa", reason="", status=["Drain app2"].pop, ttl_s=60
     )
     await asyncio.sleep(0.1)  # the second call for its text raises an error
-    await lease.end()
-    assert world.kept.state.holder is None
+    await lease.release()
+    assert world.lease_store.state.holder is None
 
 
 async def test_a_lease_that_was_given_up_is_not_renewed(session: Session, world: World) -> None:
-    lease = await HeldLease.begin(session.lease_store, owner="ann", run="aaaa", reason="", words=str, ttl_s=0.02)
+    lease = await HeldLease.acquire(session.lease_store, owner="ann", run="aaaa", reason="", status=str, ttl_s=0.02)
     time.sleep(0.03)  # noqa: ASYNC251 - blocks the console
-    assert await lease.lost()
+    assert await lease.detect_loss()
     await asyncio.sleep(0.1)
     assert (await session.lease_store.look()).lease is None
-    await lease.end()
+    await lease.release()
 
 
 async def test_a_reconfiguration_is_rolled_back_although_the_valid_lease_cannot_be_renewed(
     session: Session, world: World
 ) -> None:
-    plan, cluster = session.plan("set-priority", "db2", {"priority": 0}), session._live_cluster()
+    plan, cluster = session.make_plan("set-priority", "db2", {"priority": 0}), session._make_live_cluster()
     before = world.config
-    await plan.steps[0].op.apply(session.reach)
+    await plan.steps[0].op.apply(session.plugins)
 
     async def roll_back(run: Run) -> tuple[Outcome, str]:
         lock = ClusterLock(run, cluster)
         await lock.acquire()
-        world.kept.refuses = "no majority"
+        world.lease_store.refusal_reason = "no majority"
         try:
             return await StepRunner(run, cluster, lock).roll_back(1)
         finally:
@@ -253,17 +264,19 @@ async def test_a_reconfiguration_is_rolled_back_although_the_valid_lease_cannot_
 
 
 async def test_a_resumed_run_is_not_delayed_by_its_own_change_of_the_set(session: Session, world: World) -> None:
-    run = session.start(session.plan("step-down", "db1", {"to": "db3"}), YES)
+    run = session.start(session.make_plan("step-down", "db1", {"to": "db3"}), YES)
     async for event in run.follow():
         if event.step:
             run.stop("a test")
-    assert (run.outcome, world.kept.state.set_change.run) == (Outcome.PARTIAL, run.id)
+    assert (run.outcome, world.lease_store.state.set_change.run) == (Outcome.PARTIAL, run.id)
     await finish(session.resume(run.id, YES))
     assert world.primary == "db3"
 
 
 async def test_a_takeover_records_how_far_the_previous_run_got(session: Session, world: World) -> None:
     stopped = await interrupt(session, world)
-    world.kept.state = replace(world.kept.state, holder=world.kept.state.last)  # expired, but not released
-    await finish(session.start(session.plan("ready", "app2"), YES))
+    world.lease_store.state = replace(
+        world.lease_store.state, holder=world.lease_store.state.last
+    )  # expired, but not released
+    await finish(session.start(session.make_plan("ready", "app2"), YES))
     assert f"run {stopped}: maint app2" in read_details(session, "lease.taken_over")[0]["says"]

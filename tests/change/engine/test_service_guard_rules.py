@@ -7,8 +7,8 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 
-from console.change.engine.service_guard import COUNTED_AFTER_S, RECOVERY_S, UNCERTAIN_FOR_S, ServiceGuard
-from console.change.planning.registry import action_named
+from console.change.engine.service_guard import COUNTER_DELAY_S, FAULT_CONFIRMATION_S, RECOVERY_TIMEOUT_S, ServiceGuard
+from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Result, Snapshot
 from console.cluster.snapshot.service import Answer, Service
@@ -19,7 +19,7 @@ CALM = calm()
 
 def make_snapshot(requests: str = "yes", writes: str = "yes", *, pending: bool = False, rate: float = 0) -> Snapshot:
     service = Service(requests=Answer(result=Result(requests), pending=pending), writes=Answer(result=Result(writes)))
-    return replace(CALM, service=service, load=replace(CALM.load, requests_s=rate))
+    return replace(CALM, service=service, load=replace(CALM.load, requests_per_s=rate))
 
 
 WORKING, NO_REQUESTS, NO_WRITES = make_snapshot(), make_snapshot("no"), make_snapshot(writes="no")
@@ -29,13 +29,13 @@ def make_guard(
     command: str, step: int, before: Snapshot, after: Snapshot, grade: Grade = Grade.SAFE, stopped_by: str = ""
 ) -> ServiceGuard:
     name, target = command.split()
-    plan = action_named(name).plan(CALM, target, action_named(name).values({}))
+    plan = find_action(name).make_plan(CALM, target, find_action(name).parse_parameters({}))
     run = SimpleNamespace(
         plan=replace(plan, impact=replace(plan.impact, grade=grade)), step=step, stopped_by=stopped_by
     )
     first = iter([before])
     guard = ServiceGuard(run, SimpleNamespace(snapshot=lambda: next(first, after)))
-    guard.begin()
+    guard.record_baseline()
     return guard
 
 
@@ -53,30 +53,30 @@ def make_guard(
     ],
 )
 def test_what_counts_as_harm(command: str, before: Snapshot, after: Snapshot, harm: str) -> None:
-    assert make_guard(command, 1, before, after).find_harm(after).partition(" fail")[0] == harm
-    assert make_guard(command, 1, before, after, Grade.UNSAFE).find_harm(after) == ""
+    assert make_guard(command, 1, before, after).find_regression(after).partition(" fail")[0] == harm
+    assert make_guard(command, 1, before, after, Grade.UNSAFE).find_regression(after) == ""
 
 
 @pytest.mark.parametrize(
     ("command", "step", "after", "harmed", "wait_s"),
     [
         ("drain app2", 2, WORKING, False, 0),
-        ("drain app2", 2, make_snapshot(rate=9), False, COUNTED_AFTER_S),
-        ("drain app2", 2, make_snapshot(pending=True), False, UNCERTAIN_FOR_S),
+        ("drain app2", 2, make_snapshot(rate=9), False, COUNTER_DELAY_S),
+        ("drain app2", 2, make_snapshot(pending=True), False, FAULT_CONFIRMATION_S),
         ("drain app2", 1, make_snapshot(pending=True), False, 0),
-        ("maint app2", 2, make_snapshot(rate=9), False, COUNTED_AFTER_S),
+        ("maint app2", 2, make_snapshot(rate=9), False, COUNTER_DELAY_S),
         ("restart app2", 3, NO_REQUESTS, True, 0),
         ("restart app2", 5, NO_REQUESTS, False, 0),
         ("restart app2", 6, NO_REQUESTS, True, 0),
-        ("stop db2", 1, NO_WRITES, True, RECOVERY_S),
-        ("step-down db1", 1, NO_WRITES, True, RECOVERY_S),
+        ("stop db2", 1, NO_WRITES, True, RECOVERY_TIMEOUT_S),
+        ("step-down db1", 1, NO_WRITES, True, RECOVERY_TIMEOUT_S),
     ],
 )
 async def test_the_wait_after_a_step(command: str, step: int, after: Snapshot, harmed: bool, wait_s: float) -> None:
     start_s = time.monotonic()
-    await make_guard(command, step, WORKING, after, stopped_by="a test").find_harm_after(step, start_s)
+    await make_guard(command, step, WORKING, after, stopped_by="a test").watch_after_step(step, start_s)
     assert time.monotonic() - start_s < 0.1
-    assert bool(await make_guard(command, step, WORKING, after).find_harm_after(step, start_s)) is harmed
+    assert bool(await make_guard(command, step, WORKING, after).watch_after_step(step, start_s)) is harmed
     assert time.monotonic() - start_s == pytest.approx(wait_s, abs=0.3)
 
 
@@ -89,6 +89,6 @@ async def test_an_announced_interruption_ends_with_a_stable_recovery(history: st
     guard = make_guard("step-down db1", 1, WORKING, WORKING)
     guard.expect_interruption()
     for letter in history:
-        assert guard.find_harm(snapshots[letter]) == ""
-        await asyncio.sleep(0.6 * UNCERTAIN_FOR_S)
-    assert bool(guard.find_harm(NO_WRITES)) is harmed
+        assert guard.find_regression(snapshots[letter]) == ""
+        await asyncio.sleep(0.6 * FAULT_CONFIRMATION_S)
+    assert bool(guard.find_regression(NO_WRITES)) is harmed

@@ -19,36 +19,36 @@ from console.change.model.events import EventKind, Outcome
 from console.change.model.operation import Wait
 from console.change.model.plan import Step
 from console.change.model.proof import ProofResult
-from console.change.nodes.operations import TurnService
-from console.change.nodes.proofs import Healthy
+from console.change.nodes.operations import ControlService
+from console.change.nodes.proofs import ServerHealthy
 from console.change.pools.operations import BackendServer, SetWeights
-from console.change.pools.proofs import WeightIs
+from console.change.pools.proofs import HasWeight
 from console.cluster.snapshot import Snapshot
 from console.session import Session
 from plugins.memory import World
 from tests.change.memory_session import memory_session
 
 ENTRY = BackendServer("lb1", "app", "app2")
-NEVER, ALWAYS = WeightIs(((ENTRY, 7),)), Healthy("app1")
+NEVER, ALWAYS = HasWeight(((ENTRY, 7),)), ServerHealthy("app1")
 UNSUPPORTED = SetWeights(((BackendServer("lb9", "app", "app2"), 1),))
-START, STOP = TurnService("app2", "start"), TurnService("app2", "stop")
+START, STOP = ControlService("app2", "start"), ControlService("app2", "stop")
 
 
 def make_step(old: int = 100, new: int = 50, **changes: Any) -> Step:
     before, after = ((ENTRY, old),), ((ENTRY, new),)
     step = Step(
-        does="change",
+        description="change",
         op=SetWeights(after),
-        proof=WeightIs(after),
+        proof=HasWeight(after),
         undo=SetWeights(before),
-        undone=WeightIs(before),
-        patience_s=2.0,
+        undo_proof=HasWeight(before),
+        timeout_s=2.0,
     )
     return replace(step, **changes)
 
 
 def make_wait(**changes: Any) -> Step:
-    return replace(Step(does="wait", op=Wait(), proof=NEVER, patience_s=1.0), **changes)
+    return replace(Step(description="wait", op=Wait(), proof=NEVER, timeout_s=1.0), **changes)
 
 
 @dataclass
@@ -57,15 +57,15 @@ class Engine:
     world: World
 
     def start(self, *steps: Step, choice: str = "ask", rolls_back: bool = False) -> Run:
-        cluster = self.session._live_cluster()
+        cluster = self.session._make_live_cluster()
 
         async def execute(run: Run) -> tuple[Outcome, str]:
             runner = StepRunner(run, cluster, ClusterLock(run, cluster))
-            with cluster.watch.hurry("app2"):
+            with cluster.watch.poll_fast("app2"):
                 async with asyncio.timeout(25):
                     return await (runner.roll_back(len(steps)) if rolls_back else runner.run(1))
 
-        return Run(replace(self.session.plan("drain", "app2", {"at-deadline": choice}), steps=steps), execute)
+        return Run(replace(self.session.make_plan("drain", "app2", {"at-deadline": choice}), steps=steps), execute)
 
     def set_weight(self, weight: int, after_s: float) -> None:
         asyncio.get_running_loop().call_later(
@@ -86,9 +86,9 @@ async def engine(tmp_path: Path) -> AsyncIterator[Engine]:
 async def finish(run: Run, outcome: Outcome, message: str = "") -> float:
     """The duration in virtual seconds."""
     start_s = time.monotonic()
-    assert await run.finished() is outcome, run.events[-1].says
-    assert message in run.events[-1].says
-    assert "internal error" not in run.events[-1].says
+    assert await run.wait() is outcome, run.events[-1].message
+    assert message in run.events[-1].message
+    assert "internal error" not in run.events[-1].message
     return time.monotonic() - start_s
 
 
@@ -97,7 +97,7 @@ async def test_events_and_records_of_a_failed_step_and_its_rollback(engine: Engi
     await finish(run, Outcome.FAILED, "timed out after 2 s: lb1: app/app2 has weight 20, not yet 7. Rolled back")
     events = ", ".join(f"{event.kind} {event.step}" for event in run.events[:-1])
     assert events == "doing 1, proved 1, doing 2, failed 2, undoing 2, undone 2, undoing 1, undone 1"
-    records = [record for record in engine.session.journal.records() if record.run == run.id]
+    records = [record for record in engine.session.journal.read_records() if record.run == run.id]
     kinds = ["step.intent", "step.result", "step.verified"] * 2 + ["step.undo", "step.result", "step.undone"] * 2
     assert [record.kind for record in records] == kinds
     assert [record.outcome for record in records if record.outcome] == ["success", "failure"]
@@ -107,21 +107,23 @@ async def test_events_and_records_of_a_failed_step_and_its_rollback(engine: Engi
 async def test_a_proof_must_hold_without_interruption(engine: Engine) -> None:
     engine.set_weight(1, after_s=1)
     engine.set_weight(50, after_s=2)
-    assert 4 <= await finish(engine.start(make_step(steady_s=2.0, patience_s=9.0)), Outcome.DONE) < 5
+    assert 4 <= await finish(engine.start(make_step(stable_for_s=2.0, timeout_s=9.0)), Outcome.DONE) < 5
 
 
 async def test_a_precondition_is_waited_for(engine: Engine) -> None:
     engine.set_weight(7, after_s=1)
-    assert 1 <= await finish(engine.start(make_step(expects=NEVER)), Outcome.DONE) < 3
+    assert 1 <= await finish(engine.start(make_step(precondition=NEVER)), Outcome.DONE) < 3
 
 
 async def test_a_step_whose_precondition_fails_is_neither_sent_nor_rolled_back(engine: Engine) -> None:
-    await finish(engine.start(make_step(), make_step(50, 20, expects=NEVER)), Outcome.FAILED, "step 2 was not started")
+    await finish(
+        engine.start(make_step(), make_step(50, 20, precondition=NEVER)), Outcome.FAILED, "step 2 was not started"
+    )
     assert [command.split()[-1] for command in engine.world.commands] == ["50", "100"]
 
 
 async def test_an_operation_without_a_command_is_refused_and_not_sent(engine: Engine) -> None:
-    run, cluster = engine.start(make_step(op=UNSUPPORTED, proof=ALWAYS, undo=None)), engine.session._live_cluster()
+    run, cluster = engine.start(make_step(op=UNSUPPORTED, proof=ALWAYS, undo=None)), engine.session._make_live_cluster()
     await finish(run, Outcome.FAILED, "No changes were made")
     sender = Sender(run, cluster, ClusterLock(run, cluster))
     answer = await sender.send(1, UNSUPPORTED, "change", 1)
@@ -131,25 +133,25 @@ async def test_an_operation_without_a_command_is_refused_and_not_sent(engine: En
 @pytest.mark.parametrize("fault", ["refusal", "lost answer", "error"])
 async def test_a_rollback_without_a_proof_needs_an_accepted_operation(engine: Engine, fault: str) -> None:
     balancer = engine.world.balancers["lb1"]
-    balancer.refuses, balancer.loses_answers = "denied" if fault == "refusal" else "", fault == "lost answer"
+    balancer.refusal_reason, balancer.loses_answers = "denied" if fault == "refusal" else "", fault == "lost answer"
     if fault == "error":
-        balancer.before = int
-    run = engine.start(make_step(undone=None), rolls_back=True)
-    assert await run.finished() is Outcome.UNKNOWN
-    assert run.events[-1].says.startswith("step 1 could not be rolled back")
+        balancer.before_command = int
+    run = engine.start(make_step(undo_proof=None), rolls_back=True)
+    assert await run.wait() is Outcome.UNKNOWN
+    assert run.events[-1].message.startswith("step 1 could not be rolled back")
 
 
 @pytest.mark.parametrize(("after_s", "outcome"), [(0.3, Outcome.DONE), (1.5, Outcome.FAILED)])
 async def test_a_refused_election_counts_only_if_new_data_proves_it_soon(
     engine: Engine, monkeypatch: pytest.MonkeyPatch, after_s: float, outcome: Outcome
 ) -> None:
-    evaluate, start_s, too_old = WeightIs.look, time.monotonic(), set()
+    evaluate, start_s, too_old = HasWeight.evaluate, time.monotonic(), set()
 
-    def record_age(proof: WeightIs, snapshot: Snapshot, since_s: float) -> ProofResult:
+    def record_age(proof: HasWeight, snapshot: Snapshot, since_s: float) -> ProofResult:
         too_old.add(since_s > time.monotonic() - start_s)
         return evaluate(proof, snapshot, since_s)
 
-    monkeypatch.setattr(WeightIs, "look", record_age)
+    monkeypatch.setattr(HasWeight, "evaluate", record_age)
     engine.set_weight(7, after_s)
     await finish(engine.start(make_wait(op=StepDown("db3:27017", 60, 10, 0))), outcome)
     assert too_old == {False}
@@ -161,14 +163,14 @@ async def test_a_refused_rollback_ends_soon_and_may_stop_the_earlier_ones(
 ) -> None:
     engine.set_weight(20, after_s=0)
     run = engine.start(
-        make_step(), make_step(50, 20, undo=UNSUPPORTED, stops_rollback=stops, patience_s=9.0), rolls_back=True
+        make_step(), make_step(50, 20, undo=UNSUPPORTED, stops_rollback=stops, timeout_s=9.0), rolls_back=True
     )
     assert 1 < await finish(run, Outcome.UNKNOWN, "step 2 could not be rolled back: there is no load balancer") < 3
     assert engine.weight == weight
 
 
 async def test_a_rollback_is_waited_for_until_its_deadline(engine: Engine) -> None:
-    run = engine.start(make_step(undone=NEVER), rolls_back=True)
+    run = engine.start(make_step(undo_proof=NEVER), rolls_back=True)
     assert 2 < await finish(run, Outcome.UNKNOWN, "could not be rolled back: lb1: app/app2 has weight 100") < 3
 
 
@@ -180,7 +182,7 @@ async def test_a_refused_rollback_is_waited_for_while_there_is_no_data(engine: E
 async def test_a_refused_rollback_of_an_unchanged_node_succeeds_at_once(engine: Engine) -> None:
     run = engine.start(make_step(undo=UNSUPPORTED), rolls_back=True)
     assert await finish(run, Outcome.DONE, "rolled back; no changes remain") < 1
-    assert "lb9" not in run.events[-2].says
+    assert "lb9" not in run.events[-2].message
 
 
 async def test_the_last_step_that_cannot_be_rolled_back_is_reported(engine: Engine) -> None:
@@ -192,80 +194,82 @@ async def test_the_last_step_that_cannot_be_rolled_back_is_reported(engine: Engi
 @pytest.mark.parametrize(("choice", "questions"), [("wait", 1), ("extend", 2), ("end-sessions", 2), ("invalid", 1)])
 async def test_the_answer_at_a_deadline(engine: Engine, choice: str, questions: int) -> None:
     engine.set_weight(7, after_s=2.5)
-    run = engine.start(make_wait(asks=("wait", "extend", "end-sessions")))
+    run = engine.start(make_wait(timeout_choices=("wait", "extend", "end-sessions")))
     async for event in run.follow():
         if event.choices:
-            run.decide(choice)
+            run.answer(choice)
     assert run.outcome is Outcome.DONE
     assert sum(bool(event.choices) for event in run.events) == questions
-    progress = [event.says for event in run.events if event.kind is EventKind.DOING and not event.choices]
+    progress = [event.message for event in run.events if event.kind is EventKind.DOING and not event.choices]
     assert progress == ["wait", "lb1: app/app2 has weight 100, not yet 7"]
 
 
 async def test_a_stop_ends_a_question_but_not_the_proof_of_a_change(engine: Engine) -> None:
-    for first in (make_step(), make_step(steady_s=2.5)):
-        run = engine.start(first, make_wait(asks=("wait",)))
+    for first in (make_step(), make_step(stable_for_s=2.5)):
+        run = engine.start(first, make_wait(timeout_choices=("wait",)))
         await asyncio.sleep(2)
         run.stop("a test")
         run.stop("a later reason")
         await finish(run, Outcome.PARTIAL, "stopped by a test after step 1 of 2")
-        assert not run.stopped_for_harm
+        assert not run.stopped_by_guard
 
 
 @pytest.mark.parametrize("rolls_back", [False, True])
 async def test_a_service_that_exits_fails_at_once_and_shows_its_log(engine: Engine, rolls_back: bool) -> None:
     changes = (
-        {"op": STOP, "undo": START, "undone": NEVER} if rolls_back else {"op": START, "undo": Wait(), "asks": ("wait",)}
+        {"op": STOP, "undo": START, "undo_proof": NEVER}
+        if rolls_back
+        else {"op": START, "undo": Wait(), "timeout_choices": ("wait",)}
     )
-    run = engine.start(make_wait(patience_s=20.0 if rolls_back else 1.0, **changes), rolls_back=rolls_back)
+    run = engine.start(make_wait(timeout_s=20.0 if rolls_back else 1.0, **changes), rolls_back=rolls_back)
     await asyncio.sleep(2)
-    assert not any("log of app2" in event.says for event in run.events)
+    assert not any("log of app2" in event.message for event in run.events)
     engine.world.stopped.add("app2")
     assert await finish(run, Outcome.UNKNOWN if rolls_back else Outcome.FAILED, "exited during its start") < 3
-    assert "timed out" not in run.events[-1].says
-    assert any("log of app2" in event.says for event in run.events)
+    assert "timed out" not in run.events[-1].message
+    assert any("log of app2" in event.message for event in run.events)
 
 
 async def test_a_service_that_the_run_stops_has_not_failed(engine: Engine) -> None:
     engine.set_weight(7, after_s=5)
-    await finish(engine.start(make_wait(op=STOP, patience_s=9.0)), Outcome.DONE)
+    await finish(engine.start(make_wait(op=STOP, timeout_s=9.0)), Outcome.DONE)
 
 
 @pytest.mark.parametrize(("undo", "sessions", "waits"), [(STOP, 3, True), (STOP, 0, False), (START, 3, False)])
 async def test_a_rollback_waits_for_requests_before_a_stop_but_not_for_ever(
-    engine: Engine, undo: TurnService, sessions: int, waits: bool
+    engine: Engine, undo: ControlService, sessions: int, waits: bool
 ) -> None:
-    drain, wait = engine.session.plan("drain", "app2", {"deadline": 3}).steps
-    await drain.op.apply(engine.session.reach)
+    drain, wait = engine.session.make_plan("drain", "app2", {"deadline": 3}).steps
+    await drain.op.apply(engine.session.plugins)
     engine.world.set_sessions("app2", sessions)
-    run = engine.start(wait, make_wait(undo=undo, patience_s=9.0), rolls_back=True)
+    run = engine.start(wait, make_wait(undo=undo, timeout_s=9.0), rolls_back=True)
     assert await finish(run, Outcome.DONE) == pytest.approx(3 * waits, abs=1)
 
 
 async def test_sessions_that_are_not_counted_get_a_grace_period(engine: Engine) -> None:
-    engine.world.balancers["lb1"].bare = engine.world.balancers["lb2"].bare = True
-    await engine.session.look()
-    run = engine.start(*engine.session.plan("maint", "app2", {"deadline": 4}).steps)
+    engine.world.balancers["lb1"].maint_only = engine.world.balancers["lb2"].maint_only = True
+    await engine.session.refresh()
+    run = engine.start(*engine.session.make_plan("maint", "app2", {"deadline": 4}).steps)
     assert await finish(run, Outcome.DONE) > 3
-    assert "grace period of 2 s is over" in run.events[-2].says
+    assert "grace period of 2 s is over" in run.events[-2].message
 
 
 async def test_failing_requests_end_a_long_wait(engine: Engine) -> None:
-    run = engine.start(make_step(), make_wait(patience_s=20.0))
+    run = engine.start(make_step(), make_wait(timeout_s=20.0))
     await asyncio.sleep(1)
     while run.outcome is None:
-        engine.world.serve("app1", 100, 100)
+        engine.world.add_requests("app1", 100, 100)
         await asyncio.sleep(0.1)
     await finish(run, Outcome.PARTIAL, "service got worse after step 1 of 2")
-    assert run.stopped_for_harm
+    assert run.stopped_by_guard
 
 
 async def test_cancelling_the_wait_for_a_run_stops_it_first(engine: Engine) -> None:
     run = engine.start(make_wait())
     with pytest.raises(TimeoutError):
-        await asyncio.wait_for(run.finish("the end"), 0.3)
+        await asyncio.wait_for(run.wait_shielded("the end"), 0.3)
     assert (run.outcome, run.stopped_by) == (Outcome.PARTIAL, "the end")
 
 
 async def test_one_observation_suffices_unless_the_step_asks_for_more(engine: Engine) -> None:
-    assert await finish(engine.start(make_wait(proof=WeightIs(()))), Outcome.DONE) < 0.05
+    assert await finish(engine.start(make_wait(proof=HasWeight(()))), Outcome.DONE) < 0.05

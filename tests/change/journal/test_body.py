@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from console.change.journal import FILE, Journal, export, verify
-from console.change.journal.body import BODY_LIMIT_BYTES
-from console.change.journal.record import writer
+from console.change.journal import JOURNAL_FILE, Journal, export_records, verify_chain
+from console.change.journal.body import MAX_BODY_BYTES
+from console.change.journal.record import identify_writer
 
 
 @pytest.fixture
@@ -40,9 +40,9 @@ def journal(tmp_path: Path) -> Iterator[Journal]:
 )
 def test_any_value_can_stand_in_a_detail(journal: Journal, value: object, kept: object) -> None:
     journal.append_now("step.result", run="a", detail={"value": value})
-    [record] = journal.records()
+    [record] = journal.read_records()
     assert record.detail["value"] == kept
-    assert verify(journal._folder / FILE).ok
+    assert verify_chain(journal._folder / JOURNAL_FILE).ok
 
 
 def texts(value: Any) -> list[str]:
@@ -62,9 +62,9 @@ def texts(value: Any) -> list[str]:
 )
 def test_no_record_is_larger_than_its_limit_and_what_was_cut_is_told(journal: Journal, detail: dict[str, Any]) -> None:
     journal.append_now("step.result", run="a", target="app2", detail=detail)
-    [line] = export(journal._folder / FILE)
-    [record] = journal.records()
-    assert len(line.encode()) < BODY_LIMIT_BYTES + 200
+    [line] = export_records(journal._folder / JOURNAL_FILE)
+    [record] = journal.read_records()
+    assert len(line.encode()) < MAX_BODY_BYTES + 200
     assert (record.run, record.target) == ("a", "app2")
     assert "sha256 " in json.dumps(dict(record.detail))
 
@@ -76,28 +76,28 @@ def test_a_long_list_tells_how_long_it_was(journal: Journal) -> None:
 
 
 def test_a_record_at_the_limit_is_kept_whole(journal: Journal) -> None:
-    answer = "x" * (BODY_LIMIT_BYTES - 2000)
+    answer = "x" * (MAX_BODY_BYTES - 2000)
     assert journal.append_now("step.result", run="a", detail={"answer": answer}).detail["answer"] == answer
 
 
 def test_no_secret_stands_anywhere_in_the_file(journal: Journal) -> None:
     for secret in ("hush", "hush-hush"):
-        journal.redact(secret)
+        journal.add_secret(secret)
     detail = {"hush-hush": ["a hush-hush", {"b": ("hush",)}], "path": Path("/x/hush")}
     journal.append_now("step.intent", run="hush", target="hush", reason="hush-hush!", detail=detail)
-    [record] = journal.records()
+    [record] = journal.read_records()
     assert record.reason == "***!"
     assert record.detail == {"***": ["a ***", {"b": ["***"]}], "path": "/x/***"}
-    assert b"hush" not in (journal._folder / FILE).read_bytes()
+    assert b"hush" not in (journal._folder / JOURNAL_FILE).read_bytes()
 
 
 def test_a_secret_that_looks_like_a_kind_does_not_hide_an_intent(journal: Journal) -> None:
-    journal.redact("intent")
+    journal.add_secret("intent")
     assert journal.append_now("step.intent", run="a", reason="intent").kind == "step.intent"
 
 
 def test_an_empty_secret_changes_nothing(journal: Journal) -> None:
-    journal.redact("")
+    journal.add_secret("")
     assert journal.append_now("step.intent", run="a", reason="why").reason == "why"
 
 
@@ -106,10 +106,10 @@ def test_the_environment_cannot_forge_who_wrote(journal: Journal, monkeypatch: p
         monkeypatch.setenv(name, "mallory")
     monkeypatch.setenv("SSH_CONNECTION", "192.0.2.7 50022 192.0.2.1 22")
     monkeypatch.setenv("SUDO_USER", "anna")
-    writer.cache_clear()
+    identify_writer.cache_clear()
     try:
         record = journal.append_now("session.opened")
     finally:
-        writer.cache_clear()
-    assert record.who == pwd.getpwuid(os.getuid()).pw_name
+        identify_writer.cache_clear()
+    assert record.user == pwd.getpwuid(os.getuid()).pw_name
     assert (record.body["source.ip"], record.body["user.sudo"]) == ("192.0.2.7", "anna")

@@ -14,9 +14,9 @@ from pathlib import Path
 
 import pytest
 
-from console.change.journal import Journal, checkpoint, confirmed_plan, export, verify
-from console.change.journal.unfinished import unfinished
-from console.change.runbook.progress import progress, read_changes, read_progress
+from console.change.journal import Journal, checkpoint, export_records, find_confirmed_plan, verify_chain
+from console.change.journal.unfinished import list_unfinished_runs
+from console.change.runbook.progress import list_runbook_runs, read_changes, read_progress
 from plugins.memory import cluster_file
 from tests.change.journal.long_journal import append_bodies, repeat_run
 
@@ -39,7 +39,7 @@ def add_finished(journal: Journal, record_count: int = 200) -> None:
 
 
 def list_unfinished(journal: Journal) -> list[str]:
-    return [run.run for run in journal.unfinished()]
+    return [run.run for run in journal.list_unfinished()]
 
 
 def execute(journal: Journal, statement: str) -> None:
@@ -51,8 +51,8 @@ def test_the_work_does_not_depend_on_finished_runs(journal: Journal) -> None:
     def count_calls() -> int:
         with cProfile.Profile() as profile:
             assert list_unfinished(journal) == ["old"]
-            assert confirmed_plan(journal.read_run("old"), "old") == "stored"
-            assert len(list(journal.newest(5))) == 5
+            assert find_confirmed_plan(journal.read_run("old"), "old") == "stored"
+            assert len(list(journal.read_newest(5))) == 5
         return sum(entry.callcount for entry in profile.getstats())
 
     before = count_calls()
@@ -65,15 +65,15 @@ def test_the_memory_to_read_everything_does_not_depend_on_finished_runs(journal:
         add_finished(journal, new_records)
         tracemalloc.start()
         try:
-            assert verify(journal.path).records == sum(1 for _ in export(journal.path))
-            (tmp_path / checkpoint.FILE).unlink()
+            assert verify_chain(journal.path).record_count == sum(1 for _ in export_records(journal.path))
+            (tmp_path / checkpoint.CHECKPOINT_FILE).unlink()
             assert list_unfinished(journal) == ["old"]
             return tracemalloc.get_traced_memory()[1]
         finally:
             tracemalloc.stop()
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(checkpoint, "LIMIT_BYTES", 4096)  # its buffer would hide the rest
+        patch.setattr(checkpoint, "MAX_FILE_BYTES", 4096)  # its buffer would hide the rest
         assert 2 * measure_peak(1000) > measure_peak(4000)
 
 
@@ -90,10 +90,12 @@ def test_interrupted_work_of_a_release_is_found(tmp_path: Path, release: str) ->
         Path(shutil.copy(file, tmp_path)).chmod(0o600)
     with closing(Journal.open(tmp_path, "prod")) as journal:
         add_finished(journal)
-        assert journal.unfinished() == unfinished(journal.records()) != []
-        expected = [(run.says, run.runs) for run in progress(journal.records()) if not run.over]
-        assert [(run.says, run.runs) for run in progress(journal.read_open_records())] == expected != []
-        assert verify(journal.path).ok
+        assert journal.list_unfinished() == list_unfinished_runs(journal.read_records()) != []
+        expected = [
+            (run.summary, run.run_ids) for run in list_runbook_runs(journal.read_records()) if not run.is_finished
+        ]
+        assert [(run.summary, run.run_ids) for run in list_runbook_runs(journal.read_open_records())] == expected != []
+        assert verify_chain(journal.path).ok
 
 
 def test_a_stopped_run_that_was_replaced_is_found_again_when_it_is_resumed(journal: Journal) -> None:
@@ -105,11 +107,11 @@ def test_a_stopped_run_that_was_replaced_is_found_again_when_it_is_resumed(journ
         journal.append_now(kind, run="later", action="ready", target="app1")
     add_finished(journal)
     assert journal.read_open_records() == []
-    assert confirmed_plan(journal.read_run("old"), "old") == "stored"
+    assert find_confirmed_plan(journal.read_run("old"), "old") == "stored"
     journal.append_now("plan.resumed", run="old")
     add_finished(journal)
-    assert [(run.target, run.step) for run in journal.unfinished()] == [("app1", 1)]
-    assert verify(journal.path).ok
+    assert [(run.target, run.step) for run in journal.list_unfinished()] == [("app1", 1)]
+    assert verify_chain(journal.path).ok
 
 
 def test_a_runbook_is_found_until_it_is_done_with_an_older_run_that_it_resumed(journal: Journal) -> None:
@@ -119,18 +121,18 @@ def test_a_runbook_is_found_until_it_is_done_with_an_older_run_that_it_resumed(j
     journal.append_now("plan.finished", run="old")
     journal.append_now("runbook.finished", detail={"runbook_run": "book", "outcome": "stopped"})
     add_finished(journal)
-    [run] = progress(journal.read_open_records())
+    [run] = list_runbook_runs(journal.read_open_records())
     assert [record.kind for record in read_changes(journal, run)] == ["plan.confirmed", "plan.resumed", "plan.finished"]
     journal.append_now("runbook.finished", detail={"runbook_run": "book", "outcome": "done"})
     assert journal.read_open_records() == []
-    assert read_progress(journal, "book").over
+    assert read_progress(journal, "book").is_finished
 
 
 @pytest.mark.parametrize("seed", range(5))
 def test_no_run_that_all_records_show_as_unfinished_is_missed(
     journal: Journal, monkeypatch: pytest.MonkeyPatch, seed: int
 ) -> None:
-    monkeypatch.setattr(checkpoint, "INTERVAL_RECORDS", 7)
+    monkeypatch.setattr(checkpoint, "RECORDS_PER_CHECKPOINT", 7)
     choose, started = random.Random(seed).choice, set[int]()
     kinds = ("step.intent", "step.result", "plan.resumed", "plan.abandoned", "plan.finished", "plan.finished")
     for _ in range(80):
@@ -139,13 +141,13 @@ def test_no_run_that_all_records_show_as_unfinished_is_missed(
         started.add(number)
         body = {"event.kind": kind, "plan.id": f"r{number}", "target.name": f"app{number}", "detail": {"command": "x"}}
         append_bodies(journal.path, [{**body, "event.outcome": choose(("done", "failed", "partial", "unknown"))}])
-        assert journal.unfinished() == unfinished(journal.records())
-    assert verify(journal.path).ok
+        assert journal.list_unfinished() == list_unfinished_runs(journal.read_records())
+    assert verify_chain(journal.path).ok
 
 
 @pytest.mark.parametrize("change", [{"version": 2}, {"open_seqs": []}, {"seq": 200}, {"seq": 2**63}, {"seq": "x"}])
 def test_an_unusable_checkpoint_is_replaced(journal: Journal, tmp_path: Path, change: dict[str, object]) -> None:
-    file = tmp_path / checkpoint.FILE
+    file = tmp_path / checkpoint.CHECKPOINT_FILE
     text = file.read_text()
     file.write_text(json.dumps(json.loads(text) | change))
     assert list_unfinished(journal) == ["old"]
@@ -153,15 +155,15 @@ def test_an_unusable_checkpoint_is_replaced(journal: Journal, tmp_path: Path, ch
 
 
 def test_a_checkpoint_that_cannot_be_written_is_no_error(journal: Journal, tmp_path: Path) -> None:
-    (tmp_path / checkpoint.FILE).unlink()
-    (tmp_path / checkpoint.FILE).mkdir()
+    (tmp_path / checkpoint.CHECKPOINT_FILE).unlink()
+    (tmp_path / checkpoint.CHECKPOINT_FILE).mkdir()
     assert list_unfinished(journal) == ["old"]
 
 
 def test_the_checkpoint_is_not_used_for_an_older_backup_that_was_continued(journal: Journal) -> None:
     execute(journal, "DELETE FROM record WHERE seq > 2")
     add_finished(journal)
-    assert len(journal.unfinished()) == 2
+    assert len(journal.list_unfinished()) == 2
 
 
 @pytest.mark.parametrize("damage", ["DELETE FROM record", "UPDATE record SET body = x'00'"])
@@ -174,16 +176,16 @@ def test_a_run_is_found_after_its_record_was_restored(journal: Journal, damage: 
 
 def test_verify_reads_the_records_before_the_checkpoint(journal: Journal) -> None:
     execute(journal, "UPDATE record SET body = x'00' WHERE seq = 50")
-    assert [(problem.seq, problem.kind) for problem in verify(journal.path).problems] == [(50, "changed")]
+    assert [(problem.seq, problem.kind) for problem in verify_chain(journal.path).problems] == [(50, "changed")]
 
 
 def test_verify_reports_a_checkpoint_that_hides_a_run(journal: Journal, tmp_path: Path) -> None:
-    file = tmp_path / checkpoint.FILE
-    change = {"open_seqs": [], "digest": checkpoint._hash_records(journal.newest(1))}
+    file = tmp_path / checkpoint.CHECKPOINT_FILE
+    change = {"open_seqs": [], "digest": checkpoint._hash_records(journal.read_newest(1))}
     file.write_text(json.dumps(json.loads(file.read_text()) | change))
-    result = verify(journal.path)
+    result = verify_chain(journal.path)
     assert result.exit_code == 1
-    assert "may hide interrupted runs" in result.problems[0].says
+    assert "may hide interrupted runs" in result.problems[0].message
 
 
 def test_the_first_read_of_a_long_journal_is_announced_on_stderr(journal: Journal, tmp_path: Path) -> None:

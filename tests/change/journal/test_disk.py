@@ -10,13 +10,13 @@ from pathlib import Path
 
 import pytest
 
-from console.change.journal import FILE, Journal, JournalError, verify
+from console.change.journal import JOURNAL_FILE, Journal, JournalError, verify_chain
 
 FULL_DISK = """
 import os, sys
 from contextlib import suppress
 from pathlib import Path
-from console.change.journal import FILE, Journal, JournalError, verify
+from console.change.journal import JOURNAL_FILE, Journal, JournalError, verify_chain
 
 def fill(disk):
     with open(disk / "filler", "ab", buffering=0) as filler, suppress(OSError):
@@ -44,11 +44,11 @@ fill(disk)
 long = {"command": "x" * 20_000}  # more than what is left of the last page
 for kind in ("step.intent", "step.undo", "plan.confirmed", "refused"):
     print(refusal(lambda: journal.append_now(kind, **about, step=2, detail=long)))
-print((state / "journal.reserve").exists(), bool(journal.read_only_because))
+print((state / "journal.reserve").exists(), bool(journal.read_only_reason))
 journal.append_now("step.result", **about, step=1, detail={"answer": "y" * 20_000})
-print((state / "journal.reserve").exists(), journal.read_only_because)
+print((state / "journal.reserve").exists(), journal.read_only_reason)
 print(refusal(lambda: journal.append_now("step.intent", **about, step=2)))
-print([record.kind for record in journal.records()], verify(state / FILE).ok)
+print([record.kind for record in journal.read_records()], verify_chain(state / JOURNAL_FILE).ok)
 journal.close()
 (disk / "filler").unlink()
 journal = Journal.open(state, "prod")
@@ -96,7 +96,7 @@ def on_nfs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         f"36 21 {os.major(device)}:{os.minor(device)} /home /home rw,relatime - nfs4 nas:/home rw,vers=4.2",
     )
     (tmp_path / "mountinfo").write_text("\n".join(lines))
-    monkeypatch.setattr("console.change.journal.files.MOUNTS", tmp_path / "mountinfo")
+    monkeypatch.setattr("console.change.journal.files.MOUNTINFO_PATH", tmp_path / "mountinfo")
 
 
 @pytest.mark.usefixtures("on_nfs")
@@ -105,13 +105,15 @@ def test_a_network_filesystem_is_refused(tmp_path: Path) -> None:
         JournalError, match=r"is on nfs4, but the journal needs a local disk. Choose one with --state-dir"
     ):
         Journal.open(tmp_path / "state", "prod")
-    assert not (tmp_path / "state" / FILE).exists()
+    assert not (tmp_path / "state" / JOURNAL_FILE).exists()
 
 
 @pytest.mark.usefixtures("on_nfs")
 def test_a_network_filesystem_that_was_allowed_is_noted(tmp_path: Path) -> None:
     with closing(Journal.open(tmp_path / "state", "prod", allow_network_fs=True)) as journal:
-        assert [(r.kind, r.detail) for r in journal.records()] == [("journal.network_fs_allowed", {"fstype": "nfs4"})]
+        assert [(r.kind, r.detail) for r in journal.read_records()] == [
+            ("journal.network_fs_allowed", {"fstype": "nfs4"})
+        ]
 
 
 @pytest.mark.parametrize("umask", [0, 0o077, 0o277])
@@ -122,14 +124,14 @@ def test_any_umask_gives_the_same_modes(tmp_path: Path, umask: int) -> None:
             journal.append_now("session.opened")
     finally:
         os.umask(before)
-    names = (".", FILE, "journal.anchor", "journal.reserve")
+    names = (".", JOURNAL_FILE, "journal.anchor", "journal.reserve")
     assert [stat.S_IMODE((tmp_path / "state" / name).stat().st_mode) for name in names] == [0o700, 0o600, 0o600, 0o600]
 
 
 @pytest.mark.parametrize("mode", [0o640, 0o604, 0o620, 0o601, 0o400])
 def test_a_journal_of_another_mode_is_refused_with_the_mend(tmp_path: Path, mode: int) -> None:
     Journal.open(tmp_path, "prod").close()
-    (tmp_path / FILE).chmod(mode)
+    (tmp_path / JOURNAL_FILE).chmod(mode)
     with pytest.raises(JournalError, match=rf"chmod 600 {tmp_path}"):
         Journal.open(tmp_path, "prod")
 
@@ -144,7 +146,7 @@ def test_a_state_directory_that_others_can_write_to_is_refused_and_left_as_it_is
 
 
 @pytest.mark.skipif(os.getuid() != 0, reason="only root can give a file away")
-@pytest.mark.parametrize("name", [".", FILE])
+@pytest.mark.parametrize("name", [".", JOURNAL_FILE])
 def test_what_belongs_to_somebody_else_is_refused(tmp_path: Path, name: str) -> None:
     state = tmp_path / "state"
     Journal.open(state, "prod").close()
@@ -163,13 +165,13 @@ def test_a_state_directory_that_is_a_file_is_a_sentence(tmp_path: Path) -> None:
 def test_a_journal_moved_away_while_open_takes_nothing_more(tmp_path: Path, replaced: bool) -> None:
     with closing(Journal.open(tmp_path, "prod")) as journal:
         journal.append_now("session.opened")
-        (tmp_path / FILE).rename(tmp_path / "rotated")
+        (tmp_path / JOURNAL_FILE).rename(tmp_path / "rotated")
         if replaced:
-            shutil.copy(tmp_path / "rotated", tmp_path / FILE)
+            shutil.copy(tmp_path / "rotated", tmp_path / JOURNAL_FILE)
         with pytest.raises(JournalError, match="moved or deleted while open: restore it and restart the console"):
             journal.append_now("plan.confirmed", run="a")
-        assert journal.read_only_because
-    assert verify(tmp_path / "rotated").records == 1
+        assert journal.read_only_reason
+    assert verify_chain(tmp_path / "rotated").record_count == 1
 
 
 def test_a_journal_opened_to_look_only_takes_nothing(tmp_path: Path) -> None:

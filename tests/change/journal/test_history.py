@@ -3,7 +3,7 @@ from pathlib import Path
 from typing import Any
 
 from console.change.journal import Journal
-from console.change.journal.history import done
+from console.change.journal.history import read_timeline
 
 AT = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
 
@@ -20,18 +20,18 @@ def kept(folder: Path) -> Path:
 
 
 def test_every_record_of_a_run_is_told_but_the_bare_answers(tmp_path: Path) -> None:
-    entries = done(None, kept(tmp_path), "prod")
+    entries = read_timeline(None, kept(tmp_path), "prod")
     assert [(entry.kind, entry.after) for entry in entries] == [
         ("action", "started"),
         ("step", "running"),
         ("action", "done"),
     ]
-    assert all(entry.run == "a3f2" and entry.who for entry in entries)
-    assert "(kernel | update)" in entries[0].says
+    assert all(entry.run == "a3f2" and entry.operator for entry in entries)
+    assert "(kernel | update)" in entries[0].message
 
 
 def test_another_cluster_s_deeds_are_not_told(tmp_path: Path) -> None:
-    assert done(None, kept(tmp_path), "test") == ()
+    assert read_timeline(None, kept(tmp_path), "test") == ()
 
 
 def test_records_of_a_runbook_name_their_stage_and_contain_no_data(tmp_path: Path) -> None:
@@ -40,6 +40,6 @@ def test_records_of_a_runbook_name_their_stage_and_contain_no_data(tmp_path: Pat
     journal.append_now("runbook.reached", detail=detail)
     journal.append_now("runbook.ended", detail=detail | {"outcome": "done"})
     journal.close()
-    reached, ended = [entry.says.partition(": ")[2] for entry in done(None, tmp_path, "prod")]
+    reached, ended = [entry.message.partition(": ")[2] for entry in read_timeline(None, tmp_path, "prod")]
     assert reached == "runbook stage 4/app1/1, reached"
     assert ended == "runbook stage 4/app1/1, done"

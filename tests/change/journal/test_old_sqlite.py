@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from console.change.journal import FILE, Journal
-from console.change.journal.database import TABLE
+from console.change.journal import JOURNAL_FILE, Journal
+from console.change.journal.database import CREATE_TABLE_SQL
 from plugins.memory import cluster_file
 from tests.change.journal.long_journal import append_bodies
 
@@ -21,7 +21,7 @@ PROGRAM = "import os, sys; sys.setdlopenflags(os.RTLD_LAZY); from console.cli im
 
 def test_a_new_journal_has_no_strict_table(tmp_path: Path) -> None:
     Journal.open(tmp_path, "shop").close()
-    with closing(sqlite3.connect(tmp_path / FILE)) as connection:
+    with closing(sqlite3.connect(tmp_path / JOURNAL_FILE)) as connection:
         [(statement,)] = connection.execute("SELECT sql FROM sqlite_master")
     assert "STRICT" not in statement
 
@@ -31,9 +31,9 @@ def test_a_new_journal_has_no_strict_table(tmp_path: Path) -> None:
 def test_changes_are_journaled_with_the_oldest_sqlite(tmp_path: Path, strict: bool) -> None:
     (tmp_path / "memory.toml").write_text(cluster_file())
     if strict:
-        (tmp_path / FILE).touch(0o600)
-        with closing(sqlite3.connect(tmp_path / FILE)) as connection:
-            connection.execute(f"{TABLE} STRICT")
+        (tmp_path / JOURNAL_FILE).touch(0o600)
+        with closing(sqlite3.connect(tmp_path / JOURNAL_FILE)) as connection:
+            connection.execute(f"{CREATE_TABLE_SQL} STRICT")
 
     def run(command: str) -> str:
         options = ["--cluster", str(tmp_path / "memory.toml"), "--state-dir", str(tmp_path)]
@@ -45,11 +45,11 @@ def test_changes_are_journaled_with_the_oldest_sqlite(tmp_path: Path, strict: bo
 
     assert "SQLite 3.26" in run("config test")
     assert "Drain app2: done" in run("run drain app2 --reason test --yes")
-    append_bodies(tmp_path / FILE, [{"event.kind": "plan.confirmed", "plan.id": "old"}, *[{}] * 100])
+    append_bodies(tmp_path / JOURNAL_FILE, [{"event.kind": "plan.confirmed", "plan.id": "old"}, *[{}] * 100])
     assert "Drain app3: done" in run("run drain app3 --reason test --yes")
     assert (tmp_path / "journal.checkpoint").exists()
     assert "run old" in run("journal unfinished")
     assert len(run("journal show --last 5").splitlines()) == 5
     assert '"ok":true' in run("journal verify --json")
     with closing(Journal.open(tmp_path, "memory")) as journal:
-        assert "plan.finished" in [record.kind for record in journal.records()]
+        assert "plan.finished" in [record.kind for record in journal.read_records()]

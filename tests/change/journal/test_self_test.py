@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from console.change.journal import FILE, Journal, database
+from console.change.journal import JOURNAL_FILE, Journal, database
 from console.cli.root import root
 
 
@@ -34,14 +34,14 @@ def test_nothing_is_left_behind(tmp_path: Path) -> None:
 )
 def test_an_unusable_journal_fails_with_the_fix(tmp_path: Path, content: bytes, mode: int, fix: str) -> None:
     (tmp_path / "state").mkdir(0o700)
-    (tmp_path / "state" / FILE).write_bytes(content)
-    (tmp_path / "state" / FILE).chmod(mode)
+    (tmp_path / "state" / JOURNAL_FILE).write_bytes(content)
+    (tmp_path / "state" / JOURNAL_FILE).chmod(mode)
     code, row = run_test(tmp_path)
     assert code == 3
     assert fix in row["says"]
 
 
 def test_a_statement_that_sqlite_refuses_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(database, "TABLE", f"{database.TABLE} FUTURE")
+    monkeypatch.setattr(database, "CREATE_TABLE_SQL", f"{database.CREATE_TABLE_SQL} FUTURE")
     code, row = run_test(tmp_path)
     assert (code, row["verdict"]) == (3, "failed")

@@ -10,12 +10,12 @@ from pathlib import Path
 
 import pytest
 
-from console.change.journal import FILE, Journal, JournalError, export, verify
-from console.change.journal.anchor import FILE as ANCHOR
+from console.change.journal import JOURNAL_FILE, Journal, JournalError, export_records, verify_chain
+from console.change.journal.anchor import ANCHOR_FILE as ANCHOR
 from console.change.journal.anchor import Anchor
-from console.change.journal.database import rows
-from console.change.journal.files import RESERVE
-from console.change.journal.record import chain
+from console.change.journal.database import iter_rows
+from console.change.journal.files import RESERVE_FILE
+from console.change.journal.record import hash_record
 
 RECORDS = 5
 
@@ -31,10 +31,10 @@ def untouched(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def path(untouched: Path, tmp_path: Path) -> Path:
-    for name in (FILE, ANCHOR, RESERVE):
+    for name in (JOURNAL_FILE, ANCHOR, RESERVE_FILE):
         shutil.copy(untouched / name, tmp_path)
-    assert verify(tmp_path / FILE).ok
-    return tmp_path / FILE
+    assert verify_chain(tmp_path / JOURNAL_FILE).ok
+    return tmp_path / JOURNAL_FILE
 
 
 def tamper(path: Path, *statements: str) -> None:
@@ -54,9 +54,9 @@ def write_on(path: Path, records: int) -> None:
 @pytest.mark.parametrize("seq", range(1, RECORDS + 1))
 def test_every_column_of_every_record_is_watched(path: Path, seq: int, column: str) -> None:
     tamper(path, f"UPDATE record SET {column} = CAST({column} || x'20' AS BLOB) WHERE seq = {seq}")
-    verdict = verify(path)
+    verdict = verify_chain(path)
     assert verdict.exit_code == 1
-    assert f"record {seq} was changed: its content does not match its hash" in [p.says for p in verdict.problems]
+    assert f"record {seq} was changed: its content does not match its hash" in [p.message for p in verdict.problems]
 
 
 @pytest.mark.parametrize(("a", "b"), combinations(range(1, RECORDS + 1), 2))
@@ -74,56 +74,56 @@ def test_every_swap_of_two_is_found_at_both_places(path: Path, a: int, b: int, c
             f"UPDATE record SET ({names}) = (SELECT {names} FROM aside WHERE seq = {a}) WHERE seq = {b}",
             "DROP TABLE aside",
         )
-    assert {a, b} <= {problem.seq for problem in verify(path).problems}
+    assert {a, b} <= {problem.seq for problem in verify_chain(path).problems}
 
 
 def test_a_changed_number_inside_a_record_is_a_change_not_a_move(path: Path) -> None:
     tamper(path, """UPDATE record SET body = CAST(replace(body, '"seq":4', '"seq":2') AS BLOB) WHERE seq = 4""")
-    assert [(problem.seq, problem.kind) for problem in verify(path).problems] == [(4, "changed")]
+    assert [(problem.seq, problem.kind) for problem in verify_chain(path).problems] == [(4, "changed")]
 
 
 def test_a_record_before_the_beginning_is_found(path: Path) -> None:
     tamper(path, "INSERT INTO record SELECT -1, body, prev, hash FROM record WHERE seq = 2")
-    [problem] = verify(path).problems
+    [problem] = verify_chain(path).problems
     assert (problem.seq, problem.kind) == (-1, "reordered")
 
 
 @pytest.mark.parametrize("gone", range(1, RECORDS))
 def test_a_removed_record_is_found_even_when_the_rest_was_chained_anew(path: Path, gone: int) -> None:
-    left = [row for row in rows(path) if row[0] != gone]
+    left = [row for row in iter_rows(path) if row[0] != gone]
     with closing(sqlite3.connect(path)) as connection:
         connection.execute("DELETE FROM record")
         prev = bytes(32)
         for seq, (_, _, body, _) in enumerate(left, 1):
             renumbered = body.replace(b'"seq":%d' % left[seq - 1][0], b'"seq":%d' % seq)
-            digest = chain(prev, renumbered)
+            digest = hash_record(prev, renumbered)
             connection.execute("INSERT INTO record VALUES (?, ?, ?, ?)", (seq, renumbered, prev, digest))
             prev = digest
         connection.commit()
     cut = f"the newest records were deleted: the anchor has record {RECORDS}, the journal ends at {RECORDS - 1}"
-    assert [problem.says for problem in verify(path).problems] == [cut]
+    assert [problem.message for problem in verify_chain(path).problems] == [cut]
 
 
 @pytest.mark.parametrize("written_on", [1, 2, 3, 10])
 def test_a_cut_tail_is_still_told_after_a_console_wrote_on(path: Path, written_on: int) -> None:
     tamper(path, f"DELETE FROM record WHERE seq > {RECORDS - 2}")
     write_on(path, written_on)
-    assert verify(path).exit_code == 1
-    assert {problem.kind for problem in verify(path).problems} <= {"cut", "rewritten"}
+    assert verify_chain(path).exit_code == 1
+    assert {problem.kind for problem in verify_chain(path).problems} <= {"cut", "rewritten"}
 
 
 def test_a_journal_begun_anew_under_an_old_anchor_is_told(path: Path) -> None:
     path.unlink()
     write_on(path, RECORDS + 3)
-    assert [problem.kind for problem in verify(path).problems] == ["rewritten"]
+    assert [problem.kind for problem in verify_chain(path).problems] == ["rewritten"]
 
 
 def test_an_anchor_behind_the_journal_is_no_break(path: Path) -> None:
     """A kill between the commit and the anchor leaves it so; the next record takes it along."""
-    *_, (seq, _, _, digest) = list(rows(path))[:-1]
-    journal_id = json.loads(next(iter(export(path))))["journal_id"]
+    *_, (seq, _, _, digest) = list(iter_rows(path))[:-1]
+    journal_id = json.loads(next(iter(export_records(path))))["journal_id"]
     (path.parent / ANCHOR).write_text(f"{journal_id} {seq} {digest.hex()}\n")
-    assert verify(path).ok
+    assert verify_chain(path).ok
     write_on(path, 1)
     anchor = Anchor.read(path.parent)
     assert anchor
@@ -139,7 +139,7 @@ def test_an_older_head_does_not_replace_a_newer_one(path: Path) -> None:
 
 def test_a_garbled_anchor_is_none(path: Path) -> None:
     (path.parent / ANCHOR).write_bytes(b"\xff\x00 what")
-    assert verify(path).exit_code == 3
+    assert verify_chain(path).exit_code == 3
 
 
 @pytest.mark.parametrize("value", ["NULL", "'text'", "7", "x''", "x'5b'", "CAST(zeroblob(9) AS TEXT)"])
@@ -153,11 +153,11 @@ def test_a_table_of_other_types_breaks_no_reader(path: Path, column: str, value:
         "ALTER TABLE loose RENAME TO record",
         f"UPDATE record SET {column} = {value} WHERE seq = {RECORDS}",
     )
-    assert verify(path).exit_code == 1
-    assert len(list(export(path))) == RECORDS
+    assert verify_chain(path).exit_code == 1
+    assert len(list(export_records(path))) == RECORDS
     with closing(Journal.open(path.parent, "prod")) as journal:
-        assert [record.seq for record in journal.records() if record.corrupt] == [RECORDS]
-        journal.unfinished()
+        assert [record.seq for record in journal.read_records() if record.corruption] == [RECORDS]
+        journal.list_unfinished()
         journal.append_now("session.opened")
 
 
@@ -167,9 +167,9 @@ def test_a_body_that_is_no_record_is_shown_as_corrupt(path: Path, body: bytes) -
         connection.execute("UPDATE record SET body = ? WHERE seq = ?", (body, RECORDS))
         connection.commit()
     with closing(Journal.open(path.parent, "prod")) as journal:
-        assert [(record.seq, record.kind) for record in journal.records() if record.corrupt] == [(RECORDS, "?")]
+        assert [(record.seq, record.kind) for record in journal.read_records() if record.corruption] == [(RECORDS, "?")]
         assert journal.append_now("session.opened").seq == RECORDS + 1
-    lines = [json.loads(line) for line in export(path)]
+    lines = [json.loads(line) for line in export_records(path)]
     assert [line["seq"] for line in lines if "corrupt" in line] == [RECORDS]
 
 
@@ -183,9 +183,9 @@ def test_the_last_number_there_is_ends_the_journal_with_a_sentence(path: Path) -
 
 
 def test_no_flipped_bit_goes_unseen_and_none_breaks_the_verifier(path: Path, tmp_path: Path) -> None:
-    written, whole = path.read_bytes(), list(rows(path))
+    written, whole = path.read_bytes(), list(iter_rows(path))
     chance, found = random.Random(7), 0
-    copy = tmp_path / "copy" / FILE
+    copy = tmp_path / "copy" / JOURNAL_FILE
     for number in range(300):
         shutil.rmtree(copy.parent, ignore_errors=True)
         copy.parent.mkdir()
@@ -193,8 +193,8 @@ def test_no_flipped_bit_goes_unseen_and_none_breaks_the_verifier(path: Path, tmp
         flipped[chance.randrange(len(flipped))] ^= 1 << chance.randrange(8)
         copy.write_bytes(flipped)
         shutil.copy(path.parent / ANCHOR, copy.parent)
-        if verify(copy).ok:
-            assert list(rows(copy)) == whole, f"flip {number}"
+        if verify_chain(copy).ok:
+            assert list(iter_rows(copy)) == whole, f"flip {number}"
         else:
             found += 1
     assert found > 50
@@ -208,20 +208,20 @@ def test_a_damaged_order_of_rows_ends_the_reading(path: Path) -> None:
         second += 1
     written[second + 1] = 99
     path.write_bytes(written)
-    assert verify(path).exit_code == 2
+    assert verify_chain(path).exit_code == 2
     with pytest.raises(JournalError, match="the file is damaged"):
-        list(export(path))
+        list(export_records(path))
 
 
 def test_a_damaged_page_is_a_sentence_in_every_reader(path: Path) -> None:
     written = bytearray(path.read_bytes())
     written[4096:] = bytes(len(written) - 4096)
     path.write_bytes(written)
-    assert verify(path).exit_code == 2
+    assert verify_chain(path).exit_code == 2
     with pytest.raises(JournalError, match="Cannot export journal"):
-        list(export(path))
+        list(export_records(path))
     with pytest.raises(JournalError), closing(Journal.open(path.parent, "prod", read_only=True)) as journal:
-        list(journal.records())
+        list(journal.read_records())
 
 
 def test_a_damaged_schema_that_is_not_text_is_an_error_in_every_reader(path: Path) -> None:
@@ -229,18 +229,20 @@ def test_a_damaged_schema_that_is_not_text_is_an_error_in_every_reader(path: Pat
         path.read_bytes().replace(b"tablerecord", b"tablerecor\xff", 1).replace(b"CREATE TABLE", b"CREATE TABX ", 1)
     )
     path.write_bytes(damaged)
-    assert verify(path).exit_code != 0
+    assert verify_chain(path).exit_code != 0
     with pytest.raises(JournalError, match="damaged"):
         Journal.open(path.parent, "prod")
 
 
 def test_a_later_record_of_a_newer_schema_is_not_written_after(path: Path) -> None:
-    *_, (_, prev, body, _) = rows(path)
+    *_, (_, prev, body, _) = iter_rows(path)
     newer = body.replace(b'"schema":1', b'"schema":2')
     with closing(sqlite3.connect(path)) as connection:
-        connection.execute("UPDATE record SET body = ?, hash = ? WHERE seq = ?", (newer, chain(prev, newer), RECORDS))
+        connection.execute(
+            "UPDATE record SET body = ?, hash = ? WHERE seq = ?", (newer, hash_record(prev, newer), RECORDS)
+        )
         connection.commit()
     with pytest.raises(JournalError, match=r"schema 2, newer than 1\. Update Watchkeeper"):
         Journal.open(path.parent, "prod")
     with closing(Journal.open(path.parent, "prod", read_only=True)) as journal:
-        assert len(list(journal.records())) == RECORDS
+        assert len(list(journal.read_records())) == RECORDS

@@ -12,9 +12,9 @@ from typing import Any
 import psutil
 import pytest
 
-from console.change.journal import FILE, Journal
-from console.change.journal.process import alive
-from console.change.journal.record import writer
+from console.change.journal import JOURNAL_FILE, Journal
+from console.change.journal.process import is_alive
+from console.change.journal.record import identify_writer
 
 ABOUT: dict[str, Any] = {"run": "a3f2", "action": "drain", "target": "app2", "plan_hash": "77"}
 
@@ -43,13 +43,18 @@ def begin(journal: Journal) -> None:
 
 def test_the_last_intent_is_told_with_its_number_and_whether_it_was_answered(journal: Journal) -> None:
     begin(journal)
-    [left] = journal.unfinished()
-    assert (left.step, left.intent_kind, left.intent, left.command) == (1, "step.intent", "drain app2", "set server")
-    assert not left.answered
+    [left] = journal.list_unfinished()
+    assert (left.step, left.intent_kind, left.last_intent, left.command) == (
+        1,
+        "step.intent",
+        "drain app2",
+        "set server",
+    )
+    assert not left.was_answered
     journal.append_now("step.result", **ABOUT, step=1)
     journal.append_now("step.undo", **ABOUT, step=1, detail={"does": "undo: drain app2"})
-    [left] = journal.unfinished()
-    assert (left.intent_kind, left.intent, left.answered) == ("step.undo", "undo: drain app2", False)
+    [left] = journal.list_unfinished()
+    assert (left.intent_kind, left.last_intent, left.was_answered) == ("step.undo", "undo: drain app2", False)
 
 
 @pytest.mark.parametrize("end", ["plan.finished", "plan.abandoned"])
@@ -57,7 +62,7 @@ def test_an_end_ends_only_its_own_run(journal: Journal, end: str) -> None:
     begin(journal)
     journal.append_now("plan.confirmed", run="b", action="ready", target="app1")
     journal.append_now(end, **ABOUT)
-    assert [left.run for left in journal.unfinished()] == ["b"]
+    assert [left.run for left in journal.list_unfinished()] == ["b"]
 
 
 def stop(journal: Journal, command: str) -> None:
@@ -74,7 +79,7 @@ def test_a_run_stopped_between_two_steps_is_listed_if_it_changed_something(
     journal: Journal, command: str, listed: list[str]
 ) -> None:
     stop(journal, command)
-    assert [left.run for left in journal.unfinished()] == listed
+    assert [left.run for left in journal.list_unfinished()] == listed
 
 
 @pytest.mark.parametrize(
@@ -94,16 +99,16 @@ def test_a_stopped_run_is_listed_until_its_target_is_back_in_service(
     journal.append_now("plan.confirmed", **about)
     journal.append_now(intent, **about, step=1)
     journal.append_now("plan.finished", **about, outcome="done")
-    assert bool(journal.unfinished()) is listed
+    assert bool(journal.list_unfinished()) is listed
 
 
 @pytest.mark.parametrize("damaged", [1, 2])
 def test_a_damaged_record_does_not_hide_a_run(journal: Journal, tmp_path: Path, damaged: int) -> None:
     begin(journal)
-    with closing(sqlite3.connect(tmp_path / FILE)) as connection:
+    with closing(sqlite3.connect(tmp_path / JOURNAL_FILE)) as connection:
         connection.execute("UPDATE record SET body = x'00' WHERE seq = ?", (damaged,))
         connection.commit()
-    [left] = journal.unfinished()
+    [left] = journal.list_unfinished()
     assert (left.run, left.action, left.target) == ("a3f2", "drain", "app2")
 
 
@@ -116,21 +121,21 @@ def test_a_run_belongs_to_the_console_that_sent_something_last(tmp_path: Path, k
     try:
         assert other.stdout.readline() == "written\n"
         with closing(Journal.open(tmp_path, "prod", read_only=True)) as journal:
-            assert [left.running for left in journal.unfinished()] == [running]
+            assert [left.running for left in journal.list_unfinished()] == [running]
             other.kill()
             other.wait()
-            assert [left.running for left in journal.unfinished()] == [False]
+            assert [left.running for left in journal.list_unfinished()] == [False]
     finally:
         other.kill()
         other.communicate()
 
 
 def test_a_wall_clock_that_is_set_does_not_make_a_running_console_look_dead(monkeypatch: pytest.MonkeyPatch) -> None:
-    body = dict(writer())
+    body = dict(identify_writer())
     boot_s = psutil.boot_time()
     monkeypatch.setattr(psutil, "boot_time", lambda: boot_s + 3600)
     monkeypatch.setattr("psutil._pslinux.boot_time", lambda: boot_s + 3600)
-    assert alive(body)
+    assert is_alive(body)
 
 
 @pytest.mark.parametrize(
@@ -138,6 +143,6 @@ def test_a_wall_clock_that_is_set_does_not_make_a_running_console_look_dead(monk
     [{"boot_id": "of another start"}, {"host.name": "elsewhere"}, {"process.start": 1.0}, {"process.pid": 2**22 + 1}],
 )
 def test_a_process_that_only_looks_alike_is_not_the_owner(other: dict[str, object]) -> None:
-    assert alive(writer())
-    assert not alive({**writer(), **other})
-    assert not alive({"process.pid": os.getpid()})
+    assert is_alive(identify_writer())
+    assert not is_alive({**identify_writer(), **other})
+    assert not is_alive({"process.pid": os.getpid()})

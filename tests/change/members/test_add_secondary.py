@@ -5,13 +5,13 @@ from typing import Any
 
 import pytest
 
-from console.change.members.configuration_proofs import ConfigurationIs, Synced
+from console.change.members.configuration_proofs import HasConfiguration, MemberSynced
 from console.change.members.operations import Reconfigure
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError
-from console.change.planning.registry import action_named
+from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import Grade
-from console.cluster.configuration import configuration
+from console.cluster.configuration import list_member_configs
 from console.cluster.snapshot import Health, MemberState, Snapshot
 from tests.change.action_cases import ActionCase, Example
 from tests.change.refusals import refusal, warned
@@ -20,8 +20,8 @@ from tests.faults.killed_actions import Case, any_of, secondaries
 
 
 def plan(snapshot: Snapshot, target: str = "db4", **parameters: Any) -> Plan:
-    action = action_named("add-secondary")
-    return action.plan(snapshot, target, action.values(parameters))
+    action = find_action("add-secondary")
+    return action.make_plan(snapshot, target, action.parse_parameters(parameters))
 
 
 def voters(count: int) -> Snapshot:
@@ -37,43 +37,43 @@ def test_it_is_added_without_a_vote_and_gets_it_after_the_initial_sync() -> None
     made = plan(with_spare(calm()))
     assert not made.refusals
     joined, copied, counted = made.steps
-    before = configuration(calm().replica_set)
+    before = list_member_configs(calm().replica_set)
     assert isinstance(joined.op, Reconfigure)
     assert (joined.op.before, joined.op.term) == (before, 7)
     [*old, new] = joined.op.after
     assert (tuple(old), new.address, new.votes, new.priority) == (before, "10.0.2.14:27017", 0, 0.0)
     assert isinstance(copied.op, Wait)
-    assert copied.proof == Synced("db4", "10.0.2.14:27017")
-    assert copied.asks == ("wait", "extend", "undo")
+    assert copied.proof == MemberSynced("db4", "10.0.2.14:27017")
+    assert copied.timeout_choices == ("wait", "extend", "undo")
     assert isinstance(counted.op, Reconfigure)
     assert (counted.op.before, counted.op.term) == (joined.op.after, None)
     assert (counted.op.after[-1].votes, counted.op.after[-1].priority) == (1, 1.0)
-    assert isinstance(counted.proof, ConfigurationIs)
-    assert counted.proof.counted == "10.0.2.14:27017"
+    assert isinstance(counted.proof, HasConfiguration)
+    assert counted.proof.required_voter == "10.0.2.14:27017"
 
 
 def test_each_reconfiguration_is_rolled_back_without_touching_changes_by_others() -> None:
     joined, _, counted = plan(with_spare(calm())).steps
     for step in (joined, counted):
         assert isinstance(step.op, Reconfigure)
-        assert step.undo == Reconfigure(step.op.after, step.op.before, thorough=True)
-        assert isinstance(step.undone, ConfigurationIs)
-        assert step.undone.only == ("10.0.2.14:27017",)
+        assert step.undo == Reconfigure(step.op.after, step.op.before, best_effort=True)
+        assert isinstance(step.undo_proof, HasConfiguration)
+        assert step.undo_proof.only_addresses == ("10.0.2.14:27017",)
 
 
 def test_without_a_vote_there_are_two_steps_and_no_warning() -> None:
     made = plan(with_spare(calm()), votes=0)
     assert len(made.steps) == 2
     assert "without a vote" in made.title
-    assert "even" not in made.impact.says
+    assert "even" not in made.impact.summary
     assert made.impact.grade is Grade.SAFE
 
 
 def test_a_fourth_voter_is_allowed_with_a_warning() -> None:
     made = plan(with_spare(calm(), domain="rack-d"))
     assert made.impact.grade is Grade.DEGRADED
-    assert made.confirm_words == "db4"
-    assert made.impact.says.endswith("4 voters is an even number: majority 3, tolerates 1")
+    assert made.confirm_text == "db4"
+    assert made.impact.summary.endswith("4 voters is an even number: majority 3, tolerates 1")
     assert "number of voters afterwards: 4, majority 3, tolerates 1; now 3, majority 2, tolerates 1" in warned(made)
 
 
@@ -93,14 +93,14 @@ def test_in_a_set_with_one_data_member_and_an_arbiter_it_gets_its_vote_before_it
     assert not made.refusals
     given = [step.op.after[-1] for step in made.steps if isinstance(step.op, Reconfigure)]
     assert [(line.votes, line.priority) for line in given] == [(0, 0.0), (1, 0.0), (1, 1.0)]
-    assert made.steps[-1].undo == Reconfigure(made.steps[-1].op.after, made.steps[-1].op.before, thorough=True)
+    assert made.steps[-1].undo == Reconfigure(made.steps[-1].op.after, made.steps[-1].op.before, best_effort=True)
 
 
 def test_a_fifth_voter_is_safe() -> None:
     made = plan(voters(4))
     assert not made.refusals
     assert not warned(made)
-    assert "even" not in made.impact.says
+    assert "even" not in made.impact.summary
 
 
 def test_an_eighth_voter_is_refused_with_the_alternative() -> None:
@@ -198,7 +198,7 @@ def test_without_a_primary_no_member_is_added() -> None:
 
 def test_missing_permission_is_refused() -> None:
     was = with_spare(calm())
-    poor = replace(was, replica_set=replace(was.replica_set, operable=False))
+    poor = replace(was, replica_set=replace(was.replica_set, can_operate=False))
     assert "permission to change the replica set: no" in refusal(plan(poor))
 
 
@@ -221,7 +221,7 @@ def test_a_changed_configuration_changes_the_fingerprint_and_a_new_version_alone
     other = with_spare(with_member(calm(), "db3", priority=2.0))
     assert "10.0.2.13:27017 in the configuration was votes 1 priority 1 _id=2, is votes 1 priority 2" in plan(
         was
-    ).difference(plan(other))
+    ).describe_difference(plan(other))
 
 
 CASE = ActionCase(

@@ -6,19 +6,19 @@ import pytest
 
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
-from console.change.model.plan import refusals
-from console.cluster.analysis.candidates import electable_after_step_down
+from console.change.model.plan import describe_refusals
+from console.cluster.analysis.candidates import list_candidates
 from console.session import Session
 from tests.change.engine.test_cluster_lock import finished
 from tests.change.memory_session import memory_session
 
 
 async def carried_out(session: Session, action: str, target: str, **parameters: str | int) -> None:
-    await session.look()
-    plan = session.plan(action, target, parameters)
-    words = Confirmation("a test", words=plan.confirm_words, again=True)
+    await session.refresh()
+    plan = session.make_plan(action, target, parameters)
+    words = Confirmation("a test", typed_name=plan.confirm_text, skip_cooldown=True)
     assert await finished(session.start(plan, words)) is Outcome.DONE
-    await session.look()
+    await session.refresh()
 
 
 async def test_a_member_that_has_stepped_down_is_no_candidate_in_any_console(tmp_path: Path) -> None:
@@ -27,8 +27,8 @@ async def test_a_member_that_has_stepped_down_is_no_candidate_in_any_console(tmp
         memory_session(tmp_path / "two", name=one.cluster) as (two, _),
     ):
         await carried_out(one, "step-down", "db1")
-        await two.look()
-        whys = {candidate.member: candidate.why for candidate in electable_after_step_down(two.snapshot)}
+        await two.refresh()
+        whys = {candidate.member: candidate.rejection_reason for candidate in list_candidates(two.snapshot)}
         assert whys["db1"].startswith("election not allowed for ")
         assert "`unfreeze db1`" in whys["db1"]
         primary = two.snapshot.replica_set.primary
@@ -37,17 +37,21 @@ async def test_a_member_that_has_stepped_down_is_no_candidate_in_any_console(tmp
         last = two.snapshot.replica_set.primary
         assert last
         assert last.name not in ("db1", primary.name)
-        assert "secondaries that can take over: none" in refusals(two.plan("step-down", last.name).refusals)
+        assert "secondaries that can take over: none" in describe_refusals(
+            two.make_plan("step-down", last.name).refusals
+        )
 
 
 async def test_a_freeze_is_known_until_it_is_ended(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
         await carried_out(session, "freeze", "db2", seconds=600)
         await carried_out(session, "freeze", "db3", seconds=600)
-        assert "db2: election not allowed for" in refusals(session.plan("step-down", "db1").refusals)
+        assert "db2: election not allowed for" in describe_refusals(session.make_plan("step-down", "db1").refusals)
         await carried_out(session, "unfreeze", "db3")
-        assert refusals(session.plan("step-down", "db1").refusals) == ""
-        assert [bar.address for bar in session.snapshot.bars] == [session.snapshot.replica_set.members[1].address]
+        assert describe_refusals(session.make_plan("step-down", "db1").refusals) == ""
+        assert [bar.address for bar in session.snapshot.election_bars] == [
+            session.snapshot.replica_set.members[1].address
+        ]
 
 
 @pytest.mark.parametrize("action", ["drain", "maint"])

@@ -7,9 +7,9 @@ import pytest
 
 from console.change.members.operations import ForceReconfigure
 from console.change.model.plan import Plan, PlanError
-from console.change.planning.registry import ACTIONS, action_named
+from console.change.planning.registry import ACTIONS, find_action
 from console.cluster.analysis.whatif import Grade
-from console.cluster.merging.observation_store import judged
+from console.cluster.merging.observation_store import judge_snapshot
 from console.cluster.snapshot import Health, MemberState, PeerView, Snapshot
 from tests.change.action_cases import ActionCase, Example
 from tests.change.refusals import refusal, warned
@@ -34,11 +34,11 @@ def majority_lost() -> Snapshot:
 
 
 def plan(snapshot: Snapshot, target: str = "db2") -> Plan:
-    return action_named("force-reconfigure").plan(snapshot, target, {})
+    return find_action("force-reconfigure").make_plan(snapshot, target, {})
 
 
 def targets(snapshot: Snapshot) -> tuple[str, ...]:
-    return action_named("force-reconfigure").targets(snapshot)
+    return find_action("force-reconfigure").list_targets(snapshot)
 
 
 def test_it_keeps_the_members_that_answer_and_has_no_rollback() -> None:
@@ -49,14 +49,14 @@ def test_it_keeps_the_members_that_answer_and_has_no_rollback() -> None:
     assert step.op.address == "10.0.2.12:27017"
     assert [line.address for line in step.op.after] == ["10.0.2.12:27017"]
     assert step.undo is None
-    assert "empty their data directories and add them again" in step.undo_says
+    assert "empty their data directories and add them again" in step.undo_note
 
 
 def test_it_is_always_unsafe_and_warns_of_lost_writes() -> None:
     made = plan(majority_lost())
     assert made.impact.grade is Grade.UNSAFE
-    assert made.confirm_words == "passwork-prod"
-    assert made.impact.says.startswith("writes that only db1 and db3 had are lost, including majority writes")
+    assert made.confirm_text == "passwork-prod"
+    assert made.impact.summary.startswith("writes that only db1 and db3 had are lost, including majority writes")
     assert any("rolled back" in note for note in made.notes)
     assert any("their own Primary" in note for note in made.notes)
     assert any("add-secondary" in note for note in made.notes)
@@ -115,16 +115,16 @@ def test_a_remaining_member_must_be_able_to_become_primary() -> None:
 
 def test_unknown_permission_is_refused() -> None:
     was = majority_lost()
-    poor = judged(replace(was, replica_set=replace(was.replica_set, operable=None)))
+    poor = judge_snapshot(replace(was, replica_set=replace(was.replica_set, can_operate=None)))
     assert "permission to change the replica set: unknown" in refusal(plan(poor))
 
 
 @pytest.mark.parametrize("action", [a for a in ACTIONS if a.name != "force-reconfigure"], ids=lambda a: a.name)
 def test_no_other_action_uses_force(action: Any) -> None:
     snapshot = calm()
-    for target in action.targets(snapshot):
+    for target in action.list_targets(snapshot):
         try:
-            steps = action.plan(snapshot, target, action.values({})).steps
+            steps = action.make_plan(snapshot, target, action.parse_parameters({})).steps
         except PlanError:
             continue  # it needs a parameter that has no default
         for step in steps:

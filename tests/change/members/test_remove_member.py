@@ -5,12 +5,12 @@ from typing import Any
 
 import pytest
 
-from console.change.members.configuration_proofs import Outside
+from console.change.members.configuration_proofs import MemberRemoved
 from console.change.members.operations import Reconfigure
 from console.change.model.plan import Plan, PlanError
-from console.change.planning.registry import action_named
+from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import Grade
-from console.cluster.configuration import configuration
+from console.cluster.configuration import list_member_configs
 from console.cluster.snapshot import Health, MemberState, Snapshot, WriteConcern
 from tests.change.action_cases import ActionCase, Example
 from tests.change.refusals import refusal, warned
@@ -21,7 +21,7 @@ DEAD: dict[str, Any] = {"health": Health.DOWN, "state": MemberState.DOWN, "lag_s
 
 
 def plan(snapshot: Snapshot, target: str = "db3") -> Plan:
-    return action_named("remove-member").plan(snapshot, target, {})
+    return find_action("remove-member").make_plan(snapshot, target, {})
 
 
 def test_one_reconfiguration_removes_it_and_the_rollback_restores_all_its_settings() -> None:
@@ -31,21 +31,21 @@ def test_one_reconfiguration_removes_it_and_the_rollback_restores_all_its_settin
     assert isinstance(step.op, Reconfigure)
     assert [line.address for line in step.op.after] == ["10.0.2.11:27017", "10.0.2.12:27017"]
     assert step.op.before[2].options == ("_id=2", 'tags.use="backup"')
-    assert step.undo == Reconfigure(step.op.after, step.op.before, thorough=True)
-    assert step.proof == Outside("db3", "10.0.2.13:27017", step.op.after)
+    assert step.undo == Reconfigure(step.op.after, step.op.before, best_effort=True)
+    assert step.proof == MemberRemoved("db3", "10.0.2.13:27017", step.op.after)
 
 
 def test_two_voters_are_a_warning() -> None:
     made = plan(calm())
     assert made.impact.grade is Grade.DEGRADED
-    assert "2 voters is an even number: majority 2, tolerates 0" in made.impact.says
+    assert "2 voters is an even number: majority 2, tolerates 0" in made.impact.summary
     assert "number of voters afterwards: 2, majority 2, tolerates 0; now 3, majority 2, tolerates 1" in warned(made)
 
 
 def test_a_member_without_a_vote_is_removed_without_a_warning() -> None:
     made = plan(with_member(calm(), "db3", votes=0, priority=0.0))
     assert not made.refusals
-    assert not [check for check in made.checks if "number of voters" in check.says]
+    assert not [check for check in made.checks if "number of voters" in check.name]
 
 
 def test_the_primary_is_refused_with_the_command_to_run_first() -> None:
@@ -110,7 +110,7 @@ def test_a_member_outside_the_configuration_cannot_be_removed() -> None:
 
 
 def test_the_fingerprint_has_every_line_of_the_configuration() -> None:
-    lines = configuration(calm().replica_set)
+    lines = list_member_configs(calm().replica_set)
     assert [f"{line.address} in the configuration" for line in lines] == [
         what for what, _ in plan(calm()).fingerprint[2:]
     ]

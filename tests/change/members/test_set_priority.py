@@ -8,7 +8,7 @@ import pytest
 from console.change.members.configuration_proofs import StaysSecondary
 from console.change.members.operations import Freeze, Reconfigure
 from console.change.model.plan import Plan, PlanError
-from console.change.planning.registry import action_named
+from console.change.planning.registry import find_action
 from console.cluster.snapshot import Health, MemberState, Snapshot
 from tests.change.action_cases import ActionCase, Example
 from tests.change.refusals import refusal
@@ -17,13 +17,13 @@ from tests.faults.killed_actions import Asked, Case, any_of, lasting
 
 
 def plan(snapshot: Snapshot, target: str, priority: float) -> Plan:
-    action = action_named("set-priority")
-    return action.plan(snapshot, target, action.values({"priority": priority}))
+    action = find_action("set-priority")
+    return action.make_plan(snapshot, target, action.parse_parameters({"priority": priority}))
 
 
 def freeze(snapshot: Snapshot, target: str = "db2", **parameters: Any) -> Plan:
-    action = action_named("freeze")
-    return action.plan(snapshot, target, action.values(parameters))
+    action = find_action("freeze")
+    return action.make_plan(snapshot, target, action.parse_parameters(parameters))
 
 
 def test_one_value_is_changed_and_rolled_back() -> None:
@@ -32,7 +32,7 @@ def test_one_value_is_changed_and_rolled_back() -> None:
     [step] = made.steps
     assert isinstance(step.op, Reconfigure)
     assert [(line.votes, line.priority) for line in step.op.after] == [(1, 1.0), (1, 0.5), (1, 1.0)]
-    assert step.undo == Reconfigure(step.op.after, step.op.before, thorough=True)
+    assert step.undo == Reconfigure(step.op.after, step.op.before, best_effort=True)
     assert made.notes == ()
 
 
@@ -73,7 +73,7 @@ def test_a_lagging_member_does_not_take_over() -> None:
 @pytest.mark.parametrize("value", [-1, 1001, "high"])
 def test_a_priority_out_of_range_is_refused(value: Any) -> None:
     with pytest.raises(PlanError, match="--priority: expected"):
-        action_named("set-priority").values({"priority": value})
+        find_action("set-priority").parse_parameters({"priority": value})
 
 
 def test_without_a_primary_no_priority_changes() -> None:
@@ -85,16 +85,16 @@ def test_the_rollback_of_a_freeze_ends_it() -> None:
     assert not made.refusals
     [step] = made.steps
     assert step.op == Freeze("10.0.2.12:27017", 300)
-    assert (step.undo, step.undone, step.undo_says) == (Freeze("10.0.2.12:27017", 0), None, "end the freeze")
+    assert (step.undo, step.undo_proof, step.undo_note) == (Freeze("10.0.2.12:27017", 0), None, "end the freeze")
     assert step.proof == StaysSecondary("db2")
-    assert "cannot be read back" in step.proof.says
+    assert "cannot be read back" in step.proof.description
     assert any("cannot be read back" in note for note in made.notes)
 
 
 def test_an_unfreeze_has_no_rollback() -> None:
-    [step] = action_named("unfreeze").plan(calm(), "db2", {}).steps
+    [step] = find_action("unfreeze").make_plan(calm(), "db2", {}).steps
     assert (step.op, step.undo) == (Freeze("10.0.2.12:27017", 0), None)
-    assert "freeze it again" in step.undo_says
+    assert "freeze it again" in step.undo_note
 
 
 def test_the_primary_is_not_frozen() -> None:

@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from console.change.members.election_proofs import CanHandOver, NewPrimary
+from console.change.members.election_proofs import CanHandOver, HasNewPrimary
 from console.change.members.operations import StepDown
 from console.change.members.step_down import PARAMETERS
 from console.change.model.plan import Plan, PlanError
-from console.change.planning.registry import action_named
+from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import Grade
-from console.cluster.base.freshness import FRESH_S
+from console.cluster.base.freshness import MAX_AGE_S
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from tests.change.action_cases import ActionCase, Example
 from tests.cluster.pictures import calm, primary_lost, unknown, with_member, with_members
@@ -20,13 +20,13 @@ from tests.faults.killed_actions import Asked, Case, secondaries
 
 
 def plan(snapshot: Snapshot, target: str = "") -> Plan:
-    action = action_named("step-down")
-    return action.plan(snapshot, target, action.values({}))
+    action = find_action("step-down")
+    return action.make_plan(snapshot, target, action.parse_parameters({}))
 
 
 def refusal(made: Plan) -> str:
     assert made.refusals, "it was not refused"
-    return "; ".join(f"{c.says}: {c.value} / {c.requirement}" for c in made.refusals)
+    return "; ".join(f"{c.name}: {c.value} / {c.requirement}" for c in made.refusals)
 
 
 def both(snapshot: Snapshot, **changes: Any) -> Snapshot:
@@ -38,16 +38,16 @@ def test_the_primary_is_the_default_target() -> None:
     assert made.target == "db1"
     [step] = made.steps
     db1, db2, db3 = (m.address for m in calm().replica_set.members)
-    assert step.op == StepDown(address=db1, period_s=60, catch_up_s=10, term=7, follow=((db2, db1), (db3, db2)))
+    assert step.op == StepDown(address=db1, period_s=60, catch_up_s=10, term=7, sync_sources=((db2, db1), (db3, db2)))
     assert step.undo is None
-    assert step.undo_says
+    assert step.undo_note
     assert not made.refusals
 
 
 def follow(snapshot: Snapshot) -> tuple[tuple[str, str], ...]:
     op = plan(snapshot).steps[0].op
     assert isinstance(op, StepDown)
-    return op.follow
+    return op.sync_sources
 
 
 def test_the_others_replicate_from_the_successor_before_it_takes_over() -> None:
@@ -76,7 +76,7 @@ def test_a_healthy_set_steps_down_safely_and_one_without_a_spare_member_is_degra
     assert plan(calm()).impact.grade is Grade.SAFE
     two = with_member(calm(), "db3", state=MemberState.DOWN, health=Health.DOWN, lag_s=None)
     assert plan(two).impact.grade is Grade.DEGRADED
-    assert plan(two).confirm_words == "db1"
+    assert plan(two).confirm_text == "db1"
 
 
 def test_a_member_that_is_not_primary_is_refused_with_the_current_primary() -> None:
@@ -108,9 +108,9 @@ def test_without_an_electable_candidate_it_is_refused_with_the_first_failing_val
 def test_one_bad_candidate_beside_a_good_one_is_shown_and_does_not_refuse() -> None:
     made = plan(with_member(calm(), "db2", lag_s=48.0))
     assert not made.refusals
-    [bad] = [check for check in made.checks if check.says == "candidate db2"]
+    [bad] = [check for check in made.checks if check.name == "candidate db2"]
     assert not bad.ok
-    assert bad.warns
+    assert bad.only_warns
 
 
 @pytest.mark.parametrize(
@@ -135,19 +135,19 @@ def test_a_temporary_lag_is_checked_again_before_the_command_instead_of_refusing
     idle = both(calm(), lag_s=19.0)
     made = plan(idle)
     assert not made.refusals
-    assert {check.says for check in made.checks if check.warns and not check.ok} >= {
+    assert {check.name for check in made.checks if check.only_warns and not check.ok} >= {
         "members with the newest writes",
         "secondaries that can take over",
     }
     assert made.hash == plan(calm()).hash
-    expects = made.steps[0].expects
+    expects = made.steps[0].precondition
     assert expects == CanHandOver()
-    assert expects.look(calm(), FRESH_S).holds
-    assert "db2: lag 19.0 s, needs at most 10 s" in expects.look(idle, FRESH_S).says
+    assert expects.evaluate(calm(), MAX_AGE_S).holds
+    assert "db2: lag 19.0 s, needs at most 10 s" in expects.evaluate(idle, MAX_AGE_S).message
     beside = with_member(calm(), "db3", state=MemberState.RECOVERING)
-    assert expects.look(beside, FRESH_S).holds
+    assert expects.evaluate(beside, MAX_AGE_S).holds
     alone = with_members(calm(), *beside.replica_set.members, *with_three_dead())
-    assert expects.look(alone, FRESH_S).says == "2 members have the newest writes, 3 are needed"
+    assert expects.evaluate(alone, MAX_AGE_S).message == "2 members have the newest writes, 3 are needed"
 
 
 def with_three_dead() -> list[Member]:
@@ -166,7 +166,7 @@ def test_old_data_is_a_refusal_with_its_age() -> None:
 
 def test_missing_permission_is_refused_with_the_command_that_prints_it() -> None:
     was = calm()
-    poor = replace(was, replica_set=replace(was.replica_set, operable=False))
+    poor = replace(was, replica_set=replace(was.replica_set, can_operate=False))
     assert (
         "permission to change the replica set: no / yes, through a [replica_set.operator] user as "
         "`config roles` prints it"
@@ -176,7 +176,7 @@ def test_missing_permission_is_refused_with_the_command_that_prints_it() -> None
 def test_without_access_control_no_user_is_expected() -> None:
     was = calm()
     free = plan(replace(was, replica_set=replace(was.replica_set, access_control=False)))
-    [check] = [check for check in free.checks if check.says == "permission to change the replica set"]
+    [check] = [check for check in free.checks if check.name == "permission to change the replica set"]
     assert (check.ok, check.value, check.limit) == (True, "yes, access control is off", "yes")
 
 
@@ -197,19 +197,23 @@ def test_an_unknown_member_is_refused_with_all_names() -> None:
 
 def test_a_member_that_was_removed_from_the_set_need_not_see_the_new_primary() -> None:
     outside = {"configured": False, "votes": 0, "state": MemberState.REMOVED, "believes_primary": None}
-    assert NewPrimary(old="db9", term=6).look(with_member(calm(), "db3", **outside), FRESH_S).holds
-    assert not NewPrimary(old="db9", term=6).look(with_member(calm(), "db3", believes_primary=None), FRESH_S).holds
+    assert HasNewPrimary(old_primary="db9", term=6).evaluate(with_member(calm(), "db3", **outside), MAX_AGE_S).holds
+    assert (
+        not HasNewPrimary(old_primary="db9", term=6)
+        .evaluate(with_member(calm(), "db3", believes_primary=None), MAX_AGE_S)
+        .holds
+    )
 
 
 def test_the_old_primary_waits_longer_than_its_secondaries_may_take() -> None:
     """MongoDB refuses anything else, and a restart of the Primary uses the same limits."""
     period, catch_up = (parameter for parameter in PARAMETERS if parameter.name in ("period", "catch-up"))
-    assert period.least is not None
-    assert catch_up.most is not None
-    assert period.least > catch_up.most
+    assert period.minimum is not None
+    assert catch_up.maximum is not None
+    assert period.minimum > catch_up.maximum
     for name, value in {"period": "29s", "catch-up": "30s"}.items():
         with pytest.raises(PlanError, match=name):
-            action_named("step-down").values({name: value})
+            find_action("step-down").parse_parameters({name: value})
 
 
 def choose_primary(snapshot: Snapshot, chance: Random) -> Asked | None:

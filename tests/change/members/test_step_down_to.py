@@ -5,19 +5,19 @@ from typing import Any
 
 import pytest
 
-from console.change.members.election_proofs import CanHandOver, NewPrimary
+from console.change.members.election_proofs import CanHandOver, HasNewPrimary
 from console.change.members.operations import Reconfigure, StepDown
 from console.change.model.plan import Plan, PlanError
-from console.change.planning.registry import action_named
-from console.cluster.base.freshness import FRESH_S
+from console.change.planning.registry import find_action
+from console.cluster.base.freshness import MAX_AGE_S
 from console.cluster.snapshot import Snapshot
 from tests.change.refusals import refusal
 from tests.cluster.pictures import calm, with_member
 
 
 def plan(snapshot: Snapshot, to: str = "db3", **parameters: Any) -> Plan:
-    action = action_named("step-down")
-    return action.plan(snapshot, "", action.values({"to": to, **parameters}))
+    action = find_action("step-down")
+    return action.make_plan(snapshot, "", action.parse_parameters({"to": to, **parameters}))
 
 
 def test_its_priority_is_raised_only_during_the_handover() -> None:
@@ -27,24 +27,24 @@ def test_its_priority_is_raised_only_during_the_handover() -> None:
     assert isinstance(raised.op, Reconfigure)
     assert [line.priority for line in raised.op.after] == [1.0, 1.0, 2.0]
     assert isinstance(handed.op, StepDown)
-    assert handed.proof == NewPrimary(old="db1", term=7, to="db3")
+    assert handed.proof == HasNewPrimary(old_primary="db1", term=7, successor="db3")
     assert isinstance(back.op, Reconfigure)
     assert (back.op.before, back.op.after, back.op.term) == (raised.op.after, raised.op.before, None)
-    assert raised.undo == Reconfigure(raised.op.after, raised.op.before, thorough=True)
-    assert (back.undo, back.undo_says) == (None, "this step already restores the previous value")
+    assert raised.undo == Reconfigure(raised.op.after, raised.op.before, best_effort=True)
+    assert (back.undo, back.undo_note) == (None, "this step already restores the previous value")
 
 
 def test_the_others_replicate_from_the_chosen_member_before_it_takes_over() -> None:
     handed = plan(calm()).steps[1]
     assert isinstance(handed.op, StepDown)
     db1, db2, db3 = (member.address for member in calm().replica_set.members)
-    assert handed.op.follow == ((db3, db1), (db2, db3))
+    assert handed.op.sync_sources == ((db3, db1), (db2, db3))
 
 
 def test_a_member_with_the_highest_priority_needs_no_change() -> None:
     made = plan(with_member(calm(), "db3", priority=2.0))
     [handed] = made.steps
-    assert handed.proof == NewPrimary(old="db1", term=7, to="db3")
+    assert handed.proof == HasNewPrimary(old_primary="db1", term=7, successor="db3")
 
 
 def test_a_member_that_cannot_take_over_is_refused_with_the_reason() -> None:
@@ -57,10 +57,10 @@ def test_a_temporary_lag_of_the_chosen_member_is_checked_again_before_the_step_d
     made = plan(with_member(calm(), "db3", lag_s=12.0))
     assert not made.refusals
     assert made.hash == plan(calm()).hash
-    assert made.steps[1].expects == CanHandOver("db3")
+    assert made.steps[1].precondition == CanHandOver("db3")
     assert (
         "db3 cannot take over (db3: lag 12.0 s"
-        in CanHandOver("db3").look(with_member(calm(), "db3", lag_s=12.0), FRESH_S).says
+        in CanHandOver("db3").evaluate(with_member(calm(), "db3", lag_s=12.0), MAX_AGE_S).message
     )
 
 
@@ -91,4 +91,4 @@ def test_an_unknown_successor_is_refused_with_the_closest_name() -> None:
 
 def test_without_a_choice_it_is_the_plain_step_down() -> None:
     [step] = plan(calm(), "").steps
-    assert step.proof == NewPrimary(old="db1", term=7)
+    assert step.proof == HasNewPrimary(old_primary="db1", term=7)

@@ -4,7 +4,7 @@ import pytest
 
 from console.change.model.action import Value
 from console.change.model.plan import Plan
-from console.change.planning.registry import action_named
+from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import ServiceState, Snapshot
 from tests.change.refusals import refusal, warned
@@ -15,8 +15,8 @@ STOPPING = ("stop", "restart", "resize")
 
 
 def plan(snapshot: Snapshot, name: str, target: str, **parameters: Value) -> Plan:
-    action = action_named(name)
-    return action.plan(snapshot, target, action.values({"cpus": 4} if name == "resize" else parameters))
+    action = find_action(name)
+    return action.make_plan(snapshot, target, action.parse_parameters({"cpus": 4} if name == "resize" else parameters))
 
 
 @pytest.mark.parametrize("action", [*STOPPING, "remove-member"])
@@ -50,17 +50,17 @@ def test_a_locked_member_is_not_stopped(action: str, target: str) -> None:
 
 
 def test_a_locked_member_is_not_resized_while_it_runs() -> None:
-    snapshot = with_node(with_locks(calm(), "db3"), "db3", size_live=True)
+    snapshot = with_node(with_locks(calm(), "db3"), "db3", can_resize_live=True)
     assert "backup lock on db3" in refusal(plan(snapshot, "resize", "db3"))
 
 
 @pytest.mark.parametrize("target", ["db3", "db4"])
 def test_lock_and_default_are_checked_again_right_before_the_stop(target: str) -> None:
     snapshot = build_set(3, 1)
-    condition = plan(snapshot, "stop", target).steps[-1].expects
+    condition = plan(snapshot, "stop", target).steps[-1].precondition
     assert condition
     states = (snapshot, with_locks(snapshot, target), with_default(snapshot, 4))
-    assert [condition.look(state, 5).holds for state in states] == [True, False, False]
+    assert [condition.evaluate(state, 5).holds for state in states] == [True, False, False]
 
 
 @pytest.mark.parametrize(

@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from console.change.nodes.failed_start import ExitDetector, read_last_lines
+from console.change.nodes.failed_start import ExitDetector, read_log_tail
 from console.cluster.snapshot import Node, ServiceState
 from console.ports.instances import PluginInstances
-from plugins.mongodb.log import log_record
+from plugins.mongodb.log import parse_log_line
 from tests.cluster.pictures import calm
 
 
@@ -43,7 +43,7 @@ def test_an_exit_needs_evidence_from_after_the_start(
 
 
 class FailedMongod:
-    explained = staticmethod(log_record)
+    explained = staticmethod(parse_log_line)
 
     async def log(self, lines: int) -> str:
         records = [("F", "Wrong mongod version"), *[("I", "Shutting down")] * 40]
@@ -57,7 +57,7 @@ class FailedMongod:
 async def test_the_error_before_the_last_lines_is_shown() -> None:
     mongod: Any = FailedMongod()
     reach = PluginInstances(balancers={}, hosts={}, replica_set=mongod, services={"db1": mongod})
-    assert await read_last_lines(reach, "db1", ()) == [
+    assert await read_log_tail(reach, "db1", ()) == [
         "log of db1: CONTROL  Wrong mongod version",
         *["log of db1: CONTROL  Shutting down"] * 5,
     ]

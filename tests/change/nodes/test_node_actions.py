@@ -10,15 +10,15 @@ import rfc8785
 from console.change.members.operations import StepDown
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError
-from console.change.nodes.operations import Resize, TurnService
-from console.change.nodes.proofs import ServiceIs, Spared
-from console.change.planning.plan_storage import decoded, encoded
-from console.change.planning.registry import action_named
-from console.change.pools.operations import SetAdmin
+from console.change.nodes.operations import ControlService, Resize
+from console.change.nodes.proofs import HasServiceState, MemberCanStop
+from console.change.planning.plan_storage import decode_plan, encode_plan
+from console.change.planning.registry import find_action
+from console.change.pools.operations import SetAdminState
 from console.cluster.analysis.whatif import Grade
 from console.cluster.base.bytesize import ByteSize
-from console.cluster.base.freshness import FRESH_S
-from console.cluster.sizing import cache_for
+from console.cluster.base.freshness import MAX_AGE_S
+from console.cluster.sizing import compute_default_cache
 from console.cluster.snapshot import Admin, Balancer, Health, MemberState, ReplicaSet, ServiceState, Size, Snapshot
 from tests.change.refusals import warned
 from tests.cluster.pictures import calm, unknown, with_member, with_node, with_pools
@@ -27,14 +27,14 @@ GIB = 2**30
 
 
 def plan(snapshot: Snapshot, action: str, target: str, **given: Any) -> Plan:
-    named = action_named(action)
+    named = find_action(action)
     parameters = {name.replace("_", "-"): value for name, value in given.items()}
-    return named.plan(snapshot, target, named.values(parameters))
+    return named.make_plan(snapshot, target, named.parse_parameters(parameters))
 
 
 def refusal(made: Plan) -> str:
     assert made.refusals, "it was not refused"
-    return "; ".join(f"{c.says}: {c.value} / {c.requirement}" for c in made.refusals)
+    return "; ".join(f"{c.name}: {c.value} / {c.requirement}" for c in made.refusals)
 
 
 def kinds(made: Plan) -> list[type]:
@@ -44,13 +44,13 @@ def kinds(made: Plan) -> list[type]:
 def test_a_server_is_drained_and_in_maintenance_while_it_restarts() -> None:
     made = plan(calm(), "restart", "app2")
     assert not made.refusals
-    assert kinds(made) == [SetAdmin, Wait, SetAdmin, Wait, TurnService, TurnService, SetAdmin]
+    assert kinds(made) == [SetAdminState, Wait, SetAdminState, Wait, ControlService, ControlService, SetAdminState]
     out, back = made.steps[2].op, made.steps[-1].op
-    assert isinstance(out, SetAdmin)
-    assert isinstance(back, SetAdmin)
+    assert isinstance(out, SetAdminState)
+    assert isinstance(back, SetAdminState)
     assert {admin for _, admin in out.states} == {Admin.MAINT}
     assert {admin for _, admin in back.states} == {Admin.READY}
-    assert made.steps[-1].proof.says == "app2 is healthy and up on lb1 and lb2"
+    assert made.steps[-1].proof.description == "app2 is healthy and up on lb1 and lb2"
 
 
 @pytest.mark.parametrize("action", ["restart", "resize"])
@@ -59,7 +59,7 @@ def test_a_node_whose_role_in_the_cluster_is_unknown_is_refused(action: str) -> 
     unread = replace(calm(), replica_set=ReplicaSet(known=False))
     assert "db1 in the replica set: unknown" in refusal(plan(unread, action, "db1", **given))
     balancers = (calm().balancers[0], Balancer(name="lb2"))
-    servers = tuple(replace(server, pools=()) for server in calm().app_servers)
+    servers = tuple(replace(server, entries=()) for server in calm().app_servers)
     unread = replace(calm(), balancers=balancers, app_servers=servers)
     assert "app1 in the backends: unknown, never read from lb2" in refusal(plan(unread, action, "app1", **given))
     assert not plan(replace(unread, balancers=balancers[:1]), action, "app1", **given).refusals
@@ -68,37 +68,37 @@ def test_a_node_whose_role_in_the_cluster_is_unknown_is_refused(action: str) -> 
 def test_a_server_that_was_out_of_service_stays_out() -> None:
     assert kinds(plan(with_pools(calm(), "app2", admin=Admin.MAINT), "restart", "app2")) == [
         Wait,
-        TurnService,
-        TurnService,
+        ControlService,
+        ControlService,
     ]
     back = plan(with_pools(calm(), "app2", admin=Admin.DRAIN), "restart", "app2").steps[-1].op
-    assert isinstance(back, SetAdmin)
+    assert isinstance(back, SetAdminState)
     assert {admin for _, admin in back.states} == {Admin.DRAIN}
 
 
 def test_a_secondary_is_stopped_resized_started_and_its_size_is_read_inside_it() -> None:
     made = plan(calm(), "resize", "db2", memory="8GiB", cpus=4)
     assert not made.refusals
-    assert kinds(made) == [TurnService, Resize, TurnService, Wait]
+    assert kinds(made) == [ControlService, Resize, ControlService, Wait]
     resized = made.steps[1].op
     assert isinstance(resized, Resize)
-    assert resized.size == Size(cpus=4.0, memory_bytes=8 * GIB, cache_bytes=cache_for(8 * GIB))
+    assert resized.size == Size(cpus=4.0, memory_bytes=8 * GIB, cache_bytes=compute_default_cache(8 * GIB))
     assert made.steps[1].undo == Resize("db2", Size(cpus=8.0, memory_bytes=16 * GIB, cache_bytes=7 * GIB))
-    assert made.steps[0].undo == TurnService("db2", "start")
-    assert made.steps[3].proof.says == "size read inside db2: 4 cpus, 8 GiB of memory, 3.5 GiB of cache"
+    assert made.steps[0].undo == ControlService("db2", "start")
+    assert made.steps[3].proof.description == "size read inside db2: 4 cpus, 8 GiB of memory, 3.5 GiB of cache"
 
 
 def test_the_primary_steps_down_before_it_is_stopped() -> None:
     made = plan(calm(), "resize", "db1", memory="8GiB")
     assert not made.refusals
-    assert kinds(made) == [StepDown, TurnService, Resize, TurnService, Wait]
+    assert kinds(made) == [StepDown, ControlService, Resize, ControlService, Wait]
     assert any("is likely to become Primary" in note for note in made.notes)
 
 
 def test_with_three_members_a_restart_is_degraded_and_confirmed_by_name() -> None:
     made = plan(calm(), "restart", "db2")
     assert made.impact.grade is Grade.DEGRADED
-    assert made.confirm_words == "db2"
+    assert made.confirm_text == "db2"
 
 
 def test_a_member_is_not_stopped_while_another_is_down_or_behind() -> None:
@@ -130,7 +130,7 @@ def test_the_oplog_must_cover_twice_the_absence() -> None:
 
 
 def test_the_impact_includes_the_absence() -> None:
-    [weighed] = [says for says in plan(calm(), "restart", "db2", absence=300).impact.weighed if "oplog" in says]
+    [weighed] = [says for says in plan(calm(), "restart", "db2", absence=300).impact.considerations if "oplog" in says]
     assert weighed.endswith("(expected: at least 10 min); db2 will be down for 5 min")
 
 
@@ -147,13 +147,13 @@ def test_an_oplog_that_is_a_finding_is_also_a_warning_in_the_plan() -> None:
 
 def test_the_condition_of_a_stop_is_checked_right_before_it() -> None:
     server, member, leader = (plan(calm(), "restart", target) for target in ("app2", "db2", "db1"))
-    assert server.steps[4].expects == server.steps[2].proof
-    assert member.steps[0].expects == Spared("db2")
-    assert leader.steps[1].expects == Spared("db1")
+    assert server.steps[4].precondition == server.steps[2].proof
+    assert member.steps[0].precondition == MemberCanStop("db2")
+    assert leader.steps[1].precondition == MemberCanStop("db1")
 
 
 def test_a_size_is_changed_only_while_the_service_is_stopped() -> None:
-    assert plan(calm(), "resize", "db2", cpus=4).steps[1].expects == ServiceIs("db2", ServiceState.STOPPED)
+    assert plan(calm(), "resize", "db2", cpus=4).steps[1].precondition == HasServiceState("db2", ServiceState.STOPPED)
 
 
 @pytest.mark.parametrize(
@@ -166,8 +166,8 @@ def test_a_size_is_changed_only_while_the_service_is_stopped() -> None:
     ],
 )
 def test_a_member_is_stopped_only_if_the_set_can_do_without_it(snapshot: Snapshot, says: str) -> None:
-    verdict = Spared("db2").look(snapshot, FRESH_S)
-    assert (verdict.holds, verdict.says) == (says.startswith("db2 is not Primary"), says)
+    verdict = MemberCanStop("db2").evaluate(snapshot, MAX_AGE_S)
+    assert (verdict.holds, verdict.message) == (says.startswith("db2 is not Primary"), says)
 
 
 def hung(*, sees: Health = Health.DOWN) -> Snapshot:
@@ -183,16 +183,16 @@ def hung(*, sees: Health = Health.DOWN) -> Snapshot:
 def test_a_member_that_answers_nobody_can_be_restarted() -> None:
     made = plan(hung(), "restart", "db2")
     assert not made.refusals
-    assert kinds(made) == [TurnService, TurnService]
-    assert Spared("db2").look(hung(), FRESH_S).holds
+    assert kinds(made) == [ControlService, ControlService]
+    assert MemberCanStop("db2").evaluate(hung(), MAX_AGE_S).holds
 
 
 def test_a_member_that_answers_others_is_not_stopped_blindly() -> None:
     seen = hung(sees=Health.UP)
     assert "state of db2: UNKNOWN, unknown" in refusal(plan(seen, "restart", "db2"))
-    assert Spared("db2").look(seen, FRESH_S).blind
+    assert MemberCanStop("db2").evaluate(seen, MAX_AGE_S).no_data
     old = with_member(hung(), "db3", age_s=9.0)
-    assert Spared("db2").look(old, FRESH_S).blind
+    assert MemberCanStop("db2").evaluate(old, MAX_AGE_S).no_data
 
 
 def test_no_member_is_stopped_without_a_primary() -> None:
@@ -230,7 +230,7 @@ def test_a_cache_below_the_minimum_of_wired_tiger_is_refused() -> None:
 
 
 def test_more_than_the_maximum_is_refused() -> None:
-    limited = with_node(calm(), "app2", size_most=Size(cpus=16.0))
+    limited = with_node(calm(), "app2", max_size=Size(cpus=16.0))
     assert "--cpus for app2: 64 cpus / at most 16 cpus" in refusal(plan(limited, "resize", "app2", cpus=64))
     assert not plan(limited, "resize", "app2", cpus=16).refusals
 
@@ -242,13 +242,13 @@ def test_an_option_that_does_not_apply_is_refused() -> None:
 
 def test_the_journal_stores_a_plan_with_memory_completely() -> None:
     made = plan(calm(), "resize", "db1", memory="8GiB", cpus=4)
-    assert decoded(json.loads(rfc8785.dumps(encoded(made)))) == made
+    assert decode_plan(json.loads(rfc8785.dumps(encode_plan(made)))) == made
 
 
 def still(snapshot: Snapshot, made: Plan) -> str:
-    checks = action_named(made.action).resume_checks
+    checks = find_action(made.action).check_resume
     assert checks
-    return "; ".join(check.says for check in checks(snapshot, made) if not check.ok)
+    return "; ".join(check.name for check in checks(snapshot, made) if not check.ok)
 
 
 def test_an_interrupted_run_is_not_resumed_while_the_state_of_the_service_is_unknown() -> None:
@@ -271,7 +271,7 @@ def test_the_current_size_needs_no_step() -> None:
 
 
 def test_a_size_that_takes_effect_at_once_needs_no_stop() -> None:
-    made = plan(with_node(calm(), "app2", size_live=True), "resize", "app2", cpus=16)
+    made = plan(with_node(calm(), "app2", can_resize_live=True), "resize", "app2", cpus=16)
     assert kinds(made) == [Resize]
     assert not made.refusals
 
@@ -297,7 +297,7 @@ def test_an_unknown_cluster_refuses_a_restart() -> None:
 def test_a_spare_is_restarted_without_other_steps() -> None:
     spare = with_node(calm(), "app3", spare=True)
     spare = replace(spare, app_servers=spare.app_servers[:2])
-    assert kinds(plan(spare, "restart", "app3")) == [TurnService, TurnService]
+    assert kinds(plan(spare, "restart", "app3")) == [ControlService, ControlService]
 
 
 @pytest.mark.parametrize(
@@ -317,27 +317,27 @@ def test_a_wrong_value_is_refused_with_what_is_expected(target: str, given: dict
 
 
 def test_a_cache_is_rounded_down_to_whole_mebibytes() -> None:
-    assert cache_for(3 * GIB + 3 * 2**20) == GIB + 2**20
+    assert compute_default_cache(3 * GIB + 3 * 2**20) == GIB + 2**20
     resized = plan(calm(), "resize", "db2", cache="300000000").steps[1].op
     assert isinstance(resized, Resize)
     assert resized.size == Size(cache_bytes=286 * 2**20)
 
 
 def test_the_default_cache_is_that_of_mongod() -> None:
-    assert cache_for(16 * GIB) == 15 * GIB // 2
-    assert cache_for(GIB) == 256 * 2**20
+    assert compute_default_cache(16 * GIB) == 15 * GIB // 2
+    assert compute_default_cache(GIB) == 256 * 2**20
 
 
 def test_an_arbiter_can_be_restarted() -> None:
     arbiter = with_member(calm(), "db3", arbiter=True, priority=0.0, state=MemberState.ARBITER, lag_s=None)
     made = plan(arbiter, "restart", "db3")
     assert not made.refusals
-    assert made.steps[-1].proof.look(arbiter, 5.0).holds
+    assert made.steps[-1].proof.evaluate(arbiter, 5.0).holds
 
 
 def test_a_restarted_member_without_a_vote_must_be_secondary_again() -> None:
     silent = with_member(calm(), "db3", votes=0, priority=0.0)
     started = plan(silent, "restart", "db3").steps[-1]
-    assert started.proof.look(silent, 5.0).holds
+    assert started.proof.evaluate(silent, 5.0).holds
     recovering = with_member(silent, "db3", state=MemberState.RECOVERING)
-    assert not started.proof.look(recovering, 5.0).holds
+    assert not started.proof.evaluate(recovering, 5.0).holds

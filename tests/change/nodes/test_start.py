@@ -7,9 +7,9 @@ import pytest
 
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan
-from console.change.nodes.operations import TurnService
-from console.change.nodes.proofs import Rejoined
-from console.change.planning.registry import action_named
+from console.change.nodes.operations import ControlService
+from console.change.nodes.proofs import MemberRejoined
+from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Admin, Health, MemberState, ReplicaSet, ServiceState, Snapshot
 from tests.change.action_cases import ActionCase, Example
@@ -40,8 +40,8 @@ def stopped(name: str, snapshot: Snapshot | None = None, **changes: Any) -> Snap
 
 
 def plan(snapshot: Snapshot, target: str, **given: Any) -> Plan:
-    action = action_named("start")
-    return action.plan(snapshot, target, action.values(given))
+    action = find_action("start")
+    return action.make_plan(snapshot, target, action.parse_parameters(given))
 
 
 @pytest.mark.parametrize(
@@ -55,16 +55,19 @@ def plan(snapshot: Snapshot, target: str, **given: Any) -> Plan:
 def test_every_kind_of_node_is_started_and_must_work_again(target: str, works: str) -> None:
     made = plan(stopped(target), target)
     assert not made.refusals
-    assert [step.op for step in made.steps] == [TurnService(target, "start"), Wait()]
-    assert made.steps[0].undo == TurnService(target, "stop")
-    assert made.steps[1].proof.says == works
-    assert made.confirm_words is None
+    assert [step.op for step in made.steps] == [ControlService(target, "start"), Wait()]
+    assert made.steps[0].undo == ControlService(target, "stop")
+    assert made.steps[1].proof.description == works
+    assert made.confirm_text is None
 
 
 @pytest.mark.parametrize(
     ("snapshot", "says"),
     [
-        (stopped("db2", service_forbidden="no sudo"), "permission to start and stop the service of db2: no sudo / yes"),
+        (
+            stopped("db2", service_denial_reason="no sudo"),
+            "permission to start and stop the service of db2: no sudo / yes",
+        ),
         (with_member(stopped("db2"), "db2", health=Health.UP), "another process answers at 10.0.2.12:27017: yes"),
         (with_member(stopped("db2"), "db2", configured=False), "db2 in the replica set: not configured / configured"),
         (
@@ -81,7 +84,7 @@ def test_a_host_or_an_address_that_does_not_answer_is_a_warning() -> None:
     silent = with_member(stopped("db2", health=Health.DOWN), "db2", health=Health.UNKNOWN, reason="timeout")
     made = plan(silent, "db2")
     assert not made.refusals
-    assert {check.says for check in made.checks if not check.ok} == {
+    assert {check.name for check in made.checks if not check.ok} == {
         "host of db2",
         "another process answers at 10.0.2.12:27017",
     }
@@ -109,7 +112,7 @@ def test_a_server_in_maintenance_stays_there_and_the_reason_is_shown() -> None:
     held = "drain set by ann@bastion1 at 2026-11-23 02:18 UTC, until 2026-11-23 04:00 UTC: kernel update"
     assert warned(made) == f"reason why app2 is out of service: {held}"
     assert made.notes == ("app2 stays out of service (maint). `ready app2` puts it back into its pools.",)
-    assert made.steps[1].proof.says == "app2 passes its health check"
+    assert made.steps[1].proof.description == "app2 passes its health check"
 
 
 def test_a_load_balancer_may_forget_what_is_out_of_service() -> None:
@@ -121,10 +124,10 @@ def test_the_first_member_of_a_set_that_is_down_needs_no_name_to_be_typed() -> N
     down = stopped("db1", stopped("db2", stopped("db3")))
     made = plan(down, "db1")
     assert not made.refusals
-    assert (made.impact.grade, made.confirm_words) == (Grade.SAFE, None)
-    assert made.impact.says == "nothing is taken out of service; 1 vote will be up, 2 are needed"
+    assert (made.impact.grade, made.confirm_text) == (Grade.SAFE, None)
+    assert made.impact.summary == "nothing is taken out of service; 1 vote will be up, 2 are needed"
     assert not plan(replace(down, replica_set=ReplicaSet(known=False)), "db1").refusals
-    assert not action_named("start").needs_lease  # a set without a Primary stores none
+    assert not find_action("start").needs_lease  # a set without a Primary stores none
 
 
 def test_a_spare_member_only_has_to_run() -> None:
@@ -137,13 +140,15 @@ def test_a_spare_member_only_has_to_run() -> None:
 
 def test_a_member_that_catches_up_takes_part_but_one_that_never_can_does_not() -> None:
     behind = with_member(calm(), "db2", lag_s=7200.0)
-    assert Rejoined("db2").look(behind, 5.0).holds
-    stale = Rejoined("db2").look(with_member(calm(), "db2", state=MemberState.RECOVERING, too_stale=True), 5.0)
+    assert MemberRejoined("db2").evaluate(behind, 5.0).holds
+    stale = MemberRejoined("db2").evaluate(
+        with_member(calm(), "db2", state=MemberState.RECOVERING, too_stale=True), 5.0
+    )
     assert (stale.holds, stale.final) == (False, True)
 
 
 def test_an_interrupted_start_is_resumed_when_the_service_runs_already() -> None:
-    still = action_named("start").resume_checks
+    still = find_action("start").check_resume
     assert still
     assert all(check.ok for check in still(calm(), plan(stopped("db2"), "db2")))
 

@@ -9,10 +9,10 @@ import pytest
 from msgspec.structs import replace
 
 from console.change.members import step_down_to
-from console.change.members.candidate import candidate_checks
+from console.change.members.candidate import check_candidate
 from console.change.model.plan import Plan, PlanError
-from console.change.nodes.size_checks import size_checks
-from console.change.planning.registry import action_named
+from console.change.nodes.size_checks import check_size
+from console.change.planning.registry import find_action
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState, Size, Snapshot
 from tests.cluster.pictures import (
     GIB,
@@ -51,7 +51,7 @@ def with_set(snapshot: Snapshot, **changes: Any) -> Snapshot:
 def judge(checks: Any, name: str) -> str:
     """The worst result of the checks with this name; many are listed only if they fail."""
     return max(
-        (check.result for check in checks if check.says.startswith(name)),
+        (check.result for check in checks if check.name.startswith(name)),
         key=("ok", "warning", "failed").index,
         default="ok",
     )
@@ -88,8 +88,8 @@ LIMITS = [
     (ADD, "oplog", DB2, "oplog_full_s", {1024.0: "ok", 1023.0: "failed"}),
     (ADD, "oplog", DB2, "data_bytes", {None: "ok", 9000 * GIB: "failed"}),
     (ADD, "oplog", partial(DB3, oplog_full_s=1.0), "configured", FORBIDDEN),
-    (ADD, "permission to change the conf", SET, "configurable", REQUIRED),
-    (ADD, "permission to change the conf", partial(SET, configurable=False), "operable", FORBIDDEN),
+    (ADD, "permission to change the conf", SET, "can_reconfigure", REQUIRED),
+    (ADD, "permission to change the conf", partial(SET, can_reconfigure=False), "can_operate", FORBIDDEN),
     (ADD, "configuration version", partial(DB3, config_version=1), "configured", FORBIDDEN),
     (ADD, "votes up", SET, "majority", {0: "failed", 1: "ok", 3: "ok", 4: "failed"}),
     (ADD, "votes up", LAST_SECONDARY, "age_s", AGES),
@@ -99,7 +99,7 @@ LIMITS = [
     (ADD, "elections", SET, "elections_last_minute", {2: "ok", 3: "failed"}),
     ("drain app2", "elections", SET, "elections_last_minute", {3: "ok"}),
     ("freeze db2", "state of db2", DB2, "health", HEALTH),
-    (FORCE, "permission to change the conf", partial(with_set, ALONE), "configurable", REQUIRED),
+    (FORCE, "permission to change the conf", partial(with_set, ALONE), "can_reconfigure", REQUIRED),
     (FORCE, "state of db2", partial(with_member, ALONE, "db2"), "arbiter", FORBIDDEN),
     (FORCE, "state of db2", partial(with_member, ALONE, "db2"), "age_s", AGES),
     (FORCE, "remaining members", partial(with_member, ALONE, "db2"), "arbiter", FORBIDDEN),
@@ -209,13 +209,13 @@ def test_one_value_decides_one_check(
     ],
 )
 def test_the_limits_of_memory_and_cache(size: Size, allowed: bool) -> None:
-    assert all(check.ok for check in size_checks(CALM.node("db2"), size)) is allowed
+    assert all(check.ok for check in check_size(CALM.node("db2"), size)) is allowed
 
 
 @pytest.mark.parametrize(("members", "voters", "result"), [(49, 6, "ok"), (50, 6, "failed"), (49, 7, "failed")])
 def test_the_largest_set(members: int, voters: int, result: str) -> None:
     replica_set = SET(members=(CALM.member("db2"),) * members, votes=voters).replica_set
-    assert judge(candidate_checks(replica_set, CALM.spare_members[0], 1), "size of") == result
+    assert judge(check_candidate(replica_set, CALM.spare_members[0], 1), "size of") == result
 
 
 def test_only_a_member_that_certainly_acknowledges_nothing_may_leave_an_unmet_default() -> None:
@@ -227,7 +227,7 @@ def test_only_a_member_that_certainly_acknowledges_nothing_may_leave_an_unmet_de
 @pytest.mark.parametrize(
     ("command", "snapshot", "check"),
     [
-        ("restart db1", SET(operable=False), "permission to change"),
+        ("restart db1", SET(can_operate=False), "permission to change"),
         ("restart db2", SET(known=False, members=()), "db2 in the replica set"),
         ("restart db2", NODE(service=ServiceState.UNKNOWN), "service of"),
         ("restart db2", NODE(has_service=False), "service of"),
@@ -238,7 +238,7 @@ def test_only_a_member_that_certainly_acknowledges_nothing_may_leave_an_unmet_de
 )
 def test_a_resumed_plan_is_checked_again(command: str, snapshot: Snapshot, check: str) -> None:
     plan = make_plan(CALM, command)
-    assert [judge(action_named(plan.action).resume_checks(now, plan), check) for now in (CALM, snapshot)] == [
+    assert [judge(find_action(plan.action).check_resume(now, plan), check) for now in (CALM, snapshot)] == [
         "ok",
         "failed",
     ]
@@ -248,7 +248,7 @@ def test_a_handover_can_be_resumed_after_the_election() -> None:
     elected = with_member(
         DB1(writable=False, state=MemberState.SECONDARY), "db2", writable=True, state=MemberState.PRIMARY
     )
-    assert {check.result for check in action_named("step-down").resume_checks(elected, make_plan(CALM, HAND_OVER))} == {
+    assert {check.result for check in find_action("step-down").check_resume(elected, make_plan(CALM, HAND_OVER))} == {
         "ok"
     }
 
@@ -256,27 +256,30 @@ def test_a_handover_can_be_resumed_after_the_election() -> None:
 def test_the_targets_and_values_that_are_offered() -> None:
     with pytest.raises(PlanError, match="drain needs a target"):
         make_plan(CALM, "drain ")
-    step_down, leaderless = action_named("step-down"), primary_lost()
-    assert [step_down.targets(snapshot) for snapshot in (CALM, leaderless)] == [("db1",), ()]
-    assert [step_down_to.successors(snapshot) for snapshot in (CALM, leaderless)] == [("db2", "db3"), ()]
-    assert [step_down.settings(snapshot, "", {})["to"].shown for snapshot in (CALM, leaderless)] == ["db1", "none"]
-    assert step_down.settings(DB3(priority=0), "", {})["to"].possible.startswith("db2;")
-    assert action_named("freeze").targets(leaderless) == ("db1", "db2", "db3")
-    assert action_named("freeze").targets(DB3(**OUTSIDE)) == ("db2",)
+    step_down, leaderless = find_action("step-down"), primary_lost()
+    assert [step_down.list_targets(snapshot) for snapshot in (CALM, leaderless)] == [("db1",), ()]
+    assert [step_down_to.list_successors(snapshot) for snapshot in (CALM, leaderless)] == [("db2", "db3"), ()]
+    assert [step_down.read_settings(snapshot, "", {})["to"].display_text for snapshot in (CALM, leaderless)] == [
+        "db1",
+        "none",
+    ]
+    assert step_down.read_settings(DB3(priority=0), "", {})["to"].range_hint.startswith("db2;")
+    assert find_action("freeze").list_targets(leaderless) == ("db1", "db2", "db3")
+    assert find_action("freeze").list_targets(DB3(**OUTSIDE)) == ("db2",)
     for snapshot, name, lowest in ((CALM, "db1", "above 0"), (CALM, "db2", "0"), (leaderless, "db2", "above 0")):
-        assert action_named("set-priority").settings(snapshot, name, {})["priority"].possible.startswith(lowest)
+        assert find_action("set-priority").read_settings(snapshot, name, {})["priority"].range_hint.startswith(lowest)
     minority = with_member(with_lost(with_lost(build_set(3, 2), "db1"), "db3"), "db5", **OUTSIDE)
-    assert action_named("force-reconfigure").targets(with_member(minority, "db2", arbiter=True)) == ("db4",)
-    assert action_named("force-reconfigure").targets(leaderless) == ()
+    assert find_action("force-reconfigure").list_targets(with_member(minority, "db2", arbiter=True)) == ("db4",)
+    assert find_action("force-reconfigure").list_targets(leaderless) == ()
     assert [
-        action_named("start").fixes(NODE(service=state), "db2")
+        find_action("start").is_fix_for(NODE(service=state), "db2")
         for state in (ServiceState.STOPPED, ServiceState.RUNNING)
     ] == [True, False]
 
 
 def test_a_cache_can_be_set_where_the_memory_is_unknown() -> None:
     node = replace(CALM.node("db2"), size=Size(cache_bytes=GIB))
-    assert {check.result for check in size_checks(node, Size(cache_bytes=2 * GIB))} == {"ok"}
+    assert {check.result for check in check_size(node, Size(cache_bytes=2 * GIB))} == {"ok"}
 
 
 @pytest.mark.parametrize(
@@ -289,7 +292,7 @@ def test_a_cache_can_be_set_where_the_memory_is_unknown() -> None:
         (ADD, CALM, "previous replica set of db4: none"),
         (ADD, CALM, "27017: not a member yet"),
         (ADD, DB2(health=DOWN, reason="refused"), "ago: refused"),
-        ("drain app2", LB2(writable=False, writable_reason="level user"), "no: level user"),
+        ("drain app2", LB2(writable=False, read_only_reason="level user"), "no: level user"),
         (
             "drain app2",
             with_pools(with_pools(CALM, "app1", saturated=True), "app2", saturated=True),
@@ -354,7 +357,7 @@ def test_a_drained_server_needs_a_replacement_only_for_its_sticky_clients(change
 
 
 def test_connections_are_not_proved_without_any_member() -> None:
-    assert judge(candidate_checks(SET(members=()).replica_set, CALM.spare_members[0], 1), "connections") == "failed"
+    assert judge(check_candidate(SET(members=()).replica_set, CALM.spare_members[0], 1), "connections") == "failed"
 
 
 def test_a_hold_is_noted_only_in_plans_that_change_its_server() -> None:

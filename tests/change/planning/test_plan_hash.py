@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
 from console.change.model.operation import Wait
-from console.change.pools.proofs import AdminIs
+from console.change.pools.proofs import HasAdminState
 from tests.change.memory_session import memory_session
 
 RELEASED_HASHES = [
@@ -29,35 +29,38 @@ RELEASED_HASHES = [
 async def test_a_hash_of_the_release_confirms_its_plan_and_no_other(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
         for action, target, parameters, digits in RELEASED_HASHES:
-            await session.look(target)
-            assert session.plan(action, target, parameters).has_hash(digits), action
+            await session.refresh(target)
+            assert session.make_plan(action, target, parameters).has_hash(digits), action
         confirmation = Confirmation("a test", plan_hash=RELEASED_HASHES[0][-1])
-        assert await session.start(session.plan("drain", "app1"), confirmation).finished() is Outcome.REFUSED
-        assert await session.start(session.plan("drain", "app2"), confirmation).finished() is Outcome.DONE
+        assert await session.start(session.make_plan("drain", "app1"), confirmation).wait() is Outcome.REFUSED
+        assert await session.start(session.make_plan("drain", "app2"), confirmation).wait() is Outcome.DONE
 
 
 async def test_rewording_keeps_the_hash(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async with memory_session(tmp_path) as (session, _):
-        drain, priority = session.plan("drain", "app2"), session.plan("set-priority", "db2", {"priority": 0.5})
+        drain, priority = (
+            session.make_plan("drain", "app2"),
+            session.make_plan("set-priority", "db2", {"priority": 0.5}),
+        )
     before = drain.hash
-    monkeypatch.setattr(AdminIs, "says", "reworded")
+    monkeypatch.setattr(HasAdminState, "description", "reworded")
     assert drain.hash == before
     [step] = priority.steps
-    reworded = replace(step, does="reworded", proof=replace(step.proof, says="reworded"))
+    reworded = replace(step, description="reworded", proof=replace(step.proof, description="reworded"))
     assert replace(priority, title="Reworded", steps=(reworded,)).hash == priority.hash
 
 
 async def test_each_change_of_what_is_done_changes_the_hash(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        plan = session.plan("set-weight", "app2", {"weight": 5})
+        plan = session.make_plan("set-weight", "app2", {"weight": 5})
     [step] = plan.steps
     steps = [
         step,
         replace(step, op=Wait()),
         replace(step, op=step.undo),
-        replace(step, proof=step.undone),
+        replace(step, proof=step.undo_proof),
         replace(step, command="other"),
-        replace(step, patience_s=0.125),
+        replace(step, timeout_s=0.125),
     ]
     plans = [replace(plan, steps=(changed,)) for changed in steps]
     plans += [replace(plan, fingerprint=()), replace(plan, parameters={}), replace(plan, target="app1")]

@@ -12,22 +12,22 @@ from typing import Any, Literal, Union, get_args, get_origin, get_type_hints
 import pytest
 import rfc8785
 
-from console.change.model.operation import Op, Wait
+from console.change.model.operation import Operation, Wait
 from console.change.model.plan import Plan, Step
 from console.change.model.proof import Proof
-from console.change.planning.plan_storage import ATTRIBUTES, NotStored, decoded, encoded, list_tagged
+from console.change.planning.plan_storage import PlanDecodeError, decode_plan, encode_plan, index_by_tag
 from console.change.planning.registry import ACTIONS
 from tests.change.action_cases import Example, parametrize_examples
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import calm
 
-OPS, PROOFS = list_tagged(Op), list_tagged(Proof)
+OPS, PROOFS = index_by_tag(Operation), index_by_tag(Proof)
 
 
 def example(kind: Any, of_class: type[Any]) -> Any:
     """A value of a type that is not its default, however it is put together."""
-    if kind in (Op, Proof):
-        return Wait() if kind is Op else example(next(iter(PROOFS.values())), of_class)
+    if kind in (Operation, Proof):
+        return Wait() if kind is Operation else example(next(iter(PROOFS.values())), of_class)
     origin, args = get_origin(kind), get_args(kind)
     if origin in (Union, types.UnionType):
         return example(next(one for one in args if one is not type(None)), of_class)
@@ -53,23 +53,23 @@ def built(kind: type[Any]) -> Any:
 
 
 def plan_with(**parts: Any) -> Plan:
-    base = ACTIONS[0].plan(calm(), "app2", ACTIONS[0].values({}))
+    base = ACTIONS[0].make_plan(calm(), "app2", ACTIONS[0].parse_parameters({}))
     return dataclasses.replace(base, steps=(dataclasses.replace(base.steps[0], **parts),))
 
 
 def through_the_journal(plan: Plan) -> Plan:
-    return decoded(json.loads(rfc8785.dumps(encoded(plan))))
+    return decode_plan(json.loads(rfc8785.dumps(encode_plan(plan))))
 
 
 @pytest.mark.parametrize("name", [name for name, kind in OPS.items() if hasattr(kind, "apply")])
 def test_every_op_comes_back_as_it_was(name: str) -> None:
-    plan = plan_with(op=built(OPS[name]), undo=built(OPS[name]), ends=built(OPS[name]))
+    plan = plan_with(op=built(OPS[name]), undo=built(OPS[name]), end_sessions_op=built(OPS[name]))
     assert through_the_journal(plan) == plan
 
 
-@pytest.mark.parametrize("name", [name for name, kind in PROOFS.items() if hasattr(kind, "look")])
+@pytest.mark.parametrize("name", [name for name, kind in PROOFS.items() if hasattr(kind, "evaluate")])
 def test_every_proof_comes_back_as_it_was(name: str) -> None:
-    plan = plan_with(proof=built(PROOFS[name]), undone=built(PROOFS[name]))
+    plan = plan_with(proof=built(PROOFS[name]), undo_proof=built(PROOFS[name]))
     assert through_the_journal(plan) == plan
 
 
@@ -84,25 +84,24 @@ async def test_every_action_comes_back_with_the_hash_that_was_confirmed(
 
 
 def test_a_step_of_another_version_is_told_by_its_name() -> None:
-    data = encoded(plan_with())
+    data = encode_plan(plan_with())
     data["steps"][0]["op"]["is"] = "Teleport"
-    with pytest.raises(NotStored, match="this version has no op 'Teleport'"):
-        decoded(data)
+    with pytest.raises(PlanDecodeError, match="this version has no operation 'Teleport'"):
+        decode_plan(data)
 
 
 @pytest.mark.parametrize("data", [None, {}, {"steps": 3}, "a plan"])
 def test_what_is_no_plan_is_told_and_not_made_one(data: object) -> None:
-    with pytest.raises(NotStored):
-        decoded(data)
+    with pytest.raises(PlanDecodeError):
+        decode_plan(data)
 
 
 def test_half_a_character_in_a_stored_plan_is_reported() -> None:
-    data = json.loads(json.dumps(encoded(plan_with())))
+    data = json.loads(json.dumps(encode_plan(plan_with())))
     data["impact"]["grade"] = "\ud800"
-    with pytest.raises(NotStored):
-        decoded(data)
+    with pytest.raises(PlanDecodeError):
+        decode_plan(data)
 
 
 def test_a_step_has_no_field_that_the_journal_forgets() -> None:
-    stored_names = {ATTRIBUTES["Step"].get(field.name, field.name) for field in dataclasses.fields(Step)}
-    assert stored_names < set(encoded(plan_with())["steps"][0])
+    assert set(Step.__struct_encode_fields__) < set(encode_plan(plan_with())["steps"][0])

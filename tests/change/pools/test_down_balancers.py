@@ -7,20 +7,20 @@ import pytest
 
 from console.change.engine.run import Confirmation, Run
 from console.change.model.events import Outcome
-from console.change.planning.plan_storage import decoded, encoded
-from console.change.planning.registry import action_named
+from console.change.planning.plan_storage import decode_plan, encode_plan
+from console.change.planning.registry import find_action
 from console.cluster.snapshot import Admin, Health
 from console.session import Session
 from plugins.memory import World
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import calm, with_balancer
 
-UNTYPED, TYPED = Confirmation("a test"), Confirmation("a test", words="app2")
+UNTYPED, TYPED = Confirmation("a test"), Confirmation("a test", typed_name="app2")
 
 
 async def finish(run: Run, expected: Outcome = Outcome.DONE) -> str:
-    assert await asyncio.wait_for(run.finished(), 60) is expected, run.events[-1].says
-    return run.events[-1].says
+    assert await asyncio.wait_for(run.wait(), 60) is expected, run.events[-1].message
+    return run.events[-1].message
 
 
 def start_again(world: World) -> None:
@@ -29,7 +29,7 @@ def start_again(world: World) -> None:
 
 
 async def read_codes(session: Session) -> set[str]:
-    return {finding.code for finding in (await session.look("app2")).findings}
+    return {finding.code for finding in (await session.refresh("app2")).findings}
 
 
 @pytest.mark.parametrize(
@@ -48,11 +48,11 @@ async def test_a_change_needs_a_typed_confirmation_and_the_difference_is_reporte
 ) -> None:
     async with memory_session(tmp_path / "first") as (session, world):
         world.kill("lb2")
-        await session.look(target)
-        plan = session.plan(action, target, parameters)
-        assert decoded(encoded(plan)) == plan
+        await session.refresh(target)
+        plan = session.make_plan(action, target, parameters)
+        assert decode_plan(encode_plan(plan)) == plan
         assert "lb2 is down and will not be changed" in await finish(session.start(plan, UNTYPED), Outcome.REFUSED)
-        await finish(session.start(plan, Confirmation("a test", words=target)))
+        await finish(session.start(plan, Confirmation("a test", typed_name=target)))
         assert not [command for command in world.commands if command.startswith("lb2")]
         start_again(world)
         assert code in await read_codes(session)
@@ -64,40 +64,42 @@ async def test_a_change_needs_a_typed_confirmation_and_the_difference_is_reporte
 @pytest.mark.parametrize(("other", "age_s"), [(Health.DOWN, 0.1), (Health.UNKNOWN, 0.1), (Health.UP, 6.0)])
 def test_it_needs_recent_proof_and_another_load_balancer(action: str, other: Health, age_s: float) -> None:
     snapshot = with_balancer(with_balancer(calm(), "lb1", health=other), "lb2", health=Health.DOWN, age_s=age_s)
-    found = action_named(action)
-    assert "health of lb2" in [check.says for check in found.plan(snapshot, "app2", found.values({})).refusals]
+    found = find_action(action)
+    assert "health of lb2" in [
+        check.name for check in found.make_plan(snapshot, "app2", found.parse_parameters({})).refusals
+    ]
 
 
 async def test_a_server_that_was_started_meanwhile_has_lost_no_drain(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        await finish(session.start(session.plan("stop", "app2"), TYPED))
+        await finish(session.start(session.make_plan("stop", "app2"), TYPED))
         world.kill("lb2")
-        await session.look("app2")
-        await finish(session.start(session.plan("start", "app2"), TYPED))
+        await session.refresh("app2")
+        await finish(session.start(session.make_plan("start", "app2"), TYPED))
         start_again(world)
-        assert world.admins("app2") == {Admin.READY}
+        assert world.get_admin_states("app2") == {Admin.READY}
         assert not {"drain-lost", "pool-split"} & await read_codes(session)
 
 
 async def test_a_lost_drain_ends_when_another_console_makes_the_server_ready(tmp_path: Path) -> None:
     async with memory_session(tmp_path / "first") as (session, world):
-        await finish(session.start(session.plan("maint", "app2"), TYPED))
+        await finish(session.start(session.make_plan("maint", "app2"), TYPED))
         world.reload("lb2")
         assert "drain-lost" in await read_codes(session)
         async with memory_session(tmp_path / "other", name=session.cluster) as (other, _):
-            await finish(other.start(other.plan("ready", "app2"), TYPED))
+            await finish(other.start(other.make_plan("ready", "app2"), TYPED))
         assert "drain-lost" not in await read_codes(session)
 
 
 async def test_nothing_is_stopped_after_it_has_returned(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.kill("lb2")
-        await session.look("app2")
-        world.balancers["lb1"].before = lambda _: world.revive("lb2")
-        run = session.start(session.plan("restart", "app2"), TYPED)
+        await session.refresh("app2")
+        world.balancers["lb1"].before_command = lambda _: world.revive("lb2")
+        run = session.start(session.make_plan("restart", "app2"), TYPED)
         assert "lb2 is no longer down" in await finish(run, Outcome.FAILED)
         assert "app2: systemctl stop app2" not in world.commands
-        assert world.admins("app2") == {Admin.READY}
+        assert world.get_admin_states("app2") == {Admin.READY}
 
 
 @pytest.mark.parametrize("alone_drains", [False, True])
@@ -106,19 +108,19 @@ async def test_an_interrupted_run_continues_without_it(
     tmp_path: Path, verb: str, admin: Admin, alone_drains: bool
 ) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.balancers["lb1"].bare = alone_drains
-        await session.look("app2")
-        run = session.start(session.plan("stop", "app2", {"deadline": 2, "at-deadline": "wait"}), TYPED)
-        world.balancers["lb2"].before = lambda _: run.stop("SIGHUP")
+        world.balancers["lb1"].maint_only = alone_drains
+        await session.refresh("app2")
+        run = session.start(session.make_plan("stop", "app2", {"deadline": 2, "at-deadline": "wait"}), TYPED)
+        world.balancers["lb2"].before_command = lambda _: run.stop("SIGHUP")
         await finish(run, Outcome.PARTIAL)
         world.kill("lb2")
-        await session.look("app2")
-        commands = "\n".join(step.command for step in session.interrupted_plan(run.id).steps)
+        await session.refresh("app2")
+        commands = "\n".join(step.command for step in session.load_interrupted_plan(run.id).steps)
         assert "lb1: " in commands
         assert "lb2: " not in commands
         assert "Type app2" in await finish(getattr(session, verb)(run.id, UNTYPED), Outcome.REFUSED)
         await finish(getattr(session, verb)(run.id, TYPED))
-        assert world.balancers["lb1"].admins["app", "app2"] is admin
+        assert world.balancers["lb1"].admin_states["app", "app2"] is admin
 
 
 @pytest.mark.parametrize("action", ["restart", "stop", "resize"])
@@ -127,6 +129,6 @@ async def test_a_server_is_not_stopped_if_no_load_balancer_can_be_read(tmp_path:
         world.pause("lb1")
         world.pause("lb2")
     async with memory_session(tmp_path, name=first.cluster) as (session, _):
-        plan = session.plan(action, "app2", {"cpus": 4} if action == "resize" else {})
-        assert [check.says for check in plan.refusals] == [f"app2 in the backends of lb{n}" for n in (1, 2)]
-        assert plan.impact.says == "unknown: no load balancer can be read"
+        plan = session.make_plan(action, "app2", {"cpus": 4} if action == "resize" else {})
+        assert [check.name for check in plan.refusals] == [f"app2 in the backends of lb{n}" for n in (1, 2)]
+        assert plan.impact.summary == "unknown: no load balancer can be read"

@@ -7,11 +7,11 @@ import pytest
 
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError
-from console.change.planning.registry import action_named
+from console.change.planning.registry import find_action
 from console.change.pools.abilities import check_capabilities
-from console.change.pools.join_proofs import Gone, Passes, ServesWell, Stands
-from console.change.pools.operations import AddServers, DeleteServers, SetAdmin, SetWeights
-from console.change.pools.proofs import WeightIs
+from console.change.pools.join_proofs import PassesHealthChecks, ServerDeleted, ServerPresent, ServesWithoutErrors
+from console.change.pools.operations import AddServers, DeleteServers, SetAdminState, SetWeights
+from console.change.pools.proofs import HasWeight
 from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Admin, Health, Snapshot
 from tests.cluster.pictures import (
@@ -28,9 +28,9 @@ PLACES = [("lb1", "app"), ("lb1", "web"), ("lb2", "app"), ("lb2", "web")]
 
 
 def plan(snapshot: Snapshot, action: str, target: str = "app2", **given: Any) -> Plan:
-    named = action_named(action)
+    named = find_action(action)
     parameters = {name.replace("_", "-"): value for name, value in given.items()}
-    made = named.plan(snapshot, target, named.values(parameters))
+    made = named.make_plan(snapshot, target, named.parse_parameters(parameters))
     return replace(made, checks=(*made.checks, *check_capabilities(snapshot, made, named.capabilities)))
 
 
@@ -40,15 +40,15 @@ def added(snapshot: Snapshot | None = None, target: str = "app4", **given: Any) 
 
 def refusal(made: Plan) -> str:
     assert made.refusals, "it was not refused"
-    return "; ".join(f"{c.says}: {c.value} / {c.requirement}" for c in made.refusals)
+    return "; ".join(f"{c.name}: {c.value} / {c.requirement}" for c in made.refusals)
 
 
 def without(snapshot: Snapshot, name: str, **where: str) -> Snapshot:
     """The snapshot without a server, in the given balancer and backend or in all."""
     server = snapshot.app_server(name)
     assert server
-    gone = [p for p in server.pools if all(getattr(p, key) == value for key, value in where.items())]
-    return with_server(snapshot, name, pools=tuple(p for p in server.pools if p not in gone))
+    gone = [p for p in server.entries if all(getattr(p, key) == value for key, value in where.items())]
+    return with_server(snapshot, name, entries=tuple(p for p in server.entries if p not in gone))
 
 
 def test_a_spare_server_is_added_in_maintenance_tested_without_traffic_and_then_raised_in_steps() -> None:
@@ -56,13 +56,21 @@ def test_a_spare_server_is_added_in_maintenance_tested_without_traffic_and_then_
     assert not made.refusals
     join, trial, first, second, third = made.steps
     assert isinstance(join.op, AddServers)
-    assert [(e.place.balancer, e.place.backend) for e in join.op.entries] == PLACES
+    assert [(e.location.balancer, e.location.backend) for e in join.op.entries] == PLACES
     assert {(e.address, e.weight, e.options) for e in join.op.entries} == {("10.0.1.14:8080", 10, "check inter 2s")}
-    assert trial.op == SetAdmin(tuple((entry.place, Admin.DRAIN) for entry in join.op.entries))
-    assert first.op == SetAdmin(tuple((entry.place, Admin.READY) for entry in join.op.entries))
+    assert trial.op == SetAdminState(tuple((entry.location, Admin.DRAIN) for entry in join.op.entries))
+    assert first.op == SetAdminState(tuple((entry.location, Admin.READY) for entry in join.op.entries))
     assert [isinstance(step.op, SetWeights) for step in (second, third)] == [True, True]
-    assert [type(step.proof) for step in made.steps] == [Stands, Passes, ServesWell, ServesWell, ServesWell]
-    assert [{w for _, w in step.proof.weights} for step in made.steps if isinstance(step.proof, ServesWell)] == [
+    assert [type(step.proof) for step in made.steps] == [
+        ServerPresent,
+        PassesHealthChecks,
+        ServesWithoutErrors,
+        ServesWithoutErrors,
+        ServesWithoutErrors,
+    ]
+    assert [
+        {w for _, w in step.proof.weights} for step in made.steps if isinstance(step.proof, ServesWithoutErrors)
+    ] == [
         {10},
         {50},
         {100},
@@ -71,15 +79,15 @@ def test_a_spare_server_is_added_in_maintenance_tested_without_traffic_and_then_
 
 def test_every_step_of_add_server_has_a_rollback() -> None:
     made = added()
-    states = [{a for _, a in step.undo.states} for step in made.steps if isinstance(step.undo, SetAdmin)]
+    states = [{a for _, a in step.undo.states} for step in made.steps if isinstance(step.undo, SetAdminState)]
     assert states == [{Admin.MAINT}, {Admin.DRAIN}, {Admin.DRAIN}, {Admin.DRAIN}], "out of traffic at once"
     assert isinstance(made.steps[0].undo, DeleteServers)
-    assert isinstance(made.steps[0].undone, Gone)
+    assert isinstance(made.steps[0].undo_proof, ServerDeleted)
 
 
 def test_each_weight_is_watched_for_the_requested_time() -> None:
-    assert [step.steady_s for step in added(hold=60).steps[2:]] == [60.0, 60.0, 60.0]
-    assert all(step.patience_s > step.steady_s for step in added(hold=60).steps)
+    assert [step.stable_for_s for step in added(hold=60).steps[2:]] == [60.0, 60.0, 60.0]
+    assert all(step.timeout_s > step.stable_for_s for step in added(hold=60).steps)
 
 
 def test_a_server_gets_the_weight_of_the_others_or_the_requested_one() -> None:
@@ -114,7 +122,7 @@ def test_notes_of_a_load_balancer_are_shown_with_their_backends() -> None:
 
 def test_one_more_server_is_safe() -> None:
     impact = added().impact
-    assert (impact.grade, impact.before.serving, impact.after.serving) == (Grade.SAFE, 3, 4)
+    assert (impact.grade, impact.before.servers_up, impact.after.servers_up) == (Grade.SAFE, 3, 4)
     assert impact.after.app_servers == 4
 
 
@@ -155,7 +163,7 @@ def test_a_server_in_every_backend_is_not_added_again() -> None:
 def test_a_server_missing_on_one_load_balancer_is_added_only_there() -> None:
     op = added(without(calm(), "app2", balancer="lb2"), "app2").steps[0].op
     assert isinstance(op, AddServers)
-    assert [(e.place.balancer, e.place.backend) for e in op.entries] == [("lb2", "app"), ("lb2", "web")]
+    assert [(e.location.balancer, e.location.backend) for e in op.entries] == [("lb2", "app"), ("lb2", "web")]
 
 
 def test_an_unknown_spare_server_is_refused_with_the_closest_name() -> None:
@@ -166,7 +174,7 @@ def test_an_unknown_spare_server_is_refused_with_the_closest_name() -> None:
 
 
 def test_targets_are_spare_servers_and_servers_missing_in_a_backend() -> None:
-    targets = action_named("add-server").targets
+    targets = find_action("add-server").list_targets
     assert targets(with_spare_server(calm())) == ("app4",)
     assert targets(without(calm(), "app2", balancer="lb2")) == ("app2",)
 
@@ -174,14 +182,14 @@ def test_targets_are_spare_servers_and_servers_missing_in_a_backend() -> None:
 def test_a_server_is_deleted_after_drain_and_maintenance_and_the_rollback_restores_it() -> None:
     made = plan(calm(), "remove-server")
     assert not made.refusals
-    assert [type(step.op) for step in made.steps] == [SetAdmin, Wait, SetAdmin, Wait, DeleteServers]
+    assert [type(step.op) for step in made.steps] == [SetAdminState, Wait, SetAdminState, Wait, DeleteServers]
     deletion = made.steps[-1]
     assert isinstance(deletion.undo, AddServers)
-    assert {(e.address, e.weight, e.options, e.checked) for e in deletion.undo.entries} == {
+    assert {(e.address, e.weight, e.options, e.has_health_check) for e in deletion.undo.entries} == {
         ("10.0.1.12:8080", 100, "check inter 2s", True)
     }
-    assert deletion.undo.thorough
-    assert deletion.undone == Stands(deletion.undo.entries)
+    assert deletion.undo.best_effort
+    assert deletion.undo_proof == ServerPresent(deletion.undo.entries)
 
 
 def test_a_server_in_maintenance_is_deleted_without_another_drain() -> None:
@@ -196,10 +204,11 @@ def test_the_last_server_in_service_is_not_removed() -> None:
 
 def test_removing_one_of_three_is_safe_and_one_of_two_is_degraded() -> None:
     assert (
-        plan(calm(), "remove-server").impact.says == "2 of 2 application servers stay in service; one more can be lost"
+        plan(calm(), "remove-server").impact.summary
+        == "2 of 2 application servers stay in service; one more can be lost"
     )
     two = plan(with_pools(calm(), "app3", admin=Admin.MAINT), "remove-server")
-    assert (two.impact.grade, two.confirm_words) == (Grade.DEGRADED, "app2")
+    assert (two.impact.grade, two.confirm_text) == (Grade.DEGRADED, "app2")
 
 
 def test_a_note_warns_that_a_reload_adds_a_configured_server_again() -> None:
@@ -230,7 +239,7 @@ def test_a_weight_is_set_in_every_backend_and_rolled_back_to_each_previous_weigh
         ("lb2", 60),
         ("lb2", 60),
     ]
-    assert step.undone == WeightIs(step.undo.weights)
+    assert step.undo_proof == HasWeight(step.undo.weights)
 
 
 def test_the_default_weight_is_that_of_the_others() -> None:
@@ -243,7 +252,7 @@ def test_the_default_weight_is_that_of_the_others() -> None:
 def test_weight_zero_is_checked_like_a_drain() -> None:
     made = plan(calm(), "set-weight", weight=0)
     assert not made.refusals
-    assert made.impact.after.serving == 2
+    assert made.impact.after.servers_up == 2
     assert "`drain app2` also shows" in made.notes[0]
     two = with_pools(calm(), "app3", admin=Admin.MAINT)
     assert plan(two, "set-weight", weight=0).impact.grade is Grade.DEGRADED
@@ -290,9 +299,9 @@ def test_a_wrong_parameter_is_refused_with_the_expected_value(action: str, given
 def test_a_plan_is_valid_only_for_the_weights_and_processes_it_was_made_from() -> None:
     before = plan(calm(), "set-weight", weight=30)
     moved = plan(with_pools(calm(), "app2", balancer="lb1", backend="app", weight=31), "set-weight", weight=30)
-    assert before.difference(moved) == "lb1: app/app2 weight was 100, is 31"
+    assert before.describe_difference(moved) == "lb1: app/app2 weight was 100, is 31"
     reloaded = with_balancer(with_spare_server(calm()), "lb1", process_id=9)
-    assert added().difference(added(reloaded)) == "lb1 process was 4001, is 9"
+    assert added().describe_difference(added(reloaded)) == "lb1 process was 4001, is 9"
 
 
 def test_an_added_server_has_its_own_port_or_that_of_the_others() -> None:
@@ -320,9 +329,9 @@ def test_a_server_tracked_by_another_is_not_removed() -> None:
 
 def test_servers_outside_the_cluster_file_do_not_determine_the_backends() -> None:
     stranger = calm().app_servers[0]
-    pools = tuple(replace(pool, backend="other") for pool in stranger.pools)
+    pools = tuple(replace(pool, backend="other") for pool in stranger.entries)
     snapshot = with_spare_server(calm())
-    foreign = replace(snapshot, app_servers=(*snapshot.app_servers, replace(stranger, name="foreign", pools=pools)))
+    foreign = replace(snapshot, app_servers=(*snapshot.app_servers, replace(stranger, name="foreign", entries=pools)))
     op = added(foreign).steps[0].op
     assert isinstance(op, AddServers)
-    assert {entry.place.backend for entry in op.entries} == {"app", "web"}
+    assert {entry.location.backend for entry in op.entries} == {"app", "web"}

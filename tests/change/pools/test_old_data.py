@@ -2,8 +2,8 @@
 
 import pytest
 
-from console.change.planning.registry import action_named
-from console.cluster.base.freshness import FRESH_S
+from console.change.planning.registry import find_action
+from console.cluster.base.freshness import MAX_AGE_S
 from tests.cluster.pictures import calm, with_server
 
 
@@ -11,10 +11,10 @@ from tests.cluster.pictures import calm, with_server
     ("name", "options"), [("drain", {}), ("maint", {}), ("remove-server", {}), ("set-weight", {"weight": 0})]
 )
 def test_a_server_leaves_only_if_another_one_was_seen_recently(name: str, options: dict[str, int]) -> None:
-    action = action_named(name)
-    one_old = with_server(calm(), "app1", age_s=FRESH_S + 1)
-    both_old = with_server(one_old, "app3", age_s=FRESH_S + 1)
-    assert not action.plan(one_old, "app2", action.values(options)).refusals
-    [refusal] = action.plan(both_old, "app2", action.values(options)).refusals
-    assert refusal.says == "other servers in service in every backend of app2"
+    action = find_action(name)
+    one_old = with_server(calm(), "app1", age_s=MAX_AGE_S + 1)
+    both_old = with_server(one_old, "app3", age_s=MAX_AGE_S + 1)
+    assert not action.make_plan(one_old, "app2", action.parse_parameters(options)).refusals
+    [refusal] = action.make_plan(both_old, "app2", action.parse_parameters(options)).refusals
+    assert refusal.name == "other servers in service in every backend of app2"
     assert refusal.value.startswith("0 (not counted: app1")

@@ -7,44 +7,44 @@ from msgspec.structs import replace
 
 from console.change.model.operation import Wait
 from console.change.model.plan import Check, Plan, PlanError, Step
-from console.change.planning.registry import action_named
-from console.change.pools.operations import SetAdmin
+from console.change.planning.registry import find_action
+from console.change.pools.operations import SetAdminState
 from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Admin, Health, Snapshot
 from tests.cluster.pictures import calm, draining, unknown, with_backend, with_balancer, with_pools, with_server
 
 
 def plan(snapshot: Snapshot, action: str = "drain", target: str = "app2", **given: Any) -> Plan:
-    named = action_named(action)
+    named = find_action(action)
     parameters = {name.replace("_", "-"): value for name, value in given.items()}
-    return named.plan(snapshot, target, named.values(parameters))
+    return named.make_plan(snapshot, target, named.parse_parameters(parameters))
 
 
 def refusal(made: Plan) -> str:
     assert made.refusals, "it was not refused"
-    return "; ".join(f"{c.says}: {c.value} / {c.requirement}" for c in made.refusals)
+    return "; ".join(f"{c.name}: {c.value} / {c.requirement}" for c in made.refusals)
 
 
 def test_a_drain_covers_every_backend_in_one_step_and_then_waits() -> None:
     made = plan(calm())
     assert not made.refusals
     drained, waited = made.steps
-    assert isinstance(drained.op, SetAdmin)
+    assert isinstance(drained.op, SetAdminState)
     assert {(p.balancer, p.backend, admin) for p, admin in drained.op.states} == {
         (balancer, backend, Admin.DRAIN) for balancer in ("lb1", "lb2") for backend in ("app", "web")
     }
-    assert isinstance(drained.undo, SetAdmin)
+    assert isinstance(drained.undo, SetAdminState)
     assert {admin for _, admin in drained.undo.states} == {Admin.READY}
     assert isinstance(waited.op, Wait)
-    assert waited.asks == ("wait", "extend", "end-sessions", "undo")
+    assert waited.timeout_choices == ("wait", "extend", "end-sessions", "undo")
 
 
 def test_a_drain_with_three_servers_is_safe_and_with_two_it_is_degraded() -> None:
     assert plan(calm()).impact.grade is Grade.SAFE
-    assert plan(calm()).confirm_words is None
+    assert plan(calm()).confirm_text is None
     two = plan(with_pools(calm(), "app3", admin=Admin.MAINT))
     assert two.impact.grade is Grade.DEGRADED
-    assert two.confirm_words == "app2"
+    assert two.confirm_text == "app2"
 
 
 def test_the_last_server_in_service_is_not_drained() -> None:
@@ -61,11 +61,11 @@ def test_a_refusal_names_the_drained_servers_that_can_be_put_back_first() -> Non
 
 def test_the_last_regular_server_is_not_drained_for_a_backup() -> None:
     with_backup = with_pools(calm(), "app3", backup=True)
-    assert with_backup.tolerates.app_servers == 1
+    assert with_backup.tolerance.app_servers == 1
     assert not plan(with_backup, target="app1").refusals
     assert not plan(with_backup, target="app3").refusals
     alone = with_pools(with_backup, "app1", admin=Admin.DRAIN)
-    assert alone.tolerates.app_servers == 0
+    assert alone.tolerance.app_servers == 0
     assert "only backup server app3 / at least 1" in refusal(plan(alone))
     assert "only backup server app3" in refusal(plan(alone, "maint"))
     assert not plan(alone, target="app3").refusals
@@ -88,7 +88,7 @@ def test_a_backend_without_a_backup_is_not_reported_with_one() -> None:
 
 def test_a_server_whose_check_requests_no_new_clients_does_not_count_as_in_service() -> None:
     stopping = with_pools(with_pools(calm(), "app1", stopping=True), "app3", admin=Admin.MAINT)
-    assert stopping.tolerates.app_servers == 0
+    assert stopping.tolerance.app_servers == 0
     assert "of app2: 0 / at least 1" in refusal(plan(stopping))
     assert not plan(stopping, target="app1").refusals
 
@@ -168,7 +168,7 @@ def test_draining_a_drained_server_needs_no_step() -> None:
 def test_a_partial_drain_is_completed_and_rolled_back_to_the_partial_state() -> None:
     half = with_pools(calm(), "app2", balancer="lb1", admin=Admin.DRAIN)
     undo = plan(half).steps[0].undo
-    assert isinstance(undo, SetAdmin)
+    assert isinstance(undo, SetAdminState)
     assert {(p.balancer, admin) for p, admin in undo.states} == {("lb1", Admin.DRAIN), ("lb2", Admin.READY)}
 
 
@@ -176,16 +176,16 @@ def test_maint_drains_waits_and_then_sets_maintenance() -> None:
     made = plan(calm(), "maint")
     drained, waited, maintained, last_wait = made.steps
     assert last_wait.proof == waited.proof
-    assert isinstance(maintained.op, SetAdmin)
+    assert isinstance(maintained.op, SetAdminState)
     assert {admin for _, admin in maintained.op.states} == {Admin.MAINT}
-    assert waited.patience_s == 60.0
-    assert drained.does == "drain app2 on every load balancer"
+    assert waited.timeout_s == 60.0
+    assert drained.description == "drain app2 on every load balancer"
 
 
 def test_maint_of_a_drained_server_still_waits_for_its_sessions() -> None:
     waited, maintained, _ = plan(draining(), "maint").steps
     assert isinstance(waited.op, Wait)
-    assert isinstance(maintained.op, SetAdmin)
+    assert isinstance(maintained.op, SetAdminState)
 
 
 def test_ready_checks_the_health_of_the_server_first() -> None:
@@ -198,7 +198,7 @@ def test_the_hash_depends_on_the_state_that_the_plan_was_made_from() -> None:
     before, moved = plan(calm()), plan(with_pools(calm(), "app2", balancer="lb1", admin=Admin.MAINT))
     assert before.hash == plan(calm()).hash
     assert before.hash != moved.hash
-    assert before.difference(moved) == "lb1: app/app2 was ready, check up, is maint, check up; " + (
+    assert before.describe_difference(moved) == "lb1: app/app2 was ready, check up, is maint, check up; " + (
         "lb1: web/app2 was ready, check up, is maint, check up"
     )
 
@@ -210,10 +210,10 @@ def test_the_steps_that_differ_are_named_if_the_state_is_the_same() -> None:
     before = replace(before, steps=(drained, waited, maintained))
 
     def difference(*steps: Step) -> str:
-        return before.difference(replace(before, steps=steps))
+        return before.describe_difference(replace(before, steps=steps))
 
     does = "drain app2 on every load balancer"
-    other = replace(drained, command="lb1: set app2 drain\nlb2: set app2 maint", patience_s=20.0)
+    other = replace(drained, command="lb1: set app2 drain\nlb2: set app2 maint", timeout_s=20.0)
     assert difference(other, waited, maintained) == (
         f"step 1 ({does}): command was lb2: set app2 drain, is lb2: set app2 maint; "
         f"step 1 ({does}): timeout was 15 s, is 20 s"
@@ -248,7 +248,7 @@ def test_a_wrong_parameter_is_refused_with_the_expected_value(given: dict[str, A
 
 def test_an_unknown_action_is_refused_with_the_closest_name() -> None:
     with pytest.raises(PlanError, match=r"no action 'drian'; did you mean 'drain'\?"):
-        action_named("drian")
+        find_action("drian")
 
 
 @pytest.mark.parametrize(
@@ -258,7 +258,7 @@ def test_an_unknown_action_is_refused_with_the_closest_name() -> None:
 def test_until_sets_the_end_of_the_hold(action: str, admin: Admin, until: str, seconds: int | None) -> None:
     hold = plan(calm(), action, until=until).hold
     assert hold
-    assert (hold.admin, hold.for_s) == (admin, seconds)
+    assert (hold.admin, hold.duration_s) == (admin, seconds)
 
 
 def test_the_plan_shows_how_the_duration_was_understood() -> None:
@@ -280,6 +280,6 @@ def test_ready_ends_the_hold() -> None:
 
 
 def test_a_passed_check_shows_no_fix() -> None:
-    check = Check(says="Primary", ok=True, value="none", limit="none", fix="run `step-down db1` first")
+    check = Check(name="Primary", ok=True, value="none", limit="none", fix="run `step-down db1` first")
     assert check.expected == "none"
     assert replace(check, ok=False).expected == check.requirement == "none; run `step-down db1` first"

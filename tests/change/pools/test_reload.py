@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from console.change.planning.registry import action_named
-from console.change.pools.reload import state_notes
+from console.change.planning.registry import find_action
+from console.change.pools.reload import list_state_notes
 from console.cluster.snapshot import Admin, Backend, Snapshot, WrittenLine
 from tests.cluster.pictures import calm, with_balancer, with_pools
 
@@ -14,8 +14,8 @@ READY = "The next reload of lb1 and lb2 makes app2 ready again."
 
 def notes(snapshot: Snapshot, action: str, **given: Any) -> list[str]:
     """Those that are about a reload."""
-    named = action_named(action)
-    return [note for note in named.plan(snapshot, "app2", named.values(given)).notes if "reload" in note]
+    named = find_action(action)
+    return [note for note in named.make_plan(snapshot, "app2", named.parse_parameters(given)).notes if "reload" in note]
 
 
 def written(*, disabled: bool = False, **changes: Any) -> Snapshot:
@@ -56,4 +56,4 @@ def test_a_weight_whose_configured_value_is_unknown_is_reset_too() -> None:
 
 def test_a_server_in_no_pool_has_no_note() -> None:
     server = calm().app_servers[0]
-    assert state_notes(calm(), type(server)(name="app9", address=""), Admin.MAINT, {}) == ()
+    assert list_state_notes(calm(), type(server)(name="app9", address=""), Admin.MAINT, {}) == ()

@@ -39,7 +39,7 @@ def make_wait(*results: OldWorkers, counted: bool = True) -> SessionWait:
         (OldWorkers(process_ids=(7,), connections=2), 999, False, "1 old worker (PID 7) with 2 connections to app2"),
         (OldWorkers(process_ids=(7,)), 999, False, "unknown number of connections"),
         (OldWorkers(process_ids=(7,), connections=0), 29, False, "waiting for a grace period of 30 s"),
-        (OldWorkers(process_ids=(7,), connections=0, reloaded_s=31), 1, True, "without a connection to app2"),
+        (OldWorkers(process_ids=(7,), connections=0, reload_age_s=31), 1, True, "without a connection to app2"),
         (OldWorkers(problem="no shell"), 29, False, "cannot be seen (no shell)"),
         (OldWorkers(problem="no shell"), 31, True, "cannot be seen (no shell)"),
     ],
@@ -47,15 +47,15 @@ def make_wait(*results: OldWorkers, counted: bool = True) -> SessionWait:
 async def test_the_result(workers: OldWorkers, since_s: float, holds: bool, text: str) -> None:
     result = await make_wait(workers).evaluate(DRAINED, since_s)
     assert result.holds is holds
-    assert text in result.says
-    assert ("no session left" in result.says) is (workers == OldWorkers())
+    assert text in result.message
+    assert ("no session left" in result.message) is (workers == OldWorkers())
 
 
 async def test_a_failed_read_does_not_end_the_wait_for_a_known_worker() -> None:
     wait = make_wait(OldWorkers(process_ids=(7,), connections=1), OldWorkers(problem="timeout"), OldWorkers())
     for holds in (False, False, True):
         assert (await wait.evaluate(DRAINED, 50)).holds is holds
-        await asyncio.sleep(session_wait.READ_EVERY_S)
+        await asyncio.sleep(session_wait.POLL_INTERVAL_S)
 
 
 @pytest.mark.parametrize(("admin", "holds"), [(Admin.DRAIN, False), (Admin.MAINT, True)])

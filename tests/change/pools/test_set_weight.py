@@ -12,7 +12,7 @@ def choose_weight(snapshot: Snapshot, chance: Random) -> Asked | None:
     if (found := any_of(servers(snapshot, Admin.READY), chance)) is None:
         return None
     server = snapshot.app_server(found[0])
-    usual = server is not None and {pool.weight for pool in server.pools} == {100}
+    usual = server is not None and {pool.weight for pool in server.entries} == {100}
     return found[0], {"weight": "60" if usual else "100"}
 
 

@@ -9,9 +9,9 @@ import pytest
 from console.change.engine.run import Confirmation
 from console.change.model.action import Value
 from console.change.model.plan import Plan
-from console.change.planning.planner import way_back
-from console.change.reports.aftercare import Aftercare, AftercareResult, Before, aftercare
-from console.cluster.analysis.whatif import impact
+from console.change.planning.planner import find_reversal
+from console.change.reports.aftercare import Baseline, ChangeVerdict, PostChangeReport, compare_with_baseline
+from console.cluster.analysis.whatif import assess_impact
 from console.cluster.history.samples import Sample
 from console.cluster.snapshot import Admin, ServiceState, Size
 from tests.change.memory_session import memory_session
@@ -30,26 +30,28 @@ def plan(
         parameters=parameters or {},
         title=f"{action} {target}",
         cluster="passwork-prod",
-        impact=impact(calm(), calm()),
+        impact=assess_impact(calm(), calm()),
     )
 
 
 def samples(first_s: float, count: int, **values: Any) -> tuple[Sample, ...]:
-    usual = Sample(at_s=0, requests_s=50.0, errors_s=0.0, sessions=20, latency_ms=5.0, lag_s=0.0, term=7)
+    usual = Sample(at_s=0, requests_per_s=50.0, errors_per_s=0.0, sessions=20, latency_ms=5.0, lag_s=0.0, term=7)
     return tuple(replace(usual, at_s=first_s + 5.0 * n, **values) for n in range(count))
 
 
 BEFORE = samples(900.0, 12)
 
 
-def since(count: int = 12, **values: Any) -> Aftercare:
-    return aftercare(plan(), Before(snapshot=calm(), samples=BEFORE), samples(1006.0, count, **values), ENDED_S)
+def since(count: int = 12, **values: Any) -> PostChangeReport:
+    return compare_with_baseline(
+        plan(), Baseline(snapshot=calm(), samples=BEFORE), samples(1006.0, count, **values), ENDED_S
+    )
 
 
 def test_when_nothing_rose_it_is_the_same() -> None:
     found = since()
-    assert (found.verdict, found.says) == (
-        AftercareResult.SAME,
+    assert (found.verdict, found.summary) == (
+        ChangeVerdict.SAME,
         "drain app2: nothing got worse in the 61 s after the change: errors 0/s (before: 0/s), latency 5 ms "
         "(before: 5 ms), lag 0 s (before: 0 s), elections 0 (before: 0)",
     )
@@ -58,7 +60,7 @@ def test_when_nothing_rose_it_is_the_same() -> None:
 @pytest.mark.parametrize(
     ("values", "says"),
     [
-        ({"errors_s": 1.5}, "errors 1.5/s (before: 0/s)"),
+        ({"errors_per_s": 1.5}, "errors 1.5/s (before: 0/s)"),
         ({"latency_ms": 80.0}, "latency 80 ms (before: 5 ms)"),
         ({"lag_s": 30.0}, "lag 30 s (before: 0 s)"),
     ],
@@ -66,19 +68,19 @@ def test_when_nothing_rose_it_is_the_same() -> None:
 def test_what_rose_is_told_with_both_values_and_the_way_back(values: dict[str, Any], says: str) -> None:
     found = since(**values)
     worse = f"drain app2: worse in the 61 s after the change: {says}"
-    assert (found.verdict, found.says) == (AftercareResult.WORSE, worse)
-    assert str(found.way_back) == "ready app2"
+    assert (found.verdict, found.summary) == (ChangeVerdict.WORSE, worse)
+    assert str(found.reversal) == "ready app2"
 
 
-@pytest.mark.parametrize("values", [{"errors_s": 0.1}, {"latency_ms": 20.0}, {"lag_s": 4.0}, {"term": 8}])
+@pytest.mark.parametrize("values", [{"errors_per_s": 0.1}, {"latency_ms": 20.0}, {"lag_s": 4.0}, {"term": 8}])
 def test_a_little_more_is_chance_and_the_changes_own_election_is_no_news(values: dict[str, Any]) -> None:
-    assert since(**values).verdict is AftercareResult.SAME
+    assert since(**values).verdict is ChangeVerdict.SAME
 
 
 def test_an_election_since_is_worse() -> None:
     later = (*samples(1006.0, 6, term=8), *samples(1036.0, 6, term=9))
-    found = aftercare(plan(), Before(snapshot=calm(), samples=BEFORE), later, ENDED_S)
-    assert (found.verdict, found.says.partition("change: ")[2]) == (AftercareResult.WORSE, "elections 1 (before: 0)")
+    found = compare_with_baseline(plan(), Baseline(snapshot=calm(), samples=BEFORE), later, ENDED_S)
+    assert (found.verdict, found.summary.partition("change: ")[2]) == (ChangeVerdict.WORSE, "elections 1 (before: 0)")
 
 
 @pytest.mark.parametrize(
@@ -90,26 +92,32 @@ def test_an_election_since_is_worse() -> None:
     ],
 )
 def test_too_short_a_time_is_unknown_and_not_the_same(before: tuple[Sample, ...], count: int, says: str) -> None:
-    found = aftercare(plan(), Before(snapshot=calm(), samples=before), samples(1006.0, count), ENDED_S)
-    assert (found.verdict, found.says.partition("there is ")[2]) == (AftercareResult.UNKNOWN, says)
+    found = compare_with_baseline(plan(), Baseline(snapshot=calm(), samples=before), samples(1006.0, count), ENDED_S)
+    assert (found.verdict, found.summary.partition("there is ")[2]) == (ChangeVerdict.UNKNOWN, says)
 
 
 def test_what_cannot_be_seen_any_more_is_unknown() -> None:
-    found = since(errors_s=None)
-    assert (found.verdict, found.says.partition("there is ")[2]) == (
-        AftercareResult.UNKNOWN,
+    found = since(errors_per_s=None)
+    assert (found.verdict, found.summary.partition("there is ")[2]) == (
+        ChangeVerdict.UNKNOWN,
         "no data after the change on errors",
     )
 
 
 def test_the_seconds_that_still_tell_of_the_change_are_left_out() -> None:
-    during = (*samples(1001.0, 1, errors_s=50.0), *samples(1006.0, 6))
-    assert aftercare(plan(), Before(snapshot=calm(), samples=BEFORE), during, ENDED_S).verdict is AftercareResult.SAME
+    during = (*samples(1001.0, 1, errors_per_s=50.0), *samples(1006.0, 6))
+    assert (
+        compare_with_baseline(plan(), Baseline(snapshot=calm(), samples=BEFORE), during, ENDED_S).verdict
+        is ChangeVerdict.SAME
+    )
 
 
 def test_what_happens_long_after_is_not_blamed_on_the_change() -> None:
-    late = (*samples(1006.0, 30), *samples(1200.0, 30, errors_s=9.0))
-    assert aftercare(plan(), Before(snapshot=calm(), samples=BEFORE), late, ENDED_S).verdict is AftercareResult.SAME
+    late = (*samples(1006.0, 30), *samples(1200.0, 30, errors_per_s=9.0))
+    assert (
+        compare_with_baseline(plan(), Baseline(snapshot=calm(), samples=BEFORE), late, ENDED_S).verdict
+        is ChangeVerdict.SAME
+    )
 
 
 @pytest.mark.parametrize(
@@ -132,62 +140,62 @@ def test_what_happens_long_after_is_not_blamed_on_the_change() -> None:
     ],
 )
 def test_the_way_back_is_the_action_that_undoes_it(made: Plan, expected: str) -> None:
-    assert str(way_back(made, calm())) == expected
+    assert str(find_reversal(made, calm())) == expected
 
 
 def test_who_was_drained_before_is_drained_again() -> None:
-    assert str(way_back(plan("maint"), draining("app2"))) == "drain app2"
-    assert str(way_back(plan("ready"), draining("app2"))) == "drain app2"
+    assert str(find_reversal(plan("maint"), draining("app2"))) == "drain app2"
+    assert str(find_reversal(plan("ready"), draining("app2"))) == "drain app2"
     mixed = with_pools(calm(), "app2", balancer="lb1", admin=Admin.MAINT)
-    assert way_back(plan("ready"), mixed) is None
+    assert find_reversal(plan("ready"), mixed) is None
 
 
 def test_a_start_of_a_running_service_is_not_reversed_by_a_stop() -> None:
-    assert str(way_back(plan("start"), with_node(calm(), "app2", service=ServiceState.STOPPED))) == "stop app2"
+    assert str(find_reversal(plan("start"), with_node(calm(), "app2", service=ServiceState.STOPPED))) == "stop app2"
     running = with_node(with_pools(calm(), "app2", admin=Admin.MAINT), "app2", service=ServiceState.RUNNING)
-    assert str(way_back(plan("start"), running)) == "maint app2"
-    assert way_back(plan("start", "db1"), with_node(calm(), "db1", service=ServiceState.RUNNING)) is None
+    assert str(find_reversal(plan("start"), running)) == "maint app2"
+    assert find_reversal(plan("start", "db1"), with_node(calm(), "db1", service=ServiceState.RUNNING)) is None
 
 
 def test_a_stop_of_a_stopped_service_is_not_reversed_by_a_start() -> None:
-    assert str(way_back(plan("stop", "db2"), calm())) == "start db2"
-    assert way_back(plan("stop", "db2"), with_node(calm(), "db2", service=ServiceState.STOPPED)) is None
+    assert str(find_reversal(plan("stop", "db2"), calm())) == "start db2"
+    assert find_reversal(plan("stop", "db2"), with_node(calm(), "db2", service=ServiceState.STOPPED)) is None
 
 
 def test_the_start_of_a_load_balancer_cannot_be_reversed() -> None:
-    assert way_back(plan("start", "lb1"), with_node(calm(), "lb1", service=ServiceState.STOPPED)) is None
+    assert find_reversal(plan("start", "lb1"), with_node(calm(), "lb1", service=ServiceState.STOPPED)) is None
 
 
 def test_a_server_that_was_in_some_pools_is_not_added_or_removed_in_the_others() -> None:
     server = calm().app_server("app2")
     assert server
-    partly = with_server(calm(), "app2", pools=server.pools[:1])
-    assert way_back(plan("add-server"), partly) is None
-    assert way_back(plan("remove-server"), partly) is None
+    partly = with_server(calm(), "app2", entries=server.entries[:1])
+    assert find_reversal(plan("add-server"), partly) is None
+    assert find_reversal(plan("remove-server"), partly) is None
 
 
 def test_a_resize_goes_back_in_what_it_changed_and_the_cache_that_went_with_it() -> None:
     sized = with_node(calm(), "db1", size=Size(cpus=4.0, memory_bytes=8 * GIB, cache_bytes=3 * GIB))
     unchanged: dict[str, Value] = {"memory": 0, "cpus": 0.0, "cache": 0, "workers": 0}
     made = plan("resize", "db1", unchanged | {"memory": 16 * GIB})
-    assert str(way_back(made, sized)) == f"resize db1 --memory {8 * GIB} --cache {3 * GIB}"
-    assert str(way_back(plan("resize", "db1", unchanged | {"cpus": 8.0}), sized)) == "resize db1 --cpus 4.0"
-    assert way_back(made, with_node(calm(), "db1", size=None)) is None
+    assert str(find_reversal(made, sized)) == f"resize db1 --memory {8 * GIB} --cache {3 * GIB}"
+    assert str(find_reversal(plan("resize", "db1", unchanged | {"cpus": 8.0}), sized)) == "resize db1 --cpus 4.0"
+    assert find_reversal(made, with_node(calm(), "db1", size=None)) is None
 
 
 async def test_a_session_tells_of_its_last_change_and_of_none_before(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        assert session.aftercare() is None
-        await session.start(session.plan("drain", "app2"), Confirmation(reason="test")).finished()
-        found = session.aftercare()
+        assert session.assess_last_change() is None
+        await session.start(session.make_plan("drain", "app2"), Confirmation(reason="test")).wait()
+        found = session.assess_last_change()
         assert found is not None
-        assert (found.title, found.verdict, str(found.way_back)) == (
+        assert (found.title, found.verdict, str(found.reversal)) == (
             "Drain app2",
-            AftercareResult.UNKNOWN,
+            ChangeVerdict.UNKNOWN,
             "ready app2",
         )
-        refused = session.start(session.plan("drain", "app3"), Confirmation(reason="test"))
+        refused = session.start(session.make_plan("drain", "app3"), Confirmation(reason="test"))
         await asyncio.sleep(0)
-        assert session.aftercare() is None
-        await refused.finished()
-        assert session.aftercare() is None
+        assert session.assess_last_change() is None
+        await refused.wait()
+        assert session.assess_last_change() is None

@@ -4,9 +4,9 @@ from pathlib import Path
 import pytest
 
 from console.change.journal import Journal
-from console.change.journal.history import done
-from console.change.reports.timeline_document import export, markdown
-from console.cluster.events.timeline import Incident, incidents
+from console.change.journal.history import read_timeline
+from console.change.reports.timeline_document import export_timeline, render_markdown
+from console.cluster.events.timeline import Incident, group_incidents
 
 AT = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
 
@@ -17,18 +17,18 @@ def found(tmp_path: Path) -> tuple[Incident, ...]:
     journal.append_now("plan.confirmed", run="a3f2", action="drain", target="app2", reason="kernel | update")
     journal.append_now("step.intent", run="a3f2", action="drain", target="app2", step=1)
     journal.close()
-    return tuple(incidents(done(None, tmp_path, "prod")))
+    return tuple(group_incidents(read_timeline(None, tmp_path, "prod")))
 
 
 def test_texts_cannot_break_the_tables(found: tuple[Incident, ...]) -> None:
-    text = markdown("prod", found, AT, "This console looks since 03:00:00 UTC.")
+    text = render_markdown("prod", found, AT, "This console looks since 03:00:00 UTC.")
     assert r"kernel \| update" in text
     assert "All times are by the clock of the host that runs this console" in text
     assert len([line for line in text.splitlines() if line.startswith("| ") and "step" in line]) == 1
 
 
 def test_an_export_is_readable_only_by_its_owner(tmp_path: Path, found: tuple[Incident, ...]) -> None:
-    path = export(tmp_path, "prod/eu", found, AT, "since then.")
+    path = export_timeline(tmp_path, "prod/eu", found, AT, "since then.")
     assert path.name == "timeline-prod_eu-20261123T030000Z.md"
     assert path.stat().st_mode & 0o077 == 0
     assert path.read_text().startswith("# Timeline of prod/eu")

@@ -7,7 +7,7 @@ from console.change.engine.run import Confirmation
 from console.change.model.action import Value
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.operator import CONTINUE, Answer, Asks, Moment, Task
+from console.change.runbook.operator import CONTINUE, Answer, RunbookEvent, StageQuestion, Task
 from console.session import Session
 
 
@@ -17,43 +17,43 @@ class Says:
     def __init__(
         self,
         at: Callable[[Task], str | bool] = lambda task: True,
-        solved: Callable[[Asks], Answer] = lambda asks: Answer(way="stop"),
+        solved: Callable[[StageQuestion], Answer] = lambda asks: Answer(choice="stop"),
     ) -> None:
         self._at = at
         self._solved = solved
         self.asked: list[str] = []
-        self.problems: list[Asks] = []
+        self.problems: list[StageQuestion] = []
 
-    async def answer(self, asks: Asks) -> Answer:
-        if asks.kind == "problem":
-            self.problems.append(asks)
-            return self._solved(asks)
-        self.asked.append(asks.task.key if asks.kind == "plan" else f"{asks.task.key}: {asks.says}")
-        said = self._at(asks.task)
+    async def answer(self, question: StageQuestion) -> Answer:
+        if question.kind == "problem":
+            self.problems.append(question)
+            return self._solved(question)
+        self.asked.append(question.task.key if question.kind == "plan" else f"{question.task.key}: {question.message}")
+        said = self._at(question.task)
         if isinstance(said, str):
-            return Answer(way="skip", reason=said)
-        words = asks.plan.confirm_words if asks.plan else None
-        confirmation = Confirmation("a test", words=words, again=True)
-        return Answer(way=CONTINUE, confirmation=confirmation) if said else Answer(way="stop")
+            return Answer(choice="skip", reason=said)
+        words = question.plan.confirm_text if question.plan else None
+        confirmation = Confirmation("a test", typed_name=words, skip_cooldown=True)
+        return Answer(choice=CONTINUE, confirmation=confirmation) if said else Answer(choice="stop")
 
 
 async def begun(session: Session, operator: Says, text: str, values: Mapping[str, Value] | None = None) -> RunbookRun:
     """A new run that has not started yet."""
     runbook = Runbook.decode("turns", text, Path("turns.toml"))
-    return await RunbookRun.begin(session, operator, runbook, values or {}, "a test")
+    return await RunbookRun.start(session, operator, runbook, values or {}, "a test")
 
 
 async def followed(
-    run: RunbookRun, at: Callable[[RunbookRun, Moment], None] = lambda run, moment: None
-) -> tuple[RunbookRun, list[Moment]]:
+    run: RunbookRun, at: Callable[[RunbookRun, RunbookEvent], None] = lambda run, moment: None
+) -> tuple[RunbookRun, list[RunbookEvent]]:
     """The run and its moments until it ended or stopped; calls `at` for each moment."""
     moments = []
-    async for moment in run.go():
+    async for moment in run.execute():
         moments.append(moment)
         at(run, moment)
     return run, moments
 
 
-def told(moments: list[Moment], kind: str) -> list[str]:
+def told(moments: list[RunbookEvent], kind: str) -> list[str]:
     """The stage keys, or the texts, of the moments of one kind."""
-    return [moment.task.key if moment.task else moment.says for moment in moments if moment.kind == kind]
+    return [moment.task.key if moment.task else moment.message for moment in moments if moment.kind == kind]

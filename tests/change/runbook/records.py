@@ -34,7 +34,7 @@ class Told:
                 detail=detail or {},
                 hash=hashlib.sha256(f"{seq} {kind} {detail}".encode()).hexdigest(),
                 body={"cluster": self.cluster, "host.name": "bastion1", **fields.pop("body", {})},
-                **{"who": "ann", **fields},
+                **{"user": "ann", **fields},
             )
         )
         return self

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from console.change.runbook.operator import Answer, Asks
+from console.change.runbook.operator import Answer, StageQuestion
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, begun, followed, told
 from tests.change.runbook.test_execution import TEXT, VALUES
@@ -16,25 +16,25 @@ class Answers(Says):
         self._first = first
         self.plans: list[str] = []
 
-    async def answer(self, asks: Asks) -> Answer:
-        if asks.plan is not None:
-            self.plans.append(asks.plan.hash)
-        found = self._first.pop(asks.task.key, None)
-        assert found is None or found.way in asks.ways
-        return found or await super().answer(asks)
+    async def answer(self, question: StageQuestion) -> Answer:
+        if question.plan is not None:
+            self.plans.append(question.plan.hash)
+        found = self._first.pop(question.task.key, None)
+        assert found is None or found.choice in question.choices
+        return found or await super().answer(question)
 
 
 async def test_a_plan_can_be_made_again_from_a_new_snapshot(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
 
         class Changes(Answers):
-            async def answer(self, asks: Asks) -> Answer:
-                if asks.task.key == "2/app1/1" and not self.plans:
+            async def answer(self, question: StageQuestion) -> Answer:
+                if question.task.key == "2/app1/1" and not self.plans:
                     for balancer in world.balancers.values():
                         balancer.weights |= {place: 7 for place in balancer.weights if place[1] == "app1"}
-                return await super().answer(asks)
+                return await super().answer(question)
 
-        operator = Changes({"2/app1/1": Answer(way="again")})
+        operator = Changes({"2/app1/1": Answer(choice="again")})
         _, moments = await followed(await begun(session, operator, TEXT, VALUES))
         assert told(moments, "plan")[:2] == ["2/app1/1", "2/app1/1"]
         assert operator.plans[0] != operator.plans[1]
@@ -45,13 +45,13 @@ async def test_no_confirmation_is_needed_if_the_new_plan_has_nothing_to_do(tmp_p
     async with memory_session(tmp_path) as (session, world):
 
         class Does(Answers):
-            async def answer(self, asks: Asks) -> Answer:
-                if asks.task.key == "2/app1/1":
+            async def answer(self, question: StageQuestion) -> Answer:
+                if question.task.key == "2/app1/1":
                     for balancer in world.balancers.values():
                         balancer.weights |= {place: 0 for place in balancer.weights if place[1] == "app1"}
-                return await super().answer(asks)
+                return await super().answer(question)
 
-        operator = Does({"2/app1/1": Answer(way="again")})
+        operator = Does({"2/app1/1": Answer(choice="again")})
         _, moments = await followed(await begun(session, operator, TEXT, VALUES))
         assert told(moments, "plan").count("2/app1/1") == 1
         assert "2/app1/1" in told(moments, "done")
@@ -59,7 +59,7 @@ async def test_no_confirmation_is_needed_if_the_new_plan_has_nothing_to_do(tmp_p
 
 async def test_a_question_can_be_answered_with_a_rollback_of_the_run(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        operator = Answers({"2/app1/2": Answer(way="unwind")})
+        operator = Answers({"2/app1/2": Answer(choice="unwind")})
         run, moments = await followed(await begun(session, operator, TEXT, VALUES))
         assert told(moments, "unwinding")
         assert run.progress.outcome == "unwound"
@@ -68,6 +68,6 @@ async def test_a_question_can_be_answered_with_a_rollback_of_the_run(tmp_path: P
 
 async def test_a_plan_can_be_answered_with_a_rollback_of_the_run(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        operator = Answers({"2/app1/3": Answer(way="unwind")})
+        operator = Answers({"2/app1/3": Answer(choice="unwind")})
         run, _ = await followed(await begun(session, operator, TEXT, VALUES))
         assert run.progress.outcome == "unwound"

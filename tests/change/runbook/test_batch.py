@@ -1,23 +1,26 @@
 """One action for several targets has the same parameters as for one."""
 
 from console.change.model.action import Value
-from console.change.planning.registry import action_named
-from console.change.runbook.batch import several
+from console.change.planning.registry import find_action
+from console.change.runbook.batch import make_batch_runbook
 from console.change.runbook.operator import Task
 from tests.cluster.pictures import calm
 
 
 def parameters_of(action: str, targets: tuple[str, ...], given: dict[str, Value]) -> dict[str, Value]:
     """The parameters of the first target's plan."""
-    runbook = several(calm(), action, targets)
-    return Task(key="1", stage=runbook.table.stages[0], values=runbook.values(given)).parameters
+    runbook = make_batch_runbook(calm(), action, targets)
+    return Task(key="1", stage=runbook.table.stages[0], values=runbook.resolve_values(given)).parameters
 
 
 def test_the_fields_have_the_names_notes_and_defaults_of_the_form_for_one_target() -> None:
-    fields = {parameter.name: parameter for parameter in several(calm(), "drain", ("app1", "app2")).table.parameters}
-    known = {parameter.name: parameter for parameter in action_named("drain").parameters}
+    fields = {
+        parameter.name: parameter
+        for parameter in make_batch_runbook(calm(), "drain", ("app1", "app2")).table.parameters
+    }
+    known = {parameter.name: parameter for parameter in find_action("drain").parameters}
     assert fields.keys() == known.keys()
-    assert fields["at-deadline"].says == known["at-deadline"].note
+    assert fields["at-deadline"].says == known["at-deadline"].hint
     assert fields["deadline"].default == "60s"
     assert parameters_of("drain", ("app1", "app2"), {"at-deadline": "wait"})["at-deadline"] == "wait"
 
@@ -27,7 +30,9 @@ def test_the_earlier_names_of_parameters_remain_valid() -> None:
 
 
 def test_a_value_that_stays_unchanged_is_an_empty_field() -> None:
-    fields = {parameter.name: parameter for parameter in several(calm(), "resize", ("db2", "db3")).table.parameters}
+    fields = {
+        parameter.name: parameter for parameter in make_batch_runbook(calm(), "resize", ("db2", "db3")).table.parameters
+    }
     assert (fields["memory"].default, fields["cpus"].default) == ("", "")
     assert fields["cpus"].says == "Number of CPUs; empty: unchanged"
     given = parameters_of("resize", ("db2", "db3"), {"memory": "8GiB"})

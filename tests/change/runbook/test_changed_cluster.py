@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from console.change.engine.cluster_lock import owner
+from console.change.engine.cluster_lock import format_owner
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
 from console.change.model.plan import PlanError
 from console.change.runbook import approval as approving
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.operator import CONTINUE, Answer, Asks, Moment, Task
-from console.change.runbook.progress import named
+from console.change.runbook.operator import CONTINUE, Answer, RunbookEvent, StageQuestion, Task
+from console.change.runbook.progress import get_runbook_run
 from console.cluster.snapshot import Admin
 from console.session import Session
 from plugins.memory import World
@@ -70,12 +70,12 @@ def dies_at(world: World, key: str, *names: str) -> Callable[[Task], bool]:
     return answer
 
 
-def unwinds(kind: str, key: str) -> Callable[[RunbookRun, Moment], None]:
+def unwinds(kind: str, key: str) -> Callable[[RunbookRun, RunbookEvent], None]:
     """Request a rollback at this moment of this stage."""
 
-    def at(run: RunbookRun, moment: Moment) -> None:
+    def at(run: RunbookRun, moment: RunbookEvent) -> None:
         if moment.kind == kind and moment.task and moment.task.key == key:
-            run.unwind("ann")
+            run.roll_back("ann")
 
     return at
 
@@ -88,7 +88,7 @@ async def test_a_run_stops_before_the_next_stage_if_a_server_died(tmp_path: Path
         assert asks.task.key == "4", "a manual stage does not check for changes"
         [difference] = asks.differences
         assert difference.startswith("app3 was serves, is ready, ")
-        assert asks.ways == (CONTINUE, "again", "skip", "stop", "unwind")
+        assert asks.choices == (CONTINUE, "again", "skip", "stop", "unwind")
         [says] = told(moments, "stopped")
         assert says == "in: the cluster has changed since the previous stage: " + (
             f"{difference}. To resume: `watchkeeper runbook resume {run.progress.id}`"
@@ -101,7 +101,7 @@ async def test_a_drain_by_another_operator_is_reported_and_the_runs_own_drains_a
         def drained_elsewhere(task: Task) -> bool:
             if task.key == "3":
                 for balancer in world.balancers.values():
-                    balancer.admins |= {p: Admin.DRAIN for p in balancer.admins if p[1] == "app3"}
+                    balancer.admin_states |= {p: Admin.DRAIN for p in balancer.admin_states if p[1] == "app3"}
             return True
 
         operator = Says(drained_elsewhere)
@@ -111,7 +111,7 @@ async def test_a_drain_by_another_operator_is_reported_and_the_runs_own_drains_a
 
 async def test_a_run_continues_after_the_operator_accepts_the_difference(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        operator = Says(dies_at(world, "2", "app3"), lambda asks: Answer(way=CONTINUE))
+        operator = Says(dies_at(world, "2", "app3"), lambda asks: Answer(choice=CONTINUE))
         run, _ = await followed(await begun(session, operator, DRAINS))
         assert (run.progress.outcome, len(operator.problems)) == ("done", 1)
 
@@ -119,17 +119,19 @@ async def test_a_run_continues_after_the_operator_accepts_the_difference(tmp_pat
 async def test_a_stage_skipped_for_a_difference_is_not_asked_about_again(tmp_path: Path) -> None:
     text = f'{DRAINS}\n[[stages]]\nname = "and out"\naction = "set-weight"\non = "app2"\n'
     async with memory_session(tmp_path) as (session, world):
-        operator = Says(dies_at(world, "2", "app3"), lambda asks: Answer(way="skip", reason="app3 is scrap"))
+        operator = Says(dies_at(world, "2", "app3"), lambda asks: Answer(choice="skip", reason="app3 is scrap"))
         run, moments = await followed(await begun(session, operator, text))
         assert (told(moments, "skipped"), run.progress.outcome) == (["4"], "done")
         assert session.journal
-        assert named(session.journal.records(), run.progress.id).seen["servers"]["app3"] != "serves"
+        assert (
+            get_runbook_run(session.journal.read_records(), run.progress.id).last_state["servers"]["app3"] != "serves"
+        )
 
 
 async def test_a_difference_that_disappears_is_not_reported(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
 
-        def revived(run: RunbookRun, moment: Moment) -> None:
+        def revived(run: RunbookRun, moment: RunbookEvent) -> None:
             if moment.kind == "stage" and moment.task and moment.task.key == "3":
                 asyncio.get_running_loop().call_later(1.0, world.revive, "app3")
 
@@ -149,7 +151,7 @@ async def test_a_resumed_run_reports_the_difference_too(tmp_path: Path) -> None:
         assert operator.problems[0].differences[0].startswith("app3 was serves")
 
 
-YES = Confirmation("a test", again=True)
+YES = Confirmation("a test", skip_cooldown=True)
 REPLACED = """
 title = "One for another"
 purpose = "a test"
@@ -172,22 +174,22 @@ manual = "Look."
 
 async def test_changes_of_completed_stages_are_no_difference_after_a_resume(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        world.sync_s = 0.1
+        world.sync_duration_s = 0.1
         first, _ = await followed(await begun(session, Says(lambda task: task.key != "3"), REPLACED))
         assert set(world.members) == {"db1", "db2", "db4"}
         run, moments = await followed(await RunbookRun.resume(session, Says(), first.progress.id))
-        assert [moment.says for moment in moments if moment.kind == "check"] == []
+        assert [moment.message for moment in moments if moment.kind == "check"] == []
         assert (told(moments, "done"), run.progress.outcome) == (["3"], "done"), told(moments, "stopped")
 
 
 async def test_a_completed_step_down_is_not_repeated_if_the_primary_moves_later(tmp_path: Path) -> None:
     text = REPLACED.replace('action = "remove-member"\non = "db3"', 'action = "step-down"\non = "primary"')
     async with memory_session(tmp_path) as (session, world):
-        world.sync_s = 0.1
+        world.sync_duration_s = 0.1
         first, moments = await followed(await begun(session, Says(lambda task: task.key != "3"), text))
         assert told(moments, "done") == ["1", "2"], told(moments, "stopped")
-        back = session.start(session.plan("step-down", world.primary or ""), YES)
-        assert await back.finished() is Outcome.DONE, back.events[-1].says
+        back = session.start(session.make_plan("step-down", world.primary or ""), YES)
+        assert await back.wait() is Outcome.DONE, back.events[-1].message
         run, moments = await followed(await RunbookRun.resume(session, Says(), first.progress.id))
         assert (told(moments, "done"), run.progress.outcome) == (["3"], "done"), told(moments, "stopped")
 
@@ -196,37 +198,39 @@ async def test_a_stage_with_a_problem_can_be_retried(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.kill("app2")
 
-        def revived(asks: Asks) -> Answer:
+        def revived(asks: StageQuestion) -> Answer:
             world.revive("app2")
-            return Answer(way="again")
+            return Answer(choice="again")
 
         operator = Says(solved=revived)
         run, _moments = await followed(await begun(session, operator, TEXT, VALUES))
         assert operator.problems
-        assert set(operator.problems[0].ways) == {"again", "skip", "stop", "unwind"}, "there is no difference to accept"
+        assert set(operator.problems[0].choices) == {"again", "skip", "stop", "unwind"}, (
+            "there is no difference to accept"
+        )
         assert run.progress.outcome == "done"
 
 
 async def test_a_failed_check_can_be_skipped_with_a_reason(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         world.kill("app2")
-        operator = Says(solved=lambda asks: Answer(way="skip", reason="app2 is scrap"))
+        operator = Says(solved=lambda asks: Answer(choice="skip", reason="app2 is scrap"))
         _run, moments = await followed(await begun(session, operator, TEXT, VALUES))
         assert told(moments, "skipped")[0] == "1"
         assert session.journal
-        reasons = [r.detail["says"] for r in session.journal.records() if r.detail.get("outcome") == "skipped"]
+        reasons = [r.detail["says"] for r in session.journal.read_records() if r.detail.get("outcome") == "skipped"]
         assert reasons[0] == "app2 is scrap"
 
 
 async def test_a_pause_lets_the_current_stage_finish(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
 
-        def paused(run: RunbookRun, moment: Moment) -> None:
+        def paused(run: RunbookRun, moment: RunbookEvent) -> None:
             if moment.kind == "plan" and moment.task and moment.task.key == "1":
                 run.pause()
             if moment.kind == "paused":
                 assert run.paused
-                run.carry_on()
+                run.unpause()
 
         run, moments = await followed(await begun(session, Says(), DRAINS), paused)
         kinds = [(m.kind, m.task.key) for m in moments if m.task and m.kind in ("done", "paused", "continued")]
@@ -239,7 +243,7 @@ async def test_a_rollback_restores_the_cluster_newest_change_first(tmp_path: Pat
         run, moments = await followed(await begun(session, Says(), DRAINS), unwinds("done", "3"))
         assert run.progress.outcome == "unwound"
         assert told(moments, "done")[-2:] == ["back/2/app2", "back/1/app1"], "newest change first"
-        assert (world.admins("app1"), world.weights("app2")) == ({Admin.READY}, {100})
+        assert (world.get_admin_states("app1"), world.get_weights("app2")) == ({Admin.READY}, {100})
 
 
 async def test_a_rollback_does_not_drain_a_server_that_was_drained_and_returned(tmp_path: Path) -> None:
@@ -247,7 +251,7 @@ async def test_a_rollback_does_not_drain_a_server_that_was_drained_and_returned(
     async with memory_session(tmp_path) as (session, _world):
         _, moments = await followed(await begun(session, Says(), text), unwinds("done", "4"))
         began = next(index for index, moment in enumerate(moments) if moment.kind == "unwinding")
-        plans = [moment.says for moment in moments[began:] if moment.kind == "plan"]
+        plans = [moment.message for moment in moments[began:] if moment.kind == "plan"]
         assert plans == ["Set the weight of app2 to 100"], "app1 is already ready"
 
 
@@ -255,30 +259,30 @@ async def test_a_rollback_first_rolls_back_the_change_in_progress(tmp_path: Path
     async with memory_session(tmp_path) as (session, world):
         world.set_sessions("app1", 3)  # the drain waits for them
 
-        def unwound(run: RunbookRun, moment: Moment) -> None:
-            if moment.event and "session" in moment.event.says and not run.progress.unwinding:
-                run.unwind("ann")
+        def unwound(run: RunbookRun, moment: RunbookEvent) -> None:
+            if moment.run_event and "session" in moment.run_event.message and not run.progress.rolling_back:
+                run.roll_back("ann")
 
         run, _ = await followed(await begun(session, Says(), DRAINS), unwound)
         assert run.progress.outcome == "unwound"
-        assert world.admins("app1") == {Admin.READY}
-        assert session.unfinished() == []
+        assert world.get_admin_states("app1") == {Admin.READY}
+        assert session.list_unfinished_runs() == []
 
 
 async def test_a_failed_rollback_stage_can_be_skipped(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
 
-        def broken(run: RunbookRun, moment: Moment) -> None:
+        def broken(run: RunbookRun, moment: RunbookEvent) -> None:
             unwinds("done", "3")(run, moment)
             if moment.kind == "unwinding":
                 world.kill("app1")
 
-        def solved(asks: Asks) -> Answer:
-            return Answer(way=CONTINUE if asks.differences else "skip", reason="app1 is scrap")
+        def solved(asks: StageQuestion) -> Answer:
+            return Answer(choice=CONTINUE if asks.differences else "skip", reason="app1 is scrap")
 
         operator = Says(solved=solved)
         run, moments = await followed(await begun(session, operator, DRAINS), broken)
-        assert [asks.ways for asks in operator.problems][-1] == ("again", "skip", "stop"), (
+        assert [asks.choices for asks in operator.problems][-1] == ("again", "skip", "stop"), (
             "a rollback cannot be rolled back"
         )
         assert told(moments, "skipped") == ["back/1/app1"]
@@ -289,11 +293,11 @@ async def test_another_console_can_continue_a_rollback(tmp_path: Path) -> None:
     async with memory_session(tmp_path, name="unwound") as (session, world):
         no = Says(lambda task: task.key != "back/1/app1")
         first, _ = await followed(await begun(session, no, DRAINS), unwinds("done", "3"))
-        assert (first.progress.outcome, world.weights("app2")) == ("stopped", {100})
+        assert (first.progress.outcome, world.get_weights("app2")) == ("stopped", {100})
     async with memory_session(tmp_path, name="unwound") as (session, world):
         run, moments = await followed(await RunbookRun.resume(session, Says(), first.progress.id))
         assert told(moments, "done") == ["back/1/app1"]
-        assert (run.progress.outcome, world.admins("app1")) == ("unwound", {Admin.READY})
+        assert (run.progress.outcome, world.get_admin_states("app1")) == ("unwound", {Admin.READY})
         with pytest.raises(PlanError, match="cannot be resumed"):
             await RunbookRun.resume(session, Says(), first.progress.id)
 
@@ -308,7 +312,7 @@ class Second:
         self._agrees = agrees
         self.refused = ""
 
-    async def follow(self, run: RunbookRun) -> list[Moment]:
+    async def follow(self, run: RunbookRun) -> list[RunbookEvent]:
         """The moments of the run while the second operator answers; stops the run if the answer is refused."""
         async with asyncio.TaskGroup() as both:
             both.create_task(self._answer(run))
@@ -319,9 +323,9 @@ class Second:
         async for snapshot in self._session.follow():
             if snapshot.approvals:
                 break
-        self._patched.setattr(approving, "owner", lambda: self._by)
+        self._patched.setattr(approving, "format_owner", lambda: self._by)
         try:
-            await approving.answer(self._session, run.progress.id, agrees=self._agrees)
+            await approving.answer_approval(self._session, run.progress.id, approve=self._agrees)
         except PlanError as problem:
             self.refused = str(problem)
             run.stop("a test")
@@ -333,12 +337,14 @@ async def test_a_stage_with_approval_waits_for_another_operator(
     async with memory_session(tmp_path) as (session, world):
         run = await begun(session, Says(), APPROVED)
         moments = await Second(session, monkeypatch, "bob@two", agrees=True).follow(run)
-        says = [moment.says for moment in moments if moment.kind == "approval"]
+        says = [moment.message for moment in moments if moment.kind == "approval"]
         assert says[1] == "approved by bob@two"
-        assert world.weights("app2") == {40}
-        assert world.kept.approvals == {}, "the request is deleted"
+        assert world.get_weights("app2") == {40}
+        assert world.lease_store.approvals == {}, "the request is deleted"
         assert session.journal
-        kinds = [record.kind for record in session.journal.records() if "app" in record.kind or "asked" in record.kind]
+        kinds = [
+            record.kind for record in session.journal.read_records() if "app" in record.kind or "asked" in record.kind
+        ]
         assert kinds == ["runbook.asked", "approval.given", "runbook.approved"]
 
 
@@ -348,15 +354,15 @@ async def test_a_refused_approval_stops_the_run(tmp_path: Path, monkeypatch: pyt
         moments = await Second(session, monkeypatch, "bob@two", agrees=False).follow(run)
         [says] = told(moments, "stopped")
         assert says.startswith("weigh: refused by bob@two. ")
-        assert world.weights("app2") == {100}
+        assert world.get_weights("app2") == {100}
 
 
 async def test_operators_cannot_approve_their_own_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     async with memory_session(tmp_path) as (session, world):
         run = await begun(session, Says(), APPROVED)
-        second = Second(session, monkeypatch, f"{owner().partition('@')[0]}@elsewhere", agrees=True)
+        second = Second(session, monkeypatch, f"{format_owner().partition('@')[0]}@elsewhere", agrees=True)
         moments = await second.follow(run)
         assert "another user must approve" in second.refused
         [says] = told(moments, "stopped")
         assert says.startswith("stopped by a test before weigh")
-        assert world.weights("app2") == {100}
+        assert world.get_weights("app2") == {100}

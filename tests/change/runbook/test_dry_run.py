@@ -8,8 +8,8 @@ import pytest
 from console.change.model.action import Value
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.conditions import CONDITIONS
-from console.change.runbook.dry_run import DryStage, check_plans, dry_run, together
-from console.change.runbook.library import BUNDLED, runbook_named, runbook_paths
+from console.change.runbook.dry_run import DryRunStage, check_plans, combine_impacts, dry_run
+from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
 from console.cluster.analysis.whatif import Grade
 from tests.change.memory_session import memory_session
 from tests.tui.scripted import progress
@@ -80,81 +80,87 @@ type = "integer"
 """
 
 
-async def dry(tmp_path: Path, runbook: Runbook, given: Mapping[str, Value], *, checks: bool = False) -> list[DryStage]:
+async def dry(
+    tmp_path: Path, runbook: Runbook, given: Mapping[str, Value], *, checks: bool = False
+) -> list[DryRunStage]:
     async with memory_session(tmp_path) as (session, world):
         for node in runbook.table.rehearsal.breaks:
             world.kill(node)
         if runbook.table.rehearsal.until == "no primary":
             world.primary = None
-        snapshot = await session.look(*(node.name for node in session.file.table.nodes))
-        values = runbook.rehearsed(given, snapshot)
+        snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
+        values = runbook.resolve_rehearsal_values(given, snapshot)
         if checks:
-            check_plans(runbook, values, snapshot, session.plan_in)
-        return list(dry_run(runbook, values, snapshot, session.plan_in))
+            check_plans(runbook, values, snapshot, session.plan_on_snapshot)
+        return list(dry_run(runbook, values, snapshot, session.plan_on_snapshot))
 
 
 async def test_each_stage_is_planned_on_the_result_of_the_previous_one(tmp_path: Path) -> None:
     stages = await dry(tmp_path, Runbook.decode("twice", TWICE, Path("twice.toml")), {"who": "app1"})
-    assert [(stage.key, stage.word) for stage in stages] == [
+    assert [(stage.key, stage.status) for stage in stages] == [
         ("1", "ok"),
         ("2", "ok"),
         ("3", "ok"),
         ("4", "refused"),
         ("5", "not reached"),
     ]
-    assert [stage.warned for stage in stages] == [False, False, False, True, False], "then the whole is not called safe"
-    assert "2 of 3 application servers stay in service" in stages[1].says
-    assert "1 of 3 application servers stays in service" in stages[2].says
-    assert stages[3].says == "application servers in service: 1 of 3, not app1, app2 (expected: all, seen within 5 s)"
+    assert [stage.has_warnings for stage in stages] == [False, False, False, True, False], (
+        "then the whole is not called safe"
+    )
+    assert "2 of 3 application servers stay in service" in stages[1].message
+    assert "1 of 3 application servers stays in service" in stages[2].message
+    assert (
+        stages[3].message == "application servers in service: 1 of 3, not app1, app2 (expected: all, seen within 5 s)"
+    )
 
 
 async def test_a_refused_stage_has_the_changes_that_stay_in_effect(tmp_path: Path) -> None:
     stages = await dry(tmp_path, Runbook.decode("twice", TWICE, Path("twice.toml")), {"who": "app1"})
-    assert stages[3].stays == ("Drain app1", "Drain app2")
+    assert stages[3].remaining_changes == ("Drain app1", "Drain app2")
     reversed_one = TWICE.replace('action = "drain"\non = "app2"', 'action = "ready"\non = "app1"')
     text = reversed_one.replace('"every app server serves"', '"no primary"').replace('"no primary"', '"one primary"', 1)
     stages = await dry(tmp_path / "again", Runbook.decode("twice", text, Path("twice.toml")), {"who": "app1"})
-    assert [stage.word for stage in stages[:4]] == ["ok", "ok", "ok", "refused"]
-    assert stages[3].stays == ()
+    assert [stage.status for stage in stages[:4]] == ["ok", "ok", "ok", "refused"]
+    assert stages[3].remaining_changes == ()
 
 
 async def test_the_dry_run_of_an_interrupted_run_starts_where_it_stopped(tmp_path: Path) -> None:
-    left = progress(targets={"4": ("app1", "app3")}, ended=dict.fromkeys(("1", "2", "3", "4/app1/1"), "done"))
+    left = progress(targets={"4": ("app1", "app3")}, stage_outcomes=dict.fromkeys(("1", "2", "3", "4/app1/1"), "done"))
     async with memory_session(tmp_path) as (session, _):
-        stages = dry_run(left.runbook, left.values, session.snapshot, session.plan_in, left)
+        stages = dry_run(left.runbook, left.values, session.snapshot, session.plan_on_snapshot, left)
     assert stages[0].key == "4/app1/2"
     assert {stage.key.split("/")[1] for stage in stages if stage.key.startswith("4/")} == {"app1", "app3"}
 
 
 async def test_the_dry_run_of_a_run_that_is_rolled_back_has_no_stages(tmp_path: Path) -> None:
-    left = progress(targets={"4": ("app1",)}, ended={"1": "done"}, unwinding=True)
+    left = progress(targets={"4": ("app1",)}, stage_outcomes={"1": "done"}, rolling_back=True)
     async with memory_session(tmp_path) as (session, _):
-        assert dry_run(left.runbook, left.values, session.snapshot, session.plan_in, left) == ()
+        assert dry_run(left.runbook, left.values, session.snapshot, session.plan_on_snapshot, left) == ()
 
 
 async def test_a_group_without_targets_stays_without_targets_in_a_resumed_run(tmp_path: Path) -> None:
-    left = progress(targets={"4": ()}, ended=dict.fromkeys(("1", "2", "3"), "done"))
+    left = progress(targets={"4": ()}, stage_outcomes=dict.fromkeys(("1", "2", "3"), "done"))
     async with memory_session(tmp_path) as (session, _):
-        stages = dry_run(left.runbook, left.values, session.snapshot, session.plan_in, left)
-    assert (stages[0].key, stages[0].word) == ("4", "left out")
+        stages = dry_run(left.runbook, left.values, session.snapshot, session.plan_on_snapshot, left)
+    assert (stages[0].key, stages[0].status) == ("4", "left out")
 
 
 async def test_parallel_changes_are_graded_by_their_combined_impact(tmp_path: Path) -> None:
     stages = await dry(tmp_path, Runbook.decode("twice", TWICE, Path("twice.toml")), {"who": "app1"})
-    whole = together(stages)
+    whole = combine_impacts(stages)
     assert whole is not None
     assert whole.grade is Grade.DEGRADED
-    assert [one.serving for one in (whole.before, whole.after, whole.after_one_more)] == [3, 1, 0]
-    assert together(stages[:2]) is None
+    assert [one.servers_up for one in (whole.before, whole.after, whole.after_next_loss)] == [3, 1, 0]
+    assert combine_impacts(stages[:2]) is None
 
 
 async def test_rolling_changes_are_graded_with_one_target_out(tmp_path: Path) -> None:
-    whole = together(await dry(tmp_path, runbook_named("rolling-patch", BUNDLED), {}))
+    whole = combine_impacts(await dry(tmp_path, load_runbook("rolling-patch", BUNDLED_DIR), {}))
     assert whole is not None
-    assert (whole.before.serving, whole.before.votes_up) == (3, 3)
-    assert (whole.after.serving, whole.after.votes_up) == (2, 2), "the worst moment of each tier, as its stages say"
-    assert (whole.after_one_more.serving, whole.after_one_more.votes_up) == (1, 1)
-    assert whole.says.startswith("2 of 3 application servers stay in service; one more can be lost; 2 votes stay up")
+    assert (whole.before.servers_up, whole.before.votes_up) == (3, 3)
+    assert (whole.after.servers_up, whole.after.votes_up) == (2, 2), "the worst moment of each tier, as its stages say"
+    assert (whole.after_next_loss.servers_up, whole.after_next_loss.votes_up) == (1, 1)
+    assert whole.summary.startswith("2 of 3 application servers stay in service; one more can be lost; 2 votes stay up")
 
 
 def test_older_names_of_conditions_remain_valid() -> None:
@@ -167,29 +173,29 @@ async def test_completed_changes_and_manual_stages_are_marked(tmp_path: Path) ->
         'check = "every app server serves"', 'check = "one primary"'
     )
     stages = await dry(tmp_path, Runbook.decode("twice", text, Path("twice.toml")), {"who": "app1"})
-    assert [stage.word for stage in stages] == ["ok", "ok", "so already", "ok", "asked"]
-    assert stages[4].says == "Look at app1."
+    assert [stage.status for stage in stages] == ["ok", "ok", "so already", "ok", "asked"]
+    assert stages[4].message == "Look at app1."
 
 
 async def test_an_unknown_target_is_refused_with_the_nearest_name(tmp_path: Path) -> None:
     text = TWICE.replace('on = "app2"', 'on = "ap2"')
     stages = await dry(tmp_path, Runbook.decode("twice", text, Path("twice.toml")), {"who": "app1"})
-    assert stages[2].word == "refused"
-    assert "did you mean 'app2'?" in stages[2].says or "'app2'" in stages[2].says
+    assert stages[2].status == "refused"
+    assert "did you mean 'app2'?" in stages[2].message or "'app2'" in stages[2].message
 
 
-@pytest.mark.parametrize("name", sorted(runbook_paths(BUNDLED)))
+@pytest.mark.parametrize("name", sorted(find_runbooks(BUNDLED_DIR)))
 async def test_every_bundled_runbook_can_complete_on_a_suitable_cluster(tmp_path: Path, name: str) -> None:
-    stages = await dry(tmp_path, runbook_named(name, BUNDLED), {}, checks=True)
-    assert [(stage.key, stage.says) for stage in stages if stage.word in ("refused", "not reached")] == []
-    assert stages[-1].word in ("ok", "asked")
+    stages = await dry(tmp_path, load_runbook(name, BUNDLED_DIR), {}, checks=True)
+    assert [(stage.key, stage.message) for stage in stages if stage.status in ("refused", "not reached")] == []
+    assert stages[-1].status in ("ok", "asked")
 
 
 async def test_a_dry_run_changes_nothing(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        snapshot = await session.look(*(node.name for node in session.file.table.nodes))
-        runbook = runbook_named("rolling-patch", BUNDLED)
-        assert len(dry_run(runbook, runbook.values({}), snapshot, session.plan_in)) == 4 + 6 * 6
+        snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
+        runbook = load_runbook("rolling-patch", BUNDLED_DIR)
+        assert len(dry_run(runbook, runbook.resolve_values({}), snapshot, session.plan_on_snapshot)) == 4 + 6 * 6
         assert world.commands == []
 
 
@@ -216,7 +222,9 @@ async def test_names_and_parameters_of_all_stages_are_checked_before_the_first_c
     async with memory_session(tmp_path) as (session, _):
         told = ""
         try:
-            check_plans(runbook, runbook.values({"weight": 5}), await session.look(), session.plan_in)
+            check_plans(
+                runbook, runbook.resolve_values({"weight": 5}), await session.refresh(), session.plan_on_snapshot
+            )
         except RunbookError as error:
             told = str(error)
         assert told.startswith(mistake) if mistake else not told

@@ -4,7 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from console.change.runbook import Runbook
-from console.change.runbook.estimate import Duration, estimate
+from console.change.runbook.estimate import DurationStats, estimate_duration
 from tests.change.memory_session import memory_session
 from tests.change.runbook.records import Told
 
@@ -47,35 +47,38 @@ def one_run(told: Told, id: str, restart_s: float) -> Told:
 
 def test_a_stage_is_expected_to_take_its_median_duration() -> None:
     told = one_run(one_run(Told(), "a", 10), "b", 30)
-    restart = estimate(told.records, RUNBOOK).stages[1]
-    assert (restart.key, restart.took, restart.elsewhere) == ("2.1", Duration(10, 20, 30, 4), False)
-    assert restart.says == "20 s (10 s to 30 s, 4 times before)"
+    restart = estimate_duration(told.records, RUNBOOK).stages[1]
+    assert (restart.key, restart.duration, restart.is_from_other_runs) == ("2.1", DurationStats(10, 20, 30, 4), False)
+    assert restart.summary == "20 s (10 s to 30 s, 4 times before)"
 
 
 def test_the_total_counts_each_target_and_shows_how_much_is_measured() -> None:
-    found = estimate(one_run(Told(), "a", 10).records, RUNBOOK)
-    assert (found.known, len(found.stages)) == (3, 4)
+    found = estimate_duration(one_run(Told(), "a", 10).records, RUNBOOK)
+    assert (found.known_stage_count, len(found.stages)) == (3, 4)
     assert round(found.median_s, 1) == 0.1 + 2 * (10 + 60)
-    assert found.says == "2 min, from earlier runs of 3 of 4 stages; the others are unknown"
-    assert found.stages[3].says == "unknown"
+    assert found.summary == "2 min, from earlier runs of 3 of 4 stages; the others are unknown"
+    assert found.stages[3].summary == "unknown"
 
 
 async def test_targets_are_counted_in_the_snapshot(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
-        found = estimate(one_run(Told(), "a", 10).records, RUNBOOK, session.snapshot)
-    assert found.stages[1].times == 3
+        found = estimate_duration(one_run(Told(), "a", 10).records, RUNBOOK, session.snapshot)
+    assert found.stages[1].target_count == 3
 
 
 def test_an_action_without_earlier_runs_uses_single_changes() -> None:
     told = one_run(Told(), "a", 10).action("r1", "step-down", "db1", 4).action("r2", "step-down", "db2", 90, "failed")
-    step_down = estimate(told.records, RUNBOOK).stages[3]
-    assert (step_down.took, step_down.says) == (Duration(4, 4, 4, 1), "4 s (once before), from other runs of step-down")
-    assert step_down.times is None, "without a snapshot, the targets of `primary` are not counted"
+    step_down = estimate_duration(told.records, RUNBOOK).stages[3]
+    assert (step_down.duration, step_down.summary) == (
+        DurationStats(4, 4, 4, 1),
+        "4 s (once before), from other runs of step-down",
+    )
+    assert step_down.target_count is None, "without a snapshot, the targets of `primary` are not counted"
 
 
 def test_without_history_there_is_no_estimate() -> None:
-    found = estimate([], RUNBOOK)
-    assert (found.known, found.says) == (0, "unknown: no earlier runs")
+    found = estimate_duration([], RUNBOOK)
+    assert (found.known_stage_count, found.summary) == (0, "unknown: no earlier runs")
 
 
 def test_skipped_failed_and_paused_stages_are_not_counted() -> None:
@@ -83,25 +86,25 @@ def test_skipped_failed_and_paused_stages_are_not_counted() -> None:
     told.runbook("a", "reached", stage="1").after(300).runbook("a", "paused").runbook(
         "a", "ended", stage="1", outcome="done"
     )
-    assert estimate(told.records, RUNBOOK).stages[0].took is None
+    assert estimate_duration(told.records, RUNBOOK).stages[0].duration is None
 
 
 def test_a_stage_that_differs_in_an_earlier_version_is_not_counted() -> None:
     was = TEXT.replace('check = "every app server serves"', 'wait = "every app server serves"')
     told = Told().begin("a", "patch", was).stage("a", "1", 99)
     told.begin("b", "other", TEXT).stage("b", "1", 99)
-    assert estimate(told.records, RUNBOOK).stages[0].took is None
+    assert estimate_duration(told.records, RUNBOOK).stages[0].duration is None
 
 
 def test_runs_on_other_clusters_are_not_counted() -> None:
     records = one_run(Told("lab"), "a", 10).records
-    assert estimate(records, RUNBOOK, cluster="prod").known == 0
-    assert estimate(records, RUNBOOK, cluster="lab").known == 3
+    assert estimate_duration(records, RUNBOOK, cluster="prod").known_stage_count == 0
+    assert estimate_duration(records, RUNBOOK, cluster="lab").known_stage_count == 3
 
 
 def test_modified_records_are_not_counted() -> None:
     records = [
-        replace(record, corrupt="changed") if record.kind == "runbook.ended" else record
+        replace(record, corruption="changed") if record.kind == "runbook.ended" else record
         for record in one_run(Told(), "a", 10).records
     ]
-    assert estimate(records, RUNBOOK).known == 0
+    assert estimate_duration(records, RUNBOOK).known_stage_count == 0

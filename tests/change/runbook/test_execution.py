@@ -8,8 +8,8 @@ from console.change.engine.run import Confirmation
 from console.change.model.plan import PlanError
 from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.operator import Moment, Task
-from console.change.runbook.progress import named, progress
+from console.change.runbook.operator import RunbookEvent, Task
+from console.change.runbook.progress import get_runbook_run, list_runbook_runs
 from console.session import Session
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, begun, followed, told
@@ -48,7 +48,7 @@ each = "each app server"
 VALUES = {"weight": 0}
 
 
-async def gone(session: Session, operator: Says, id: str = "") -> tuple[RunbookRun, list[Moment]]:
+async def gone(session: Session, operator: Says, id: str = "") -> tuple[RunbookRun, list[RunbookEvent]]:
     """The run, new or resumed, until it ends or stops."""
     run = await (RunbookRun.resume(session, operator, id) if id else begun(session, operator, TEXT, VALUES))
     return await followed(run)
@@ -91,8 +91,8 @@ async def test_a_skipped_stage_has_its_reason_in_the_journal(tmp_path: Path) -> 
         assert told(moments, "skipped") == ["2/app3/1"], "a stage without a change needs no confirmation"
         assert run.progress.outcome == "done"
         assert session.journal
-        [again] = progress(session.journal.records())
-        assert (again.ended["2/app3/1"], again.outcome) == ("skipped", "done")
+        [again] = list_runbook_runs(session.journal.read_records())
+        assert (again.stage_outcomes["2/app3/1"], again.outcome) == ("skipped", "done")
 
 
 async def test_a_changed_cluster_stops_the_run_with_the_difference(tmp_path: Path) -> None:
@@ -112,13 +112,13 @@ async def test_a_changed_cluster_stops_the_run_with_the_difference(tmp_path: Pat
 async def test_another_console_resumes_after_the_first_was_killed(tmp_path: Path) -> None:
     async with memory_session(tmp_path, name="killed") as (session, _):
         run = await begun(session, Says(), TEXT, VALUES)
-        async for moment in run.go():
+        async for moment in run.execute():
             if moment.kind == "done" and moment.task and moment.task.key == "2/app1/1":
                 break  # closed without an outcome, as after a kill
     async with memory_session(tmp_path, name="killed") as (session, _):
         assert session.journal
-        left = named(session.journal.records(), run.progress.id)
-        assert (left.outcome, left.passed("2/app1/1"), left.targets["2"]) == ("", True, ("app1", "app2", "app3"))
+        left = get_runbook_run(session.journal.read_records(), run.progress.id)
+        assert (left.outcome, left.is_completed("2/app1/1"), left.targets["2"]) == ("", True, ("app1", "app2", "app3"))
         _, moments = await gone(session, Says(), run.progress.id)
         assert told(moments, "done")[0] == "2/app1/2"
         assert told(moments, "finished")
@@ -127,26 +127,26 @@ async def test_another_console_resumes_after_the_first_was_killed(tmp_path: Path
 async def test_resuming_an_interrupted_change_does_not_repeat_the_previous_one(tmp_path: Path) -> None:
     async with memory_session(tmp_path, name="between") as (session, world):
         run = await begun(session, Says(), TEXT, VALUES)
-        async for moment in run.go():
-            if moment.event and moment.task and moment.task.key == "2/app1/3" and moment.event.kind == "doing":
+        async for moment in run.execute():
+            if moment.run_event and moment.task and moment.task.key == "2/app1/3" and moment.run_event.kind == "doing":
                 break  # app1 has its weight again, but the journal has no record of it
         assert session.run
         session.run.stop("a test")
-        await session.run.finished()
+        await session.run.wait()
     async with memory_session(tmp_path, name="between") as (session, world):
         world.commands.clear()
         _, moments = await gone(session, Says(), run.progress.id)
-        assert not [moment.says for moment in moments if moment.kind == "check" and not moment.task]
+        assert not [moment.message for moment in moments if moment.kind == "check" and not moment.task]
         assert [line for line in world.commands if "app/app1 weight 0" in line] == []
 
 
 async def test_a_stage_that_another_operator_rolled_back_runs_again(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
         first, _ = await gone(session, Says(lambda task: task.key != "2/app1/3"))
-        back = session.start(session.plan("set-weight", "app1"), Confirmation("another operator"))
-        await back.finished()
+        back = session.start(session.make_plan("set-weight", "app1"), Confirmation("another operator"))
+        await back.wait()
         _, moments = await gone(session, Says(), first.progress.id)
-        [again] = [moment.says for moment in moments if moment.kind == "check" and not moment.task]
+        [again] = [moment.message for moment in moments if moment.kind == "check" and not moment.task]
         assert again.startswith("Set the weight of app1 to 0 (stage 2/app1/1) is no longer in effect: ")
         assert told(moments, "done")[:3] == ["2/app1/1", "2/app1/2", "2/app1/3"], "the checks of that time are kept too"
 
@@ -154,7 +154,7 @@ async def test_a_stage_that_another_operator_rolled_back_runs_again(tmp_path: Pa
 async def test_a_stage_to_repeat_is_still_repeated_after_another_interruption(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         first, _ = await gone(session, Says(lambda task: task.key != "2/app1/3"))
-        await session.start(session.plan("set-weight", "app1"), Confirmation("another operator")).finished()
+        await session.start(session.make_plan("set-weight", "app1"), Confirmation("another operator")).wait()
         _, moments = await gone(session, Says(lambda task: task.key != "2/app1/1"), first.progress.id)
         assert told(moments, "stopped")
         world.commands.clear()
@@ -162,18 +162,18 @@ async def test_a_stage_to_repeat_is_still_repeated_after_another_interruption(tm
         _, moments = await gone(session, operator, first.progress.id)
         assert told(moments, "done") == ["2/app1/1", "2/app1/2"]
         assert operator.asked[:2] == ["2/app1/1", "2/app1/2: Look at app1."]
-        assert world.weights("app1") == {0}
+        assert world.get_weights("app1") == {0}
 
 
 async def test_a_completed_change_is_checked_even_if_its_stage_had_not_ended(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         run = await begun(session, Says(), TEXT, VALUES)
-        async for moment in run.go():
-            if moment.event and moment.event.kind == "done":
+        async for moment in run.execute():
+            if moment.run_event and moment.run_event.kind == "done":
                 break  # killed before the end of the stage was recorded
-        await session.start(session.plan("set-weight", "app1"), Confirmation("another operator")).finished()
+        await session.start(session.make_plan("set-weight", "app1"), Confirmation("another operator")).wait()
         await gone(session, Says(lambda task: task.key != "2/app1/2"), run.progress.id)
-        assert world.weights("app1") == {0}
+        assert world.get_weights("app1") == {0}
 
 
 async def test_a_run_cannot_be_resumed_on_another_cluster(tmp_path: Path) -> None:

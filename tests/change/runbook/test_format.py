@@ -45,8 +45,8 @@ def test_a_runbook_has_a_purpose_and_stages() -> None:
     runbook = read(TEXT)
     first, group = runbook.table.stages
     assert (first.kind, group.kind, [stage.kind for stage in group.stages]) == ("check", "each", ["action", "manual"])
-    assert group.asks
-    assert not first.asks
+    assert group.is_interactive
+    assert not first.is_interactive
 
 
 @pytest.mark.parametrize(
@@ -130,24 +130,24 @@ def test_a_missing_file_is_an_error_message(tmp_path: Path) -> None:
 
 def test_an_invalid_duration_or_size_is_answered_with_an_example() -> None:
     with pytest.raises(RunbookError, match="--param pause: expected a duration such as 90s"):
-        ParameterTable(name="pause", type="duration").value({"pause": "soon"})
+        ParameterTable(name="pause", type="duration").resolve_value({"pause": "soon"})
     with pytest.raises(RunbookError, match="--param memory: expected an amount with its unit such as 512MiB"):
-        ParameterTable(name="memory", type="size").value({"memory": "lots"})
+        ParameterTable(name="memory", type="size").resolve_value({"memory": "lots"})
 
 
 def test_a_parameter_is_read_by_its_type_or_gets_its_default() -> None:
     runbook = read(TEXT)
-    assert runbook.values({}) == {"deadline": 30.0}
-    assert runbook.values({"deadline": "5"}) == {"deadline": 5.0}
+    assert runbook.resolve_values({}) == {"deadline": 30.0}
+    assert runbook.resolve_values({"deadline": "5"}) == {"deadline": 5.0}
     with pytest.raises(RunbookError, match="--param deadline: expected a number, got 'soon'"):
-        runbook.values({"deadline": "soon"})
+        runbook.resolve_values({"deadline": "soon"})
     with pytest.raises(RunbookError, match="has no parameter 'dedline'; did you mean 'deadline'"):
-        runbook.values({"dedline": "5"})
+        runbook.resolve_values({"dedline": "5"})
 
 
 def test_a_parameter_without_a_default_is_required() -> None:
     with pytest.raises(RunbookError, match="--param deadline=VALUE is required"):
-        read(TEXT.replace("default = 30\n", "")).values({})
+        read(TEXT.replace("default = 30\n", "")).resolve_values({})
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ import pytest
 
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.progress import named
+from console.change.runbook.progress import get_runbook_run
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says
 
@@ -134,8 +134,8 @@ def test_the_file_suffix_selects_the_format(tmp_path: Path) -> None:
 
 async def test_a_run_can_be_resumed_from_the_journal_without_the_file(tmp_path: Path) -> None:
     async with memory_session(tmp_path, name="in-markdown") as (session, _):
-        run = await RunbookRun.begin(session, Says(), read(TEXT), {"who": "ann"}, "a test")
+        run = await RunbookRun.start(session, Says(), read(TEXT), {"who": "ann"}, "a test")
     async with memory_session(tmp_path, name="in-markdown") as (session, _):
         assert session.journal
-        left = named(session.journal.records(), run.progress.id)
+        left = get_runbook_run(session.journal.read_records(), run.progress.id)
         assert left.runbook.table == read(TEXT).table

@@ -11,11 +11,11 @@ import pytest
 from markdown_it import MarkdownIt
 from msgspec.structs import replace
 
-from console.change.runbook.evidence import Evidence
-from console.change.runbook.evidence_reader import evidence
+from console.change.runbook.markdown_report import render_markdown
 from console.change.runbook.operator import Answer
-from console.change.runbook.report import markdown
-from console.cli.output.runbook_screens import as_page, drawn
+from console.change.runbook.report_model import RunReport
+from console.change.runbook.report_reader import read_report
+from console.cli.output.report_svg import render_html_report, render_svg
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, begun, followed
 from tests.change.runbook.records import Told
@@ -104,8 +104,8 @@ def one_run() -> Told:
     return told.runbook("r1", "finished", outcome="done", says="", seen=seen(240, 2, leads="db2", term=5))
 
 
-def found(told: Told) -> Evidence:
-    return evidence(told.records, "r1")
+def found(told: Told) -> RunReport:
+    return read_report(told.records, "r1")
 
 
 def section(text: str, heading: str) -> str:
@@ -115,7 +115,7 @@ def section(text: str, heading: str) -> str:
 
 def test_it_shows_operator_reason_and_each_step_with_check_values_and_record_number() -> None:
     told = one_run()
-    text = markdown(found(told))
+    text = render_markdown(found(told))
     assert "- operator: ann@bastion1\n- reason: the kernel" in text
     assert "- parameters: ticket = 7" in text
     assert "- outcome: **done**" in text
@@ -130,7 +130,7 @@ def test_it_shows_operator_reason_and_each_step_with_check_values_and_record_num
 
 
 def test_pauses_problems_answers_and_approvals_are_in_order() -> None:
-    text = markdown(found(one_run()))
+    text = render_markdown(found(one_run()))
     second = section(text, "2/app2/1 out: app2")
     for words in ("paused", "continued", "problem: db3 was SECONDARY, is DOWN", "answer: continue: db3 is known"):
         assert words in second
@@ -138,14 +138,14 @@ def test_pauses_problems_answers_and_approvals_are_in_order() -> None:
 
 
 def test_failed_requests_are_counted_for_each_change_and_the_whole_run() -> None:
-    text = markdown(found(one_run()))
+    text = render_markdown(found(one_run()))
     assert "- requests: 2 of 140 requests failed" in text
     assert "2 of 50 requests failed" in section(text, "2/app1/1 out: app1")
     assert "0 of 30 requests failed" in section(text, "2/app2/1 out: app2")
 
 
 def test_the_time_without_a_primary_is_shown_with_the_new_primary() -> None:
-    text = markdown(found(one_run()))
+    text = render_markdown(found(one_run()))
     assert "- writes: 1 change of the Primary; no Primary for 230 ms" in text
     assert "Primary is db2 in term 5, was db1; no Primary for 230 ms" in section(text, "3 hand over")
 
@@ -175,13 +175,13 @@ def test_values_that_were_not_measured_are_shown_as_not_measured(
 ) -> None:
     told = Told().begin("r1", "turns", TEXT).runbook("r1", "reached", stage="1", seen=before)
     told.runbook("r1", "ended", stage="1", outcome="done", seen=after)
-    assert f"- requests: {says}\n" in markdown(found(told))
+    assert f"- requests: {says}\n" in render_markdown(found(told))
 
 
 def test_an_unobserved_gap_between_primaries_is_not_shown_as_zero() -> None:
     told = Told().begin("r1", "turns", TEXT).runbook("r1", "reached", stage="3", seen=seen())
     told.runbook("r1", "ended", stage="3", outcome="done", seen=seen(leads="db2", term=5) | {"gap_s": None})
-    text = markdown(found(told))
+    text = render_markdown(found(told))
     assert "1 change of the Primary; time without a Primary not measured" in text
     assert "no Primary for an unknown time" in text
 
@@ -190,12 +190,12 @@ def test_a_run_resumed_by_another_operator_shows_both() -> None:
     told = Told().begin("r1", "turns", TEXT).runbook("r1", "reached", stage="2/app1/1", seen=seen())
     about: dict[str, Any] = {"action": "drain", "target": "app1"}
     told.tell("plan.confirmed", "c1", **about).runbook("r1", "started", stage="2/app1/1", target="app1", run="c1")
-    told.after(600).tell("runbook.resumed", detail={"runbook_run": "r1"}, who="bob", body={"user.sudo": "bob.b"})
+    told.after(600).tell("runbook.resumed", detail={"runbook_run": "r1"}, user="bob", body={"user.sudo": "bob.b"})
     told.runbook("r1", "reached", stage="2/app1/1", seen=seen()).tell("plan.resumed", "c1", **about)
     told.runbook("r1", "started", stage="2/app1/1", target="app1", run="c1")
     told.tell("plan.finished", "c1", {"says": "Drain app1: done"}, **about)
     told.runbook("r1", "ended", stage="2/app1/1", outcome="done", seen=seen())
-    text = markdown(found(told))
+    text = render_markdown(found(told))
     first, second, third = (part.split("\n## ")[0] for part in text.split("\n## ")[1:4])
     assert "not ended" in first
     assert "resumed by bob@bastion1 (by sudo from bob.b)" in second
@@ -208,7 +208,7 @@ def test_a_rollback_is_shown_with_what_it_rolls_back() -> None:
     told = Told().begin("r1", "turns", TEXT).stage("r1", "2/app1/1", 1)
     told.runbook("r1", "unwinding", says="requested by ann").stage("r1", "back/2/app1/1/app1", 1)
     told.runbook("r1", "finished", outcome="unwound")
-    text = markdown(found(told))
+    text = render_markdown(found(told))
     assert "rollback started: requested by ann" in text
     assert "## back/2/app1/1/app1 rollback of out: app1" in text
 
@@ -216,7 +216,7 @@ def test_a_rollback_is_shown_with_what_it_rolls_back() -> None:
 def test_a_runbook_that_this_version_cannot_read_is_shown_by_its_keys() -> None:
     was = TEXT.replace('"step-down"', '"step-down-of-old"')
     told = Told().begin("r1", "turns", was, "the kernel").stage("r1", "2/app1/1", 1)
-    text = markdown(found(told))
+    text = render_markdown(found(told))
     assert text.startswith("# turns\n")
     assert "## 2/app1/1\n\ndone after 1.0 s" in text
     assert "- operator: ann@bastion1\n- reason: the kernel" in text
@@ -224,13 +224,13 @@ def test_a_runbook_that_this_version_cannot_read_is_shown_by_its_keys() -> None:
 
 def test_modified_records_are_named() -> None:
     told = one_run()
-    told.records[3] = replace(told.records[3], corrupt="its content does not match its hash")
-    assert "- CORRUPT records: 4; `watchkeeper journal verify`" in markdown(found(told))
+    told.records[3] = replace(told.records[3], corruption="its content does not match its hash")
+    assert "- CORRUPT records: 4; `watchkeeper journal verify`" in render_markdown(found(told))
 
 
 def test_screens_are_taken_before_each_change_at_each_problem_and_at_the_end() -> None:
-    moments = found(one_run()).moments
-    assert [(moment.file, moment.title) for moment in moments] == [
+    moments = found(one_run()).figures
+    assert [(moment.file_name, moment.title) for moment in moments] == [
         ("r1-01-before.svg", "before the first stage"),
         ("r1-02-after-2-app1-1.svg", "after 2/app1/1 out: app1: done"),
         ("r1-03-problem-2-app2-1.svg", "problem at 2/app2/1 out: app2: db3 was SECONDARY, is DOWN"),
@@ -242,7 +242,7 @@ def test_screens_are_taken_before_each_change_at_each_problem_and_at_the_end() -
 def test_the_same_records_give_the_same_bytes_in_every_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
     def all_of_it() -> tuple[str, str, list[str]]:
         one = found(one_run())
-        return markdown(one), as_page(one), [drawn(moment, one, "m") for moment in one.moments]
+        return render_markdown(one), render_html_report(one), [render_svg(moment, one, "m") for moment in one.figures]
 
     first = all_of_it()
     for name, value in {"NO_COLOR": "1", "COLUMNS": "20", "TERM": "dumb", "TZ": "Asia/Tokyo"}.items():
@@ -252,7 +252,7 @@ def test_the_same_records_give_the_same_bytes_in_every_terminal(monkeypatch: pyt
 
 def test_a_screen_has_a_word_for_each_colour() -> None:
     one = found(one_run())
-    words = "".join(ElementTree.fromstring(drawn(one.moments[0], one, "m")).itertext()).replace("\xa0", " ")
+    words = "".join(ElementTree.fromstring(render_svg(one.figures[0], one, "m")).itertext()).replace("\xa0", " ")
     for said in (
         "● serves",
         "▲ drain, up",
@@ -266,7 +266,7 @@ def test_a_screen_has_a_word_for_each_colour() -> None:
 
 
 def test_html_and_screens_load_nothing_and_have_no_scripts() -> None:
-    page = as_page(found(one_run()))
+    page = render_html_report(found(one_run()))
     assert "default-src 'none'" in page
     assert not re.search(r"https?://(?!www\.w3\.org/2000/svg)", page)
     assert not re.search(r"url\((?!#)", page)
@@ -289,7 +289,7 @@ def with_text(text: str) -> Told:
     told.runbook("r1", "started", stage="1", target=text, run="c1")
     plan = {"title": text, "impact": text, "plan": {"checks": [{"says": text, "value": text, "limit": text}]}}
     told.tell("plan.confirmed", "c1", plan, action=text, target=text, plan_hash=text)
-    told.tell("step.intent", "c1", {"does": text, "command": text}, step=1, who=text)
+    told.tell("step.intent", "c1", {"does": text, "command": text}, step=1, user=text)
     told.runbook("r1", "problem", stage="1", says=text, seen=picture)
     told.runbook("r1", "answered", stage="1", way=text, reason=text)
     told.runbook("r1", "ended", stage="1", outcome=text, says=text, seen=picture)
@@ -324,10 +324,10 @@ class Tags(HTMLParser):
 @pytest.mark.parametrize("text", NASTY)
 def test_names_and_reasons_are_escaped_in_html(text: str) -> None:
     plain, nasty = (found(with_text(words)) for words in ("harmless words", text))
-    page = Tags(as_page(nasty))
+    page = Tags(render_html_report(nasty))
     outside_svg = [tag for tag in page.tags if tag[0] not in ("text", "rect", "clippath", "g", "circle")]
     assert outside_svg == [
-        tag for tag in Tags(as_page(plain)).tags if tag[0] not in ("text", "rect", "clippath", "g", "circle")
+        tag for tag in Tags(render_html_report(plain)).tags if tag[0] not in ("text", "rect", "clippath", "g", "circle")
     ]
     assert any(nasty.reason in words for words in page.words), "the text itself is shown unchanged"
 
@@ -335,8 +335,8 @@ def test_names_and_reasons_are_escaped_in_html(text: str) -> None:
 @pytest.mark.parametrize("text", NASTY)
 def test_names_and_reasons_are_escaped_in_a_screen(text: str) -> None:
     one = found(with_text(text))
-    for moment in one.moments:
-        root = ElementTree.fromstring(drawn(moment, one, "m"))
+    for moment in one.figures:
+        root = ElementTree.fromstring(render_svg(moment, one, "m"))
         tags = {element.tag.rpartition("}")[2] for element in root.iter()}
         assert tags <= {"svg", "style", "defs", "clipPath", "rect", "g", "text", "circle"}
         assert not [name for element in root.iter() for name in element.attrib if name.startswith("on")]
@@ -345,7 +345,7 @@ def test_names_and_reasons_are_escaped_in_a_screen(text: str) -> None:
 @pytest.mark.parametrize("text", NASTY)
 def test_names_and_reasons_are_escaped_in_markdown(text: str) -> None:
     def shape(words: str) -> Iterator[tuple[str, str]]:
-        for token in MarkdownIt("gfm-like", {"linkify": False}).parse(markdown(found(with_text(words)))):
+        for token in MarkdownIt("gfm-like", {"linkify": False}).parse(render_markdown(found(with_text(words)))):
             yield token.type, token.tag
             yield from ((child.type, child.tag) for child in token.children or ())
 
@@ -354,12 +354,12 @@ def test_names_and_reasons_are_escaped_in_markdown(text: str) -> None:
 
 async def test_a_run_on_a_cluster_counts_failed_requests(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
-        run = await begun(session, Says(solved=lambda asks: Answer(way="stop")), TEXT)
-        await followed(run, lambda _, moment: world.serve("app1", 10, 1) if moment.kind == "plan" else None)
+        run = await begun(session, Says(solved=lambda asks: Answer(choice="stop")), TEXT)
+        await followed(run, lambda _, moment: world.add_requests("app1", 10, 1) if moment.kind == "plan" else None)
         assert session.journal
-        one = evidence(list(session.journal.records()), run.progress.id)
-    assert one.counted.requests
-    assert one.counted.failed
-    assert not one.counted.gaps
-    assert one.moments[0].title == "before the first stage"
-    assert [change.title for passage in one.passages for change in passage.changes][:1] == ["Drain app1"]
+        one = read_report(list(session.journal.read_records()), run.progress.id)
+    assert one.request_counts.requests
+    assert one.request_counts.failed
+    assert not one.request_counts.omissions
+    assert one.figures[0].title == "before the first stage"
+    assert [change.title for passage in one.stages for change in passage.changes][:1] == ["Drain app1"]

@@ -9,12 +9,12 @@ import pytest
 
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.conditions import TARGET_CONDITIONS
-from console.change.runbook.dry_run import DryStage, dry_run
+from console.change.runbook.dry_run import DryRunStage, dry_run
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.library import BUNDLED
-from console.change.runbook.operator import Answer, Asks, Moment, Task
-from console.change.runbook.progress import named
-from console.change.runbook.target import facts
+from console.change.runbook.library import BUNDLED_DIR
+from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion, Task
+from console.change.runbook.progress import get_runbook_run
+from console.change.runbook.target import describe_target
 from console.cluster.snapshot import Admin, Health
 from console.session import Session
 from plugins.memory import World
@@ -32,16 +32,16 @@ class Patches(Says):
         super().__init__(at)
         self.facts: dict[str, tuple[str, ...]] = {}
 
-    async def answer(self, asks: Asks) -> Answer:
-        if asks.kind in ("manual", "question"):
-            self.facts[asks.task.key] = asks.facts
-        return await super().answer(asks)
+    async def answer(self, question: StageQuestion) -> Answer:
+        if question.kind in ("manual", "question"):
+            self.facts[question.task.key] = question.target_facts
+        return await super().answer(question)
 
 
 async def begun(session: Session, operator: Says) -> RunbookRun:
-    path = BUNDLED / "rolling-patch.toml"
+    path = BUNDLED_DIR / "rolling-patch.toml"
     runbook = Runbook.decode("rolling-patch", path.read_text("utf-8").replace("steady_s = 2", "steady_s = 0"), path)
-    return await RunbookRun.begin(session, operator, runbook, runbook.values({}), "kernel")
+    return await RunbookRun.start(session, operator, runbook, runbook.resolve_values({}), "kernel")
 
 
 def reboot(world: World, node: str) -> None:
@@ -57,7 +57,7 @@ async def test_each_node_stays_out_of_service_until_its_patch_is_confirmed(tmp_p
 
         def patch(task: Task) -> bool:
             if task.stage.manual:
-                out[task.target] = task.target in world.stopped, world.admins(task.target)
+                out[task.target] = task.target in world.stopped, world.get_admin_states(task.target)
             return True
 
         run, moments = await followed(await begun(session, Patches(patch)))
@@ -66,7 +66,7 @@ async def test_each_node_stays_out_of_service_until_its_patch_is_confirmed(tmp_p
         servers, members = dict.fromkeys(("app1", "app2", "app3"), (True, {Admin.MAINT})), ("db2", "db3", "db1")
         assert out == {**servers, **dict.fromkeys(members, (True, set()))}
         assert not world.stopped
-        assert {admin for name in servers for admin in world.admins(name)} == {Admin.READY}
+        assert {admin for name in servers for admin in world.get_admin_states(name)} == {Admin.READY}
 
 
 async def test_a_reboot_is_noticed_and_a_missing_one_is_said(tmp_path: Path) -> None:
@@ -94,15 +94,15 @@ async def test_days_later_another_console_resumes_at_the_node_that_is_still_stop
         id = first.progress.id
     async with memory_session(tmp_path, name="patched later") as (session, world):
         assert session.journal
-        left = named(session.journal.records(), id)
+        left = get_runbook_run(session.journal.read_records(), id)
         later = replace(session.snapshot, at=session.snapshot.at + timedelta(days=3))
         task = Task(key="5/db2/2", stage=left.runbook.table.stages[4].stages[1], target="db2", values={})
-        says = facts(later, task, left)
+        says = describe_target(later, task, left)
         assert says[0].startswith("db2 has been out of service for 3 d, since 20")
         assert says[1].startswith("the oplog covers ")
         reboot(world, "db2")  # by hand, while no console was open: it must not be stopped again
         world.commands.clear()
-        moments: list[Moment] = []
+        moments: list[RunbookEvent] = []
         operator = Says(lambda task: task.key != "5/db3/1")
         await followed(await RunbookRun.resume(session, operator, id), lambda run, moment: moments.append(moment))
         assert told(moments, "done")[0] == "5/db2/2"
@@ -122,29 +122,29 @@ async def test_a_member_that_somebody_has_started_is_stopped_again_before_its_pa
         assert world.stopped == {"db2"}
 
 
-async def predicted(session: Session, id: str) -> dict[str, DryStage]:
+async def predicted(session: Session, id: str) -> dict[str, DryRunStage]:
     """The dry run of a stopped run, by the keys of its stages."""
     assert session.journal
-    snapshot = await session.look(*(node.name for node in session.file.table.nodes))
-    left = named(session.journal.records(), id)
-    return {stage.key: stage for stage in dry_run(left.runbook, left.values, snapshot, session.plan_in, left)}
+    snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
+    left = get_runbook_run(session.journal.read_records(), id)
+    return {stage.key: stage for stage in dry_run(left.runbook, left.values, snapshot, session.plan_on_snapshot, left)}
 
 
 async def test_the_dry_run_of_a_resumed_run_knows_that_a_start_ends_the_hold_of_its_stop(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
         run, _ = await followed(await begun(session, Says(lambda task: task.key != "4/app1/2")))
-        assert [hold.target for hold in (await session.look()).holds] == ["app1"]
+        assert [hold.target for hold in (await session.refresh()).holds] == ["app1"]
         stages = await predicted(session, run.progress.id)
-        assert [(stage.key, stage.says) for stage in stages.values() if stage.word == "refused"] == []
-        assert stages["6"].word == "ok"
+        assert [(stage.key, stage.message) for stage in stages.values() if stage.status == "refused"] == []
+        assert stages["6"].status == "ok"
 
 
 async def test_the_dry_run_of_a_resumed_run_notices_a_reboot(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, world):
         run, _ = await followed(await begun(session, Says(lambda task: task.key != "4/app1/2")))
-        assert (await predicted(session, run.progress.id))["4/app1/3"].word == "asked"
+        assert (await predicted(session, run.progress.id))["4/app1/3"].status == "asked"
         reboot(world, "app1")
-        assert (await predicted(session, run.progress.id))["4/app1/3"].word == "left out"
+        assert (await predicted(session, run.progress.id))["4/app1/3"].status == "left out"
 
 
 def test_what_is_unknown_about_a_host_is_not_taken_for_a_reboot() -> None:
@@ -157,7 +157,7 @@ def test_what_is_unknown_about_a_host_is_not_taken_for_a_reboot() -> None:
     assert reads(known, "db2", "zero").ok
     down = replace(known, nodes=tuple(replace(n, health=Health.UNKNOWN, reason="no route") for n in known.nodes))
     assert (answers(known, "db2", "").ok, answers(down, "db2", "").ok) == (True, False)
-    assert answers(replace(down, nodes=tuple(replace(node, shell=False) for node in down.nodes)), "db2", "").ok
+    assert answers(replace(down, nodes=tuple(replace(node, has_shell=False) for node in down.nodes)), "db2", "").ok
 
 
 def test_conditions_of_a_target_are_only_valid_within_an_each() -> None:
@@ -172,14 +172,14 @@ async def test_a_rollback_starts_the_node_that_is_still_stopped(tmp_path: Path) 
     async with memory_session(tmp_path) as (session, world):
         run = await begun(session, Says())
 
-        def at(run: RunbookRun, moment: Moment) -> None:
+        def at(run: RunbookRun, moment: RunbookEvent) -> None:
             if moment.kind == "stage" and moment.task and moment.task.key == "4/app2/3":
-                run.unwind("a test")
+                run.roll_back("a test")
 
         _, moments = await followed(run, at)
-        assert run.progress.outcome == "unwound", [moment.says for moment in moments][-3:]
+        assert run.progress.outcome == "unwound", [moment.message for moment in moments][-3:]
         assert not world.stopped
-        assert world.admins("app2") == {Admin.READY}
+        assert world.get_admin_states("app2") == {Admin.READY}
         assert [command for command in world.commands if command.startswith("app1: systemctl")] == [
             "app1: systemctl stop app1",
             "app1: systemctl start app1",

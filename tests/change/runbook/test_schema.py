@@ -7,10 +7,10 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from console.change.runbook import Runbook, RunbookError
-from console.change.runbook.schema import FILE, encoded, schema
+from console.change.runbook.schema import SCHEMA_FILE, encode_schema, make_schema
 
 FOLDER = Path("console/runbooks")
-VALIDATOR = Draft202012Validator(schema())
+VALIDATOR = Draft202012Validator(make_schema())
 TEXT = """\
 title = "Patch"
 purpose = "to be safe"
@@ -42,18 +42,18 @@ each = "each app server"
 
 
 def test_the_stored_schema_is_up_to_date() -> None:
-    assert (FOLDER / FILE).read_bytes() == encoded(), "run `make documents`"
+    assert (FOLDER / SCHEMA_FILE).read_bytes() == encode_schema(), "run `make documents`"
 
 
 def test_it_is_a_valid_schema() -> None:
-    Draft202012Validator.check_schema(schema())
+    Draft202012Validator.check_schema(make_schema())
 
 
 @pytest.mark.parametrize("path", sorted(FOLDER.glob("*.toml")), ids=lambda path: path.stem)
 def test_every_bundled_runbook_is_valid_and_names_the_schema_on_its_first_line(path: Path) -> None:
     text = path.read_text("utf-8")
     assert [error.message for error in VALIDATOR.iter_errors(tomllib.loads(text))] == []
-    assert text.splitlines()[0] == f"#:schema ./{FILE}"
+    assert text.splitlines()[0] == f"#:schema ./{SCHEMA_FILE}"
 
 
 def test_what_the_reader_accepts_is_valid_by_the_schema() -> None:
@@ -113,9 +113,9 @@ def test_a_mistake_in_structure_is_refused_by_reader_and_schema(was: str, become
 
 
 def test_the_schema_lists_the_allowed_values_of_a_field() -> None:
-    stage = schema()["$defs"]["StageTable"]["properties"]
+    stage = make_schema()["$defs"]["StageTable"]["properties"]
     assert "every member replicates" in stage["wait"]["enum"]
     assert "step-down" in stage["action"]["enum"]
     assert "each app server" in stage["on"]["anyOf"][0]["enum"]
-    fields = [field for table in schema()["$defs"].values() for field in table.get("properties", {}).values()]
+    fields = [field for table in make_schema()["$defs"].values() for field in table.get("properties", {}).values()]
     assert all(field.get("description") for field in fields)

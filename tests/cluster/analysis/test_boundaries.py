@@ -5,13 +5,14 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from console.cluster.analysis import assumptions, oplog
-from console.cluster.analysis.candidates import has_newest, heartbeat_age_s, successor
+from console.cluster.analysis import oplog
+from console.cluster.analysis import simulation as assumptions
+from console.cluster.analysis.candidates import get_heartbeat_age_s, is_caught_up, predict_successor
 from console.cluster.analysis.reachability import applies_writes, find_broken_links
-from console.cluster.analysis.redundancy import quorum, standing
-from console.cluster.analysis.whatif import impact
-from console.cluster.analysis.write_concern import changed_default, unmet_reason
-from console.cluster.configuration import configuration
+from console.cluster.analysis.redundancy import measure_quorum, measure_redundancy
+from console.cluster.analysis.whatif import assess_impact
+from console.cluster.analysis.write_concern import explain_unmet_concern, find_default_change
+from console.cluster.configuration import list_member_configs
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState
 from tests.cluster.pictures import (
     calm,
@@ -34,33 +35,37 @@ def test_a_started_member_follows_the_primary_and_is_seen_by_the_running_ones(ar
     before = with_member(
         with_lost(with_lost(build_set(5), "db4"), "db5"), "db5", arbiter=arbiter, believes_primary=None
     )
-    after = assumptions.with_started(before, "db5")
+    after = assumptions.with_node_started(before, "db5")
     member = after.member("db5")
     assert (member.state, member.lag_s) == ((MemberState.ARBITER, None) if arbiter else (MemberState.SECONDARY, 0))
     assert member.believes_primary == before.member("db1").address
     assert [name for name, _ in member.seen_by] == ["db1", "db2", "db3"]
     assert after.replica_set.members[:4] == before.replica_set.members[:4]
-    assert assumptions.with_started(before, "db1").replica_set == before.replica_set
+    assert assumptions.with_node_started(before, "db1").replica_set == before.replica_set
 
 
 def test_a_start_or_stop_changes_only_its_node() -> None:
-    stopped = assumptions.with_stopped(CALM, "app2")
+    stopped = assumptions.with_node_stopped(CALM, "app2")
     assert [node.name for node in stopped.nodes if node.service is ServiceState.STOPPED] == ["app2"]
     assert [server.name for server in stopped.app_servers if server.health is Health.DOWN] == ["app2"]
-    started = assumptions.with_started(with_pools(unknown(), "app2", balancer="lb2", checked=False), "app2")
+    started = assumptions.with_node_started(with_pools(unknown(), "app2", balancer="lb2", checked=False), "app2")
     assert [node.name for node in started.nodes if node.service is ServiceState.RUNNING] == ["app2"]
     assert [node.name for node in (*started.app_servers, *started.balancers) if node.health is Health.UP] == ["app2"]
-    assert {entry.balancer for entry in started.app_server("app2").pools if entry.check is Health.UP} == {"lb1"}
-    started = assumptions.with_started(started, "lb2")
+    assert {entry.balancer for entry in started.app_server("app2").entries if entry.check is Health.UP} == {"lb1"}
+    started = assumptions.with_node_started(started, "lb2")
     assert [balancer.health for balancer in started.balancers] == [Health.UNKNOWN, Health.UP]
-    assert {entry.balancer for entry in started.app_server("app1").known_pools} == {"lb2"}
+    assert {entry.balancer for entry in started.app_server("app1").known_entries} == {"lb2"}
 
 
 @pytest.mark.parametrize(("name", "domain", "spares"), [("app4", "rack-a", 0), ("app5", "", 1)])
 def test_a_new_server_is_like_the_regular_ones(name: str, domain: str, spares: int) -> None:
-    after = assumptions.with_new_server(with_pools(with_spare_server(CALM), "app1", backup=True), name)
-    assert (after.app_server(name).domain, len(after.spare_servers), standing(after).serving) == (domain, spares, 3)
-    assert assumptions.with_joined(after, after.app_server(name)).app_servers == after.app_servers
+    after = assumptions.with_spare_in_service(with_pools(with_spare_server(CALM), "app1", backup=True), name)
+    assert (after.app_server(name).domain, len(after.spare_servers), measure_redundancy(after).servers_up) == (
+        domain,
+        spares,
+        3,
+    )
+    assert assumptions.with_server_added(after, after.app_server(name)).app_servers == after.app_servers
 
 
 @pytest.mark.parametrize(
@@ -79,7 +84,7 @@ def test_a_new_member_takes_the_place_of_its_spare(name: str, votes: int, expect
 
 def test_an_election_changes_the_term_and_the_two_members() -> None:
     before = with_member(with_view(CALM, "db3", "db2", **FAILED), "db3", lag_s=5.0)
-    after = assumptions.led_by(before.replica_set, CALM.member("db2").address)
+    after = assumptions.with_primary(before.replica_set, CALM.member("db2").address)
     assert after.term == 8
     assert [(member.state, member.writable, member.lag_s) for member in after.members] == [
         (MemberState.SECONDARY, False, 0),
@@ -90,7 +95,7 @@ def test_an_election_changes_the_term_and_the_two_members() -> None:
 
 
 def test_without_a_majority_no_member_sees_a_primary() -> None:
-    after = assumptions.set_without(with_member(CALM, "db1", believes_primary=None).replica_set, {"db2", "db3"})
+    after = assumptions.predict_set_without(with_member(CALM, "db1", believes_primary=None).replica_set, {"db2", "db3"})
     assert [member.state for member in after.members] == [MemberState.SECONDARY, MemberState.DOWN, MemberState.DOWN]
     assert {(member.writable, member.believes_primary) for member in after.members} == {(False, None)}
 
@@ -98,16 +103,16 @@ def test_without_a_majority_no_member_sees_a_primary() -> None:
 def test_a_primary_has_the_newest_writes_without_a_measured_lag() -> None:
     member = replace(CALM.member("db2"), lag_s=None)
     variants = (member, replace(member, writable=True), replace(member, state=MemberState.PRIMARY))
-    assert list(map(has_newest, variants)) == [False, True, True]
+    assert list(map(is_caught_up, variants)) == [False, True, True]
 
 
 def test_the_heartbeat_of_one_peer_or_the_newest() -> None:
     member = with_view(CALM, "db1", "db2", heartbeat_age_s=9.0).member("db2")
-    assert (heartbeat_age_s(member), heartbeat_age_s(member, CALM.member("db1"))) == (1.1, 9.0)
+    assert (get_heartbeat_age_s(member), get_heartbeat_age_s(member, CALM.member("db1"))) == (1.1, 9.0)
 
 
 def test_a_small_lag_does_not_change_the_successor() -> None:
-    assert [successor(with_member(CALM, "db2", lag_s=lag_s)) for lag_s in (2.0, 2.1)] == ["db2", "db3"]
+    assert [predict_successor(with_member(CALM, "db2", lag_s=lag_s)) for lag_s in (2.0, 2.1)] == ["db2", "db3"]
 
 
 @pytest.mark.parametrize(
@@ -159,8 +164,8 @@ def test_the_implicit_default_matters_from_version_5(
     compatibility: str, versions: tuple[str, str], refused: bool
 ) -> None:
     members = tuple(replace(CALM.member("db2"), compatibility=compatibility, version=version) for version in versions)
-    after = configuration(with_member(CALM, "db3", arbiter=True).replica_set)
-    assert bool(changed_default(replace(CALM.replica_set, members=members), after)) is refused
+    after = list_member_configs(with_member(CALM, "db3", arbiter=True).replica_set)
+    assert bool(find_default_change(replace(CALM.replica_set, members=members), after)) is refused
 
 
 def test_an_unmet_default_is_reported_only_for_a_known_set_with_a_primary() -> None:
@@ -171,14 +176,15 @@ def test_an_unmet_default_is_reported_only_for_a_known_set_with_a_primary() -> N
         with_default(primary_lost(), 4).replica_set,
         with_default(CALM, 3).replica_set,
     )
-    assert [unmet_reason(replica_set)[:11] for replica_set in sets] == ["the default", "", "", ""]
-    assert [quorum(replica_set).default_acknowledged for replica_set in sets] == [False, None, None, True]
+    assert [explain_unmet_concern(replica_set)[:11] for replica_set in sets] == ["the default", "", "", ""]
+    assert [measure_quorum(replica_set).concern_acknowledged for replica_set in sets] == [False, None, None, True]
 
 
 def test_each_tag_of_a_custom_mode_is_counted_on_its_own() -> None:
     tagged = with_member(CALM, "db1", tags=(("site", "a"), ("disk", "ssd")))
     assert [
-        quorum(with_default(tagged, "custom", site=sites, disk=1).replica_set).default_spare for sites in (1, 2)
+        measure_quorum(with_default(tagged, "custom", site=sites, disk=1).replica_set).concern_margin
+        for sites in (1, 2)
     ] == [0, -1]
 
 
@@ -186,45 +192,57 @@ def test_votes_are_unknown_only_if_unread_voters_could_decide() -> None:
     one_lost = with_lost(build_set(3, 1), "db3")
     cases = ((CALM, "db2"), (one_lost, "db2"), (with_lost(one_lost, "db2"), "db4"))
     sets = (with_member(snapshot, name, health=Health.UNKNOWN).replica_set for snapshot, name in cases)
-    assert [quorum(replica_set).votes_known for replica_set in sets] == [True, False, True]
+    assert [measure_quorum(replica_set).votes_known for replica_set in sets] == [True, False, True]
 
 
 def test_capacity_is_that_of_the_weakest_backend_without_backups() -> None:
     snapshot = with_pools(with_pools(CALM, "app3", backup=True), "app2", backend="web", admin=Admin.DRAIN)
-    numbers = standing(snapshot)
-    assert (numbers.serving, numbers.app_servers, numbers.backups, numbers.capacity) == (1, 2, 1, 0.5)
-    assert standing(with_server(snapshot, "app3", health=Health.DOWN)).backups == 0
-    assert standing(with_pools(CALM, "app3", backend="web", backup=True)).backups == 0
-    unread = standing(with_balancer(with_pools(unknown(), "app3", backup=True), "lb1", health=Health.DOWN))
+    numbers = measure_redundancy(snapshot)
+    assert (numbers.servers_up, numbers.app_servers, numbers.backups, numbers.capacity) == (1, 2, 1, 0.5)
+    assert measure_redundancy(with_server(snapshot, "app3", health=Health.DOWN)).backups == 0
+    assert measure_redundancy(with_pools(CALM, "app3", backend="web", backup=True)).backups == 0
+    unread = measure_redundancy(with_balancer(with_pools(unknown(), "app3", backup=True), "lb1", health=Health.DOWN))
     assert (unread.app_servers, unread.servers_known) == (2, False)
 
 
 def test_one_more_loss_is_that_of_the_heaviest_server_and_only_in_the_changed_tier() -> None:
     snapshot = with_pools(CALM, "app2", weight=200)
-    losses = (impact(snapshot, snapshot, tier).after_one_more for tier in ("app", "replica_set"))
+    losses = (assess_impact(snapshot, snapshot, tier).after_next_loss for tier in ("app", "replica_set"))
     assert [(numbers.capacity, numbers.votes_up) for numbers in losses] == [(0.5, 3), (1.0, 2)]
 
 
 def test_the_oplog_is_weighed_only_for_the_member_with_data_that_goes_down() -> None:
     before = with_member(with_lost(build_set(5), "db5"), "db4", arbiter=True)
     for name, absence_s, count in (("db2", 60, 1), ("db2", 0, 0), ("db4", 60, 0)):
-        considered = impact(before, assumptions.without_member(before, name), absence_s=absence_s).weighed
+        considered = assess_impact(
+            before, assumptions.with_member_down(before, name), absence_s=absence_s
+        ).considerations
         assert sum("oplog" in sentence for sentence in considered) == count
-    assert [oplog.limit_s(window_s, 60) for window_s in (None, 119, 120, 3599, 3600)] == [120, 120, 3600, 3600, 120]
+    assert [oplog.compute_required_s(window_s, 60) for window_s in (None, 119, 120, 3599, 3600)] == [
+        120,
+        120,
+        3600,
+        3600,
+        120,
+    ]
 
 
 def test_the_votes_of_an_unread_configuration_are_unknown() -> None:
-    assert not quorum(replace(CALM.replica_set, known=False, members=())).votes_known
+    assert not measure_quorum(replace(CALM.replica_set, known=False, members=())).votes_known
 
 
 def test_one_more_loss_hits_the_backend_with_the_fewest_servers() -> None:
     snapshot = with_pools(CALM, "app3", backend="web", admin=Admin.MAINT)
-    assert impact(snapshot, snapshot, "app").after_one_more.serving == 1
+    assert assess_impact(snapshot, snapshot, "app").after_next_loss.servers_up == 1
 
 
 @pytest.mark.parametrize(("absence_s", "text"), [(60, "the oplog covers"), (100_000, "the oplog is too short")])
 def test_the_impact_states_whether_the_oplog_suffices(absence_s: float, text: str) -> None:
-    assert impact(CALM, assumptions.without_member(CALM, "db2"), absence_s=absence_s).weighed[-1].startswith(text)
+    assert (
+        assess_impact(CALM, assumptions.with_member_down(CALM, "db2"), absence_s=absence_s)
+        .considerations[-1]
+        .startswith(text)
+    )
 
 
 def test_an_unmet_default_names_the_cause() -> None:
@@ -233,22 +251,24 @@ def test_an_unmet_default_names_the_cause() -> None:
         with_lost(CALM, "db3"),
         with_member(CALM, "db3", state=MemberState.RECOVERING),
     )
-    causes = [unmet_reason(with_default(snapshot, 3).replica_set).partition(";")[0] for snapshot in snapshots]
+    causes = [explain_unmet_concern(with_default(snapshot, 3).replica_set).partition(";")[0] for snapshot in snapshots]
     assert causes == ["db3 is cut off", "db3 is down", "db3 is RECOVERING"]
 
 
 def test_a_backup_that_is_down_takes_no_load() -> None:
     alone = with_pools(replace(CALM, app_servers=CALM.app_servers[:1]), "app1", backup=True)
-    assert standing(alone).burden.server == "app1"
-    assert standing(with_server(alone, "app1", health=Health.DOWN)).burden.server == ""
+    assert measure_redundancy(alone).peak_load.server == "app1"
+    assert measure_redundancy(with_server(alone, "app1", health=Health.DOWN)).peak_load.server == ""
 
 
 def test_a_loss_in_both_tiers_is_weighed_in_both() -> None:
-    further = impact(CALM, assumptions.without_server(assumptions.without_member(CALM, "db2"), "app2")).after_one_more
-    assert (further.serving, further.votes_up) == (1, 1)
+    further = assess_impact(
+        CALM, assumptions.with_server_in_maint(assumptions.with_member_down(CALM, "db2"), "app2")
+    ).after_next_loss
+    assert (further.servers_up, further.votes_up) == (1, 1)
 
 
 @pytest.mark.parametrize(("over_s", "marked"), [(59.0, True), (60.0, False)])
 def test_a_peak_from_less_than_a_minute_is_marked(over_s: float, marked: bool) -> None:
     snapshot = replace(CALM, load=replace(CALM.load, peak_requests_s=90.0, over_s=over_s))
-    assert (" only" in impact(snapshot, snapshot).weighed[0]) is marked
+    assert (" only" in assess_impact(snapshot, snapshot).considerations[0]) is marked

@@ -2,7 +2,7 @@ from typing import Any
 
 import pytest
 
-from console.cluster.analysis.candidates import electable_after_step_down, successor
+from console.cluster.analysis.candidates import list_candidates, predict_successor
 from console.cluster.snapshot import Health, MemberState, PeerView
 from tests.cluster.pictures import calm, empty, unknown, with_member, with_members
 
@@ -30,31 +30,31 @@ def silent(age_s: float) -> tuple[tuple[str, PeerView], ...]:
     ],
 )
 def test_a_member_is_excluded_with_the_value_and_the_limit(changes: dict[str, Any], why: str) -> None:
-    candidates = {c.member: c for c in electable_after_step_down(with_member(calm(), "db2", **changes))}
-    assert (candidates["db2"].eligible, candidates["db2"].why) == (False, why)
-    assert (candidates["db3"].eligible, candidates["db3"].why) == (True, "")
+    candidates = {c.member: c for c in list_candidates(with_member(calm(), "db2", **changes))}
+    assert (candidates["db2"].eligible, candidates["db2"].rejection_reason) == (False, why)
+    assert (candidates["db3"].eligible, candidates["db3"].rejection_reason) == (True, "")
 
 
 def test_candidates_are_ordered_by_priority_and_then_by_configuration() -> None:
-    assert successor(calm()) == "db2"
-    assert successor(with_member(calm(), "db3", priority=2.0)) == "db3"
+    assert predict_successor(calm()) == "db2"
+    assert predict_successor(with_member(calm(), "db3", priority=2.0)) == "db3"
     members = calm().replica_set.members
-    assert successor(with_members(calm(), *reversed(members))) == "db3"
-    assert [c.member for c in electable_after_step_down(with_member(calm(), "db2", hidden=True))] == ["db3", "db2"]
+    assert predict_successor(with_members(calm(), *reversed(members))) == "db3"
+    assert [c.member for c in list_candidates(with_member(calm(), "db2", hidden=True))] == ["db3", "db2"]
 
 
 def test_fractional_priorities_are_compared_as_mongodb_does() -> None:
-    assert successor(with_member(with_member(calm(), "db2", priority=0.5), "db3", priority=0.5)) == "db3"
-    assert successor(with_member(with_member(calm(), "db2", priority=1.5), "db3", priority=1.2)) == "db3"
-    assert successor(with_member(with_member(calm(), "db2", priority=1.0), "db3", priority=0.5)) == "db2"
+    assert predict_successor(with_member(with_member(calm(), "db2", priority=0.5), "db3", priority=0.5)) == "db3"
+    assert predict_successor(with_member(with_member(calm(), "db2", priority=1.5), "db3", priority=1.2)) == "db3"
+    assert predict_successor(with_member(with_member(calm(), "db2", priority=1.0), "db3", priority=0.5)) == "db2"
 
 
 def test_only_a_lag_above_the_resolution_of_optimes_excludes_a_member() -> None:
-    assert successor(with_member(calm(), "db2", lag_s=1.0)) == "db2"
-    assert successor(with_member(calm(), "db2", lag_s=5.0)) == "db3"
-    assert successor(with_member(calm(), "db2", lag_s=5.0, priority=2.0)) == "db3"
+    assert predict_successor(with_member(calm(), "db2", lag_s=1.0)) == "db2"
+    assert predict_successor(with_member(calm(), "db2", lag_s=5.0)) == "db3"
+    assert predict_successor(with_member(calm(), "db2", lag_s=5.0, priority=2.0)) == "db3"
 
 
 def test_an_unknown_member_cannot_take_over() -> None:
-    assert successor(unknown()) is None
-    assert electable_after_step_down(empty()) == []
+    assert predict_successor(unknown()) is None
+    assert list_candidates(empty()) == []

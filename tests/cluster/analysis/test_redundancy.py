@@ -5,10 +5,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from console.cluster.analysis.redundancy import standing, tolerates
-from console.cluster.analysis.whatif import without_member, without_server
-from console.cluster.assessment.topology import domains
-from console.cluster.snapshot import Admin, Health, Member, MemberState, Snapshot, Tolerates
+from console.cluster.analysis.redundancy import measure_redundancy, measure_tolerance
+from console.cluster.analysis.whatif import with_member_down, with_server_in_maint
+from console.cluster.assessment.topology import list_domains
+from console.cluster.snapshot import Admin, FaultTolerance, Health, Member, MemberState, Snapshot
 from tests.cluster.pictures import (
     calm,
     draining,
@@ -35,43 +35,43 @@ def members(count: int, arbiters: int = 0) -> tuple[Member, ...]:
 @pytest.mark.parametrize("voters", QUORUM)
 def test_the_quorum_table_of_the_manual_is_reproduced(voters: int) -> None:
     snapshot = with_members(calm(), *members(voters))
-    assert (snapshot.replica_set.majority, snapshot.tolerates.members) == QUORUM[voters]
+    assert (snapshot.replica_set.majority, snapshot.tolerance.members) == QUORUM[voters]
 
 
 def test_two_data_members_and_an_arbiter_tolerate_no_loss() -> None:
-    assert with_members(calm(), *members(2, arbiters=1)).tolerates.members == 0
+    assert with_members(calm(), *members(2, arbiters=1)).tolerance.members == 0
 
 
 def test_a_set_without_votes_tolerates_nothing() -> None:
     nobody = (replace(member, votes=0, priority=0.0) for member in members(3))
-    assert with_members(calm(), *nobody).tolerates.members == 0
+    assert with_members(calm(), *nobody).tolerance.members == 0
 
 
 @pytest.mark.parametrize("snapshot", [empty(), unknown()])
 def test_an_unknown_state_tolerates_nothing(snapshot: Snapshot) -> None:
-    assert snapshot.tolerates == Tolerates()
+    assert snapshot.tolerance == FaultTolerance()
 
 
 def test_a_drained_server_does_not_count() -> None:
-    assert draining().tolerates == Tolerates(app_servers=1, members=1, balancers=1)
+    assert draining().tolerance == FaultTolerance(app_servers=1, members=1, balancers=1)
 
 
 def test_a_server_counts_only_if_its_own_check_and_the_balancers_agree() -> None:
-    assert with_server(calm(), "app1", health=Health.UNKNOWN).tolerates.app_servers == 1
-    assert with_pools(calm(), "app1", balancer="lb2", backend="web", check=Health.DOWN).tolerates.app_servers == 1
-    assert with_pools(calm(), "app1", weight=0).tolerates.app_servers == 1
+    assert with_server(calm(), "app1", health=Health.UNKNOWN).tolerance.app_servers == 1
+    assert with_pools(calm(), "app1", balancer="lb2", backend="web", check=Health.DOWN).tolerance.app_servers == 1
+    assert with_pools(calm(), "app1", weight=0).tolerance.app_servers == 1
 
 
 def test_a_balancer_that_does_not_answer_is_not_counted() -> None:
     lost = with_balancer(calm(), "lb2", health=Health.DOWN)
     for server in ("app1", "app2", "app3"):
         lost = with_pools(lost, server, balancer="lb2", check=Health.UNKNOWN, known=False)
-    assert lost.tolerates.app_servers == 2
+    assert lost.tolerance.app_servers == 2
 
 
 def test_capacity_is_the_share_of_weight_in_the_weakest_backend() -> None:
     heavy = with_pools(with_pools(calm(), "app1", weight=200), "app1", "lb1", "web", admin=Admin.MAINT)
-    assert standing(heavy).capacity == 0.5
+    assert measure_redundancy(heavy).capacity == 0.5
 
 
 @given(
@@ -95,12 +95,12 @@ def test_the_tolerated_number_of_members_can_be_lost_in_any_order(
         for n, (health, state, votes, priority, lag_s) in enumerate(others)
     )
     snapshot = with_members(calm(), primary, *rest)
-    for _ in range(snapshot.tolerates.members):
+    for _ in range(snapshot.tolerance.members):
         up = [m for m in snapshot.replica_set.members if m.up and m.voting]
-        worst = min(up, key=lambda m: tolerates(without_member(snapshot, m.name)).members)
-        snapshot = without_member(snapshot, worst.name)
-        assert standing(snapshot).writes_stand
-        assert standing(snapshot).writable
+        worst = min(up, key=lambda m: measure_tolerance(with_member_down(snapshot, m.name)).members)
+        snapshot = with_member_down(snapshot, worst.name)
+        assert measure_redundancy(snapshot).can_write
+        assert measure_redundancy(snapshot).has_primary
 
 
 @given(st.lists(st.tuples(st.sampled_from(list(Health)), st.sampled_from(list(Admin))), min_size=3, max_size=3))
@@ -109,10 +109,10 @@ def test_the_tolerated_number_of_servers_can_be_lost_without_an_outage(states: l
     for name, (health, admin) in zip(("app1", "app2", "app3"), states, strict=True):
         snapshot = with_pools(with_server(snapshot, name, health=health), name, admin=admin)
     serving = [server.name for server in snapshot.app_servers if server.serving]
-    for name in serving[: snapshot.tolerates.app_servers]:
-        snapshot = without_server(snapshot, name)
-    assert snapshot.tolerates.app_servers >= 0
-    assert standing(snapshot).serving >= bool(serving)
+    for name in serving[: snapshot.tolerance.app_servers]:
+        snapshot = with_server_in_maint(snapshot, name)
+    assert snapshot.tolerance.app_servers >= 0
+    assert measure_redundancy(snapshot).servers_up >= bool(serving)
 
 
 CANNOT_ACKNOWLEDGE: list[dict[str, Any]] = [
@@ -127,12 +127,12 @@ CANNOT_ACKNOWLEDGE: list[dict[str, Any]] = [
 @pytest.mark.parametrize("changes", CANNOT_ACKNOWLEDGE)
 def test_a_member_that_cannot_acknowledge_writes_is_not_counted_for_them(changes: dict[str, Any]) -> None:
     snapshot = with_member(calm(), "db3", **changes)
-    now = standing(snapshot)
-    assert (now.votes_up, now.copies_up, now.write_majority) == (3, 2, 2)
-    assert snapshot.tolerates.members == 0
-    assert not standing(without_member(snapshot, "db2")).writes_stand
-    rack_b = next(domain for domain in domains(snapshot) if domain.members == ("db2",))
-    assert (rack_b.writes, rack_b.says) == (
+    now = measure_redundancy(snapshot)
+    assert (now.votes_up, now.data_voters_up, now.write_majority) == (3, 2, 2)
+    assert snapshot.tolerance.members == 0
+    assert not measure_redundancy(with_member_down(snapshot, "db2")).can_write
+    rack_b = next(domain for domain in list_domains(snapshot) if domain.members == ("db2",))
+    assert (rack_b.writes_survive, rack_b.summary) == (
         False,
         "writes stop: 2 of 3 servers in service, 1 member can acknowledge a majority write, 2 needed",
     )

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.analysis.write_concern import changed_default, implicit_default
-from console.cluster.configuration import configuration
+from console.cluster.analysis.write_concern import derive_implicit_default, find_default_change
+from console.cluster.configuration import list_member_configs
 from console.cluster.snapshot import MemberState, ReplicaSet, WriteConcern
 from console.cluster.views import MemberConfig
 from tests.cluster.pictures import calm, with_member
@@ -33,27 +33,27 @@ def one_with_an_arbiter(write_concern: WriteConcern | None = None, version: str 
 )
 def test_with_arbiters_a_majority_must_have_data(with_data: int, arbiters: int, expected: int | str) -> None:
     shown = f'w: "{expected}"' if isinstance(expected, str) else f"w: {expected}"
-    assert implicit_default(lines(with_data, arbiters)) == shown
-    assert implicit_default(lines(with_data, arbiters, silent=3)) == shown
+    assert derive_implicit_default(lines(with_data, arbiters)) == shown
+    assert derive_implicit_default(lines(with_data, arbiters, silent=3)) == shown
 
 
 def test_removing_the_arbiter_changes_it_unless_an_administrator_has_set_one() -> None:
     implicit = one_with_an_arbiter(WriteConcern(w=1, explicit=False))
-    without = configuration(implicit)[:2]
-    assert changed_default(implicit, without) == ("w: 1", 'w: "majority"')
-    assert changed_default(one_with_an_arbiter(None), without) == ("w: 1", 'w: "majority"')
-    assert changed_default(one_with_an_arbiter(WriteConcern(w="majority", explicit=True)), without) is None
-    assert changed_default(implicit, configuration(implicit)) is None
+    without = list_member_configs(implicit)[:2]
+    assert find_default_change(implicit, without) == ("w: 1", 'w: "majority"')
+    assert find_default_change(one_with_an_arbiter(None), without) == ("w: 1", 'w: "majority"')
+    assert find_default_change(one_with_an_arbiter(WriteConcern(w="majority", explicit=True)), without) is None
+    assert find_default_change(implicit, list_member_configs(implicit)) is None
 
 
 def test_before_5_0_mongodb_accepts_any_configuration() -> None:
     old = one_with_an_arbiter(version="4.4")
-    assert changed_default(old, configuration(old)[:2]) is None
+    assert find_default_change(old, list_member_configs(old)[:2]) is None
 
 
 def test_a_newly_added_member_counts_only_in_a_forced_configuration() -> None:
     joining = with_member(calm(), "db3", newly_added=True).replica_set
     arbiters = lines(0, 1)
-    after = (*configuration(joining), *arbiters, *lines(1, 0))
-    assert changed_default(joining, after) == ('w: "majority"', "w: 1")
-    assert changed_default(joining, after, forced=True) is None
+    after = (*list_member_configs(joining), *arbiters, *lines(1, 0))
+    assert find_default_change(joining, after) == ('w: "majority"', "w: 1")
+    assert find_default_change(joining, after, forced=True) is None

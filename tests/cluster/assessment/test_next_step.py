@@ -6,10 +6,10 @@ from typing import Any
 import pytest
 
 from console.change.planning.registry import ACTIONS
-from console.change.runbook.library import BUNDLED
-from console.cluster.assessment.next_step import next_step
-from console.cluster.diagnoses.finding import DECLARATIONS, READ_DETAILS, NextStep
-from console.cluster.diagnoses.requirements import monitoring
+from console.change.runbook.library import BUNDLED_DIR
+from console.cluster.assessment.next_step import suggest_next_step
+from console.cluster.diagnoses.finding import DECLARATIONS, DEFAULT_NEXT_STEP, NextStep
+from console.cluster.diagnoses.requirements import detect_unmonitored_hosts
 from console.cluster.snapshot import Admin, Finding, Health, MemberState, ServiceState, Severity, Snapshot
 from tests.cluster.diagnoses.test_holds import HOLD
 from tests.cluster.pictures import (
@@ -43,7 +43,7 @@ def unwatched(snapshot: Snapshot) -> Snapshot:
 
 
 def step(snapshot: Snapshot, code: str) -> NextStep:
-    return next_step(next(finding for finding in snapshot.findings if finding.code == code), snapshot)
+    return suggest_next_step(next(finding for finding in snapshot.findings if finding.code == code), snapshot)
 
 
 def one_left() -> Snapshot:
@@ -71,14 +71,14 @@ def alone() -> Snapshot:
 )
 def test_an_action_that_fixes_the_finding_is_the_next_step(snapshot: Snapshot, code: str, expected: str) -> None:
     found = step(snapshot, code)
-    assert (found.says, f"{found.action} {found.target}", found.runbook) == (expected, expected, "")
+    assert (found.label, f"{found.action} {found.target}", found.runbook) == (expected, expected, "")
 
 
 def test_a_lost_majority_is_recovered_by_a_runbook_only_if_no_lost_member_runs() -> None:
     lost = step(unwatched(one_left()), "quorum-lost")
-    assert (lost.says, lost.runbook) == ("start mongod on db2, or else recover-majority", "recover-majority")
-    assert step(one_left(), "quorum-lost") == NextStep(says="check the network to the members")
-    assert step(unknown(), "primary-unknown") == NextStep(says="check the network to the members")
+    assert (lost.label, lost.runbook) == ("start mongod on db2, or else recover-majority", "recover-majority")
+    assert step(one_left(), "quorum-lost") == NextStep(label="check the network to the members")
+    assert step(unknown(), "primary-unknown") == NextStep(label="check the network to the members")
 
 
 def test_a_wrong_setting_of_the_cluster_file_is_named() -> None:
@@ -87,65 +87,65 @@ def test_a_wrong_setting_of_the_cluster_file_is_named() -> None:
         says = "MongoDB requires a login: add username and password to [replica_set]"
         refused = with_member(refused, member.name, health=Health.UNKNOWN, reason=says)
     [finding] = [finding for finding in refused.findings if finding.code == "primary-unknown"]
-    assert "MongoDB requires a login" in finding.says
-    assert step(refused, "primary-unknown") == NextStep(says="set username and password in [replica_set]")
+    assert "MongoDB requires a login" in finding.message
+    assert step(refused, "primary-unknown") == NextStep(label="set username and password in [replica_set]")
     wrong = calm()
     for server in wrong.app_servers:
-        assert step(with_server(wrong, "app1", **NOT_FOUND), "server-down").says == "read the log of app1"
+        assert step(with_server(wrong, "app1", **NOT_FOUND), "server-down").label == "read the log of app1"
         wrong = with_server(wrong, server.name, **NOT_FOUND)
-    assert step(wrong, "server-down") == NextStep(says="correct `path` in [health]")
+    assert step(wrong, "server-down") == NextStep(label="correct `path` in [health]")
     blind = calm()
     for node in blind.nodes:
-        blind = with_node(blind, node.name, health=Health.UNKNOWN, shell=False)
-    [unread] = monitoring(blind)
+        blind = with_node(blind, node.name, health=Health.UNKNOWN, has_shell=False)
+    [unread] = detect_unmonitored_hosts(blind)
     assert unread.code == "requires-monitoring"
-    assert next_step(unread, blind) == NextStep(says="add a [shell] table to the cluster file")
+    assert suggest_next_step(unread, blind) == NextStep(label="add a [shell] table to the cluster file")
 
 
 def test_a_server_that_an_operator_only_drained_is_offered_after_the_others() -> None:
     held = replace(alone(), holds=(replace(HOLD, target="app2"),))
-    assert step(held, "last-serving-server").says == f"ready app2 ({HOLD.owner} works on it: {HOLD.reason})"
-    assert step(stopped(held, "app3"), "last-serving-server").says == "start app3"
+    assert step(held, "last-serving-server").label == f"ready app2 ({HOLD.owner} works on it: {HOLD.reason})"
+    assert step(stopped(held, "app3"), "last-serving-server").label == "start app3"
 
 
 def test_a_server_on_which_an_operator_works_is_offered_only_in_an_outage() -> None:
     held = replace(with_pools(alone(), "app2", admin=Admin.MAINT), holds=(replace(HOLD, target="app2"),))
-    assert step(held, "last-serving-server") == NextStep(says="repair another server before you change app1")
-    assert step(stopped(held, "app3"), "last-serving-server").says == "start app3"
+    assert step(held, "last-serving-server") == NextStep(label="repair another server before you change app1")
+    assert step(stopped(held, "app3"), "last-serving-server").label == "start app3"
     outage = with_server(held, "app1", **DOWN)
-    assert step(outage, "no-serving-server").says == f"ready app2 ({HOLD.owner} works on it: {HOLD.reason})"
+    assert step(outage, "no-serving-server").label == f"ready app2 ({HOLD.owner} works on it: {HOLD.reason})"
 
 
 def test_the_operator_who_works_on_a_stopped_server_is_named() -> None:
     down = stopped(with_server(calm(), "app2", **DOWN), "app2")
     found = step(replace(down, holds=(replace(HOLD, target="app2"),)), "server-down")
     assert (found.action, found.target) == ("start", "app2")
-    assert found.says == f"start app2 ({HOLD.owner} works on it: {HOLD.reason})"
+    assert found.label == f"start app2 ({HOLD.owner} works on it: {HOLD.reason})"
 
 
 def test_a_server_that_fails_is_not_made_ready_before_its_service_has_been_read() -> None:
     out = with_pools(calm(), "app2", admin=Admin.MAINT)
     unread: dict[str, Any] = {"service": ServiceState.UNKNOWN, "service_age_s": None}
-    assert step(with_node(out, "app2", **unread), "server-drained").says == "ready app2"
+    assert step(with_node(out, "app2", **unread), "server-drained").label == "ready app2"
     down = with_server(out, "app2", **DOWN)
-    waits = NextStep(says="wait until the service of app2 has been read")
+    waits = NextStep(label="wait until the service of app2 has been read")
     assert step(with_node(down, "app2", **unread), "server-drained") == waits
-    assert step(stopped(down, "app2"), "server-drained").says == "start app2"
+    assert step(stopped(down, "app2"), "server-drained").label == "start app2"
 
 
 def test_a_forbidden_service_is_not_offered() -> None:
-    snapshot = with_node(primary_lost(), "db1", service=ServiceState.STOPPED, service_forbidden="no sudo")
-    assert step(snapshot, "member-down") == NextStep(says="start mongod on db1")
+    snapshot = with_node(primary_lost(), "db1", service=ServiceState.STOPPED, service_denial_reason="no sudo")
+    assert step(snapshot, "member-down") == NextStep(label="start mongod on db1")
 
 
 def test_every_documented_finding_has_a_next_step() -> None:
-    finding = Finding(code="", severity=Severity.WARNING, subject="x1", says="")
+    finding = Finding(code="", severity=Severity.WARNING, subject="x1", message="")
     has_action = {"server-drained", "server-not-in-pool", "agent-check-off", "pool-split", "pool-membership"}
     has_action |= {"weights-differ", "drain-lost", "hold-not-kept", "hold-expired"}
     assert len(DOCUMENTED) > 50
-    assert {code for code, declared in DECLARATIONS.items() if declared.step == READ_DETAILS} == has_action
+    assert {code for code, declared in DECLARATIONS.items() if declared.step == DEFAULT_NEXT_STEP} == has_action
     for code in DOCUMENTED:
-        says = next_step(replace(finding, code=code), calm()).says
+        says = suggest_next_step(replace(finding, code=code), calm()).label
         assert says
         assert len(says) <= 64, says
 
@@ -155,6 +155,8 @@ def test_the_actions_and_runbooks_exist() -> None:
     for snapshot in (with_spares(one_left()), unwatched(one_left()), alone(), stopped(primary_lost(), "db1")):
         for code in DECLARATIONS:
             for subject in ("db1", "app1", "rs0"):
-                found = next_step(Finding(code=code, severity=Severity.CRITICAL, subject=subject, says=""), snapshot)
+                found = suggest_next_step(
+                    Finding(code=code, severity=Severity.CRITICAL, subject=subject, message=""), snapshot
+                )
                 assert not found.action or found.action in names
-                assert not found.runbook or (BUNDLED / f"{found.runbook}.toml").is_file()
+                assert not found.runbook or (BUNDLED_DIR / f"{found.runbook}.toml").is_file()

@@ -3,12 +3,12 @@
 from dataclasses import replace
 
 from console.cluster.assessment.topology import (
-    domains,
-    in_domains,
-    member_contradiction,
-    sends_to,
-    server_contradiction,
-    sync_source,
+    count_balancer_servers,
+    describe_member_conflicts,
+    describe_server_conflicts,
+    get_sync_source_name,
+    list_domains,
+    sort_by_domain,
 )
 from console.cluster.snapshot import Admin, Health, MemberState, Snapshot
 from tests.cluster.pictures import (
@@ -26,76 +26,76 @@ from tests.cluster.pictures import (
 def of_server(snapshot: Snapshot, name: str) -> str:
     server = snapshot.app_server(name)
     assert server
-    return server_contradiction(snapshot, server)
+    return describe_server_conflicts(snapshot, server)
 
 
 def of_member(snapshot: Snapshot, name: str) -> str:
     member = snapshot.member(name)
     assert member
-    return member_contradiction(snapshot, member)
+    return describe_member_conflicts(snapshot, member)
 
 
 def test_the_healthy_cluster_tolerates_the_loss_of_each_domain() -> None:
-    first, second, third = domains(calm())
+    first, second, third = list_domains(calm())
     assert (first.balancers, first.app_servers, first.members) == (("lb1",), ("app1",), ("db1",))
-    assert first.says == "service and writes continue: 2 of 3 servers in service, 2 of 3 votes, 2 needed"
-    assert [domain.outlasted for domain in (first, second, third)] == [True, True, True]
+    assert first.summary == "service and writes continue: 2 of 3 servers in service, 2 of 3 votes, 2 needed"
+    assert [domain.is_loss_tolerated for domain in (first, second, third)] == [True, True, True]
 
 
 def test_the_domain_of_the_only_balancer_stops_service_but_not_writes() -> None:
     snapshot = replace(calm(), balancers=calm().balancers[:1])
     for server in snapshot.app_servers:
-        pools = tuple(pool for pool in server.pools if pool.balancer == "lb1")
-        snapshot = with_server(snapshot, server.name, pools=pools)
-    first, *_ = domains(snapshot)
-    assert (first.service, first.writes, first.outlasted) == (False, True, False)
-    assert first.says.startswith("service stops: 0 of 3 serve")
+        entries = tuple(pool for pool in server.entries if pool.balancer == "lb1")
+        snapshot = with_server(snapshot, server.name, entries=entries)
+    first, *_ = list_domains(snapshot)
+    assert (first.service_survives, first.writes_survive, first.is_loss_tolerated) == (False, True, False)
+    assert first.summary.startswith("service stops: 0 of 3 serve")
 
 
 def test_after_the_loss_of_the_primary_no_further_domain_with_a_member_can_be_lost() -> None:
-    lost = {domain.name: domain for domain in domains(primary_lost())}
-    assert lost["rack-a"].writes is True  # its member is already down
-    assert lost["rack-a"].says.startswith("service continues, writes can resume: ")
-    assert lost["rack-b"].writes is False
-    assert lost["rack-b"].says == "writes stop: 2 of 3 servers in service, 1 of 3 votes, 2 needed"
+    lost = {domain.name: domain for domain in list_domains(primary_lost())}
+    assert lost["rack-a"].writes_survive is True  # its member is already down
+    assert lost["rack-a"].summary.startswith("service continues, writes can resume: ")
+    assert lost["rack-b"].writes_survive is False
+    assert lost["rack-b"].summary == "writes stop: 2 of 3 servers in service, 1 of 3 votes, 2 needed"
 
 
 def test_votes_are_counted_while_one_member_has_not_been_read_yet() -> None:
     lost = primary_lost()
     lost = replace(lost, replica_set=replace(lost.replica_set, known=False))
-    assert domains(lost)[1].says == "writes stop: 2 of 3 servers in service, 1 of 3 votes, 2 needed"
+    assert list_domains(lost)[1].summary == "writes stop: 2 of 3 servers in service, 1 of 3 votes, 2 needed"
 
 
 def test_writes_that_have_stopped_are_not_unknown() -> None:
     stopped = with_member(calm(), "db1", state=MemberState.SECONDARY, writable=False, believes_primary=None)
     for name in ("db2", "db3"):
         stopped = with_member(stopped, name, health=Health.DOWN, state=MemberState.DOWN, seen_by=())
-    for domain in domains(stopped):
-        assert domain.says.startswith("service continues, writes have already stopped:")
+    for domain in list_domains(stopped):
+        assert domain.summary.startswith("service continues, writes have already stopped:")
 
 
 def test_the_impact_on_an_unknown_state_is_unknown() -> None:
-    for domain in domains(unknown()):
-        assert (domain.service, domain.writes, domain.outlasted) == (None, None, None)
-        assert domain.says.startswith("service and writes unknown now")
-    assert domains(empty()) == ()
+    for domain in list_domains(unknown()):
+        assert (domain.service_survives, domain.writes_survive, domain.is_loss_tolerated) == (None, None, None)
+        assert domain.summary.startswith("service and writes unknown now")
+    assert list_domains(empty()) == ()
 
 
 def test_nodes_without_a_domain_come_last_and_are_not_lost_together() -> None:
     snapshot = with_server(calm(), "app1", domain="")
-    *_, last = domains(snapshot)
+    *_, last = list_domains(snapshot)
     assert (last.name, last.app_servers) == ("", ("app1",))
-    assert last.outlasted is None
-    assert [server.name for server in in_domains(snapshot.app_servers)] == ["app2", "app3", "app1"]
+    assert last.is_loss_tolerated is None
+    assert [server.name for server in sort_by_domain(snapshot.app_servers)] == ["app2", "app3", "app1"]
 
 
 def test_a_balancer_sends_to_healthy_servers() -> None:
     snapshot = with_server(calm(), "app3", health=Health.DOWN, reason="no answer")
     lb1 = snapshot.balancer("lb1")
     assert lb1
-    assert sends_to(snapshot, lb1) == (2, 3)
+    assert count_balancer_servers(snapshot, lb1) == (2, 3)
     left = with_pools(snapshot, "app1", balancer="lb1", admin=Admin.MAINT)
-    assert sends_to(left, lb1) == (1, 3)
+    assert count_balancer_servers(left, lb1) == (1, 3)
 
 
 def test_a_healthy_cluster_has_no_contradictions() -> None:
@@ -118,7 +118,7 @@ def test_different_states_on_two_balancers_are_a_contradiction() -> None:
 
 
 def test_a_server_without_a_database_contradicts_a_set_with_a_primary() -> None:
-    without = with_server(calm(), "app2", database=Health.DOWN)
+    without = with_server(calm(), "app2", database_health=Health.DOWN)
     assert of_server(without, "app2") == "it reports that its database fails, but the replica set has a Primary"
     assert not of_server(replace(without, replica_set=primary_lost().replica_set), "app2")
 
@@ -142,4 +142,4 @@ def test_a_member_that_reports_another_primary_is_a_contradiction() -> None:
 def test_the_sync_source_is_shown_by_node_name() -> None:
     snapshot = with_balancer(calm(), "lb1", health=Health.DOWN)
     db1, db2, _ = snapshot.replica_set.members
-    assert (sync_source(snapshot, db1), sync_source(snapshot, db2)) == ("", "db1")
+    assert (get_sync_source_name(snapshot, db1), get_sync_source_name(snapshot, db2)) == ("", "db1")

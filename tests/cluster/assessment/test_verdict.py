@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.assessment.verdict import Condition, verdict
+from console.cluster.assessment.verdict import Condition, judge_cluster
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 from tests.cluster.pictures import (
     begun,
@@ -30,7 +30,7 @@ def all_down() -> Snapshot:
 def before_the_load_balancers() -> Snapshot:
     """The application servers have answered, and no load balancer yet."""
     snapshot = calm()
-    servers = tuple(replace(server, pools=()) for server in snapshot.app_servers)
+    servers = tuple(replace(server, entries=()) for server in snapshot.app_servers)
     balancers = tuple(replace(one, age_s=None, health=Health.UNKNOWN) for one in snapshot.balancers)
     return replace(snapshot, app_servers=servers, balancers=balancers, findings=())
 
@@ -85,6 +85,6 @@ def one_member_left(others: Health, *, primary: bool = False) -> Snapshot:
     ],
 )
 def test_the_condition_and_its_reason(snapshot: Snapshot, condition: Condition, says: str) -> None:
-    found = verdict(snapshot)
+    found = judge_cluster(snapshot)
     assert found.condition is condition
-    assert found.says.startswith(says)
+    assert found.message.startswith(says)

@@ -8,12 +8,12 @@ from msgspec.structs import replace
 
 from console.api import Health, Reason, ReasonCode, classify
 from console.change.model.plan import Check
-from console.change.planning.plan_storage import encoded
+from console.change.planning.plan_storage import encode_plan
 from console.cli.common.echo import echo_json
-from console.cluster.analysis.primary import refused_login
-from plugins._shared.http.settings import transport_problem
-from plugins.http import unfit_view
-from plugins.memory.views import REASONS
+from console.cluster.analysis.primary import find_login_refusal
+from plugins._shared.http.settings import to_request_error
+from plugins.http import make_failure_view
+from plugins.memory.views import HEALTH_REASONS
 from tests.change.memory_session import memory_session
 
 
@@ -28,14 +28,14 @@ from tests.change.memory_session import memory_session
 async def test_the_code_of_a_plugin_reaches_the_snapshot(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, reason: str, refused: bool
 ) -> None:
-    monkeypatch.setitem(REASONS, Health.DOWN, reason)
+    monkeypatch.setitem(HEALTH_REASONS, Health.DOWN, reason)
     async with memory_session(tmp_path) as (session, world):
         world.kill("db3")
-        assert refused_login((await session.look()).replica_set) == (reason if refused else "")
+        assert find_login_refusal((await session.refresh()).replica_set) == (reason if refused else "")
 
 
 def test_the_code_survives_an_exception_and_the_masking_of_secrets() -> None:
-    view = unfit_view("app1", transport_problem(ConnectionRefusedError(), "app1"), hide=["refused"])
+    view = make_failure_view("app1", to_request_error(ConnectionRefusedError(), "app1"), hide=["refused"])
     assert (view.reason, classify(view.reason).code) == ("connection ***", ReasonCode.CONNECTION_REFUSED)
 
 
@@ -44,5 +44,7 @@ async def test_it_is_printed_and_stored_as_plain_text(tmp_path: Path, capsys: py
     echo_json({"reason": reason})
     assert json.loads(capsys.readouterr().out) == {"reason": "read-only; allow changes"}
     async with memory_session(tmp_path) as (session, _):
-        plan = replace(session.plan("drain", "app2"), checks=(Check(says="lease", ok=False, value=reason, limit=""),))
-    assert encoded(plan)["checks"][0]["value"] == "read-only; allow changes"
+        plan = replace(
+            session.make_plan("drain", "app2"), checks=(Check(name="lease", ok=False, value=reason, limit=""),)
+        )
+    assert encode_plan(plan)["checks"][0]["value"] == "read-only; allow changes"

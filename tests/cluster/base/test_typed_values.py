@@ -2,9 +2,9 @@
 
 import pytest
 
-from console.cluster.base.bytesize import ByteSize, amount, exactly
-from console.cluster.base.duration import Duration, spelled
-from console.cluster.base.number import number
+from console.cluster.base.bytesize import ByteSize, format_bytes, format_exact_bytes
+from console.cluster.base.duration import Duration, format_duration
+from console.cluster.base.number import parse_number
 
 MIB, GIB = 2**20, 2**30
 
@@ -47,20 +47,20 @@ def test_what_is_no_duration_or_has_two_meanings_is_refused(typed: str) -> None:
 
 
 def test_a_number_can_have_a_comma() -> None:
-    assert [number(typed) for typed in ("1", "1.5", "1,5", "-0,25", "1000")] == [1, 1.5, 1.5, -0.25, 1000]
+    assert [parse_number(typed) for typed in ("1", "1.5", "1,5", "-0,25", "1000")] == [1, 1.5, 1.5, -0.25, 1000]
     with pytest.raises(ValueError, match="1,000"):
-        number("1,000")
+        parse_number("1,000")
 
 
 def test_an_amount_is_shown_in_a_readable_unit() -> None:
     sizes = (8 * GIB, 1495 * MIB, 10**12, 8 * GIB + 1)
-    assert [exactly(size) for size in sizes] == ["8 GiB", "1495 MiB", "1000 GB", "8589934593 bytes"]
-    shown = [amount(size) for size in (8 * GIB, 3 * GIB // 2, 512 * MIB, 1024, 7)]
+    assert [format_exact_bytes(size) for size in sizes] == ["8 GiB", "1495 MiB", "1000 GB", "8589934593 bytes"]
+    shown = [format_bytes(size) for size in (8 * GIB, 3 * GIB // 2, 512 * MIB, 1024, 7)]
     assert shown == ["8 GiB", "1.5 GiB", "512 MiB", "1 KiB", "7 bytes"]
 
 
 def test_a_duration_is_shown_in_all_its_units() -> None:
-    assert [spelled(seconds) for seconds in (9000, 86400, 90, 0.5, 0)] == [
+    assert [format_duration(seconds) for seconds in (9000, 86400, 90, 0.5, 0)] == [
         "2 h 30 min",
         "1 d",
         "1 min 30 s",

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.merging.observation_store import judged
+from console.cluster.merging.observation_store import judge_snapshot
 from console.cluster.snapshot import Snapshot
 from tests.cluster.pictures import calm
 
@@ -13,7 +13,7 @@ Found = tuple[str, str, str, str]
 
 def with_access_control(known: bool | None) -> Snapshot:
     was = calm()
-    return judged(replace(was, replica_set=replace(was.replica_set, access_control=known)))
+    return judge_snapshot(replace(was, replica_set=replace(was.replica_set, access_control=known)))
 
 
 ACCESS: list[tuple[Snapshot, Found]] = [
@@ -34,7 +34,7 @@ ACCESS: list[tuple[Snapshot, Found]] = [
 
 @pytest.mark.parametrize(("snapshot", "expected"), ACCESS)
 def test_a_set_without_access_control_is_reported_with_the_fix(snapshot: Snapshot, expected: Found) -> None:
-    assert [(f.code, f.severity.value, f.subject, f.says) for f in snapshot.findings] == [expected]
+    assert [(f.code, f.severity.value, f.subject, f.message) for f in snapshot.findings] == [expected]
 
 
 @pytest.mark.parametrize("known", [True, None])

@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
-from console.cluster.assessment.next_step import next_step
+from console.cluster.assessment.next_step import suggest_next_step
 from console.cluster.diagnoses import diagnose
-from console.cluster.diagnoses.finding import DECLARATIONS, in_order
-from console.cluster.merging.observation_store import judged
+from console.cluster.diagnoses.finding import DECLARATIONS, sort_findings
+from console.cluster.merging.observation_store import judge_snapshot
 from console.cluster.snapshot import (
     Admin,
     Approval,
@@ -45,7 +45,7 @@ Found = tuple[str, str, str, str]
 
 
 def found(snapshot: Snapshot, code: str) -> list[Found]:
-    return [(f.code, f.severity.value, f.subject, f.says) for f in snapshot.findings if f.code == code]
+    return [(f.code, f.severity.value, f.subject, f.message) for f in snapshot.findings if f.code == code]
 
 
 def seen(state: MemberState, health: Health, age_s: float = 1.0) -> tuple[tuple[str, PeerView], ...]:
@@ -341,7 +341,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
         ("server-drained", "info", "app2", "app2 is out of service (drain) on lb1 and lb2: 8 sessions left."),
     ),
     (
-        with_server(calm(), "app2", pools=()),
+        with_server(calm(), "app2", entries=()),
         (
             "server-not-in-pool",
             "warning",
@@ -455,7 +455,9 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
         ("disk-nearly-full", "warning", "db1", "The disk of db1 is 93 % full: 186 GiB of 200 GiB (limit 90 %)."),
     ),
     (
-        judged(replace(with_pools(calm(), "app2", "lb1", admin=Admin.DRAIN), holds=(replace(HOLD, until=None),))),
+        judge_snapshot(
+            replace(with_pools(calm(), "app2", "lb1", admin=Admin.DRAIN), holds=(replace(HOLD, until=None),))
+        ),
         (
             "hold-not-kept",
             "warning",
@@ -466,7 +468,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
         ),
     ),
     (
-        judged(replace(with_pools(calm(), "app2", admin=Admin.DRAIN), holds=(HOLD,))),
+        judge_snapshot(replace(with_pools(calm(), "app2", admin=Admin.DRAIN), holds=(HOLD,))),
         (
             "hold-expired",
             "warning",
@@ -478,7 +480,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
         ),
     ),
     (
-        judged(replace(calm(), approvals=(ASKED, replace(ASKED, id="2b3c4d5e/1", by="bob@two", agreed=True)))),
+        judge_snapshot(replace(calm(), approvals=(ASKED, replace(ASKED, id="2b3c4d5e/1", by="bob@two", agreed=True)))),
         (
             "approval-wanted",
             "info",
@@ -511,7 +513,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
         ),
     ),
     (
-        with_node(calm(), "db1", unclear="it could be db1.east or db1.west"),
+        with_node(calm(), "db1", identity_problem="it could be db1.east or db1.west"),
         (
             "node-unclear",
             "warning",
@@ -570,7 +572,7 @@ def test_the_worst_consequence_is_first_and_a_cause_before_its_symptoms() -> Non
     codes = list(dict.fromkeys(finding.code for finding in snapshot.findings))
     expected = ["no-serving-server", "two-primaries", "host-down", "member-down", "server-down", "last-serving-server"]
     assert [code for code in codes if code in expected] == expected
-    assert in_order(reversed(snapshot.findings)) == snapshot.findings
+    assert sort_findings(reversed(snapshot.findings)) == snapshot.findings
 
 
 def test_an_unknown_state_is_never_reported_as_down() -> None:
@@ -610,7 +612,7 @@ def test_an_unknown_lag_in_a_new_set_is_no_missing_successor() -> None:
 
 def test_a_hold_that_has_not_expired_is_no_finding() -> None:
     open_end, later = replace(HOLD, until=None), replace(HOLD, until=AT + timedelta(minutes=1))
-    assert found(judged(replace(calm(), holds=(open_end, later))), "hold-expired") == []
+    assert found(judge_snapshot(replace(calm(), holds=(open_end, later))), "hold-expired") == []
 
 
 def test_a_primary_that_only_this_console_cannot_reach_is_unknown() -> None:
@@ -649,11 +651,11 @@ def test_a_lost_majority_is_proven_only_by_a_member_that_answers_and_by_members_
 def test_a_set_that_was_never_initiated_is_one_finding_with_the_command() -> None:
     new = calm().replica_set.members[0]
     member = replace(new, state=MemberState.STARTUP, votes=0, priority=0.0, writable=False, believes_primary=None)
-    snapshot = judged(replace(calm(), replica_set=ReplicaSet(majority=1, members=(member,))))
+    snapshot = judge_snapshot(replace(calm(), replica_set=ReplicaSet(majority=1, members=(member,))))
     says = "The Primary is unknown: no member has a replica set configuration; `rs.initiate()` creates it."
     [finding] = [f for f in snapshot.findings if f.severity is Severity.CRITICAL]
-    assert finding.says == says
-    assert next_step(finding, snapshot).says == "run `rs.initiate()` on one member"
+    assert finding.message == says
+    assert suggest_next_step(finding, snapshot).label == "run `rs.initiate()` on one member"
 
 
 @pytest.mark.parametrize("health", list(Health))
@@ -662,12 +664,12 @@ def test_there_are_no_findings_before_the_configuration_was_read(health: Health)
     waiting = {**UNSEEN, "configured": False, "votes": 0, "priority": 0.0, "age_s": None, "seen_by": ()}
     snapshot = with_member(with_member(calm(), "db2", **waiting), "db3", **waiting)
     first = with_member(snapshot, "db1", configured=False, votes=0, health=health, writable=False, seen_by=())
-    unread = judged(replace(first, replica_set=replace(first.replica_set, known=False, votes=0, majority=1)))
+    unread = judge_snapshot(replace(first, replica_set=replace(first.replica_set, known=False, votes=0, majority=1)))
     expected = {Health.UP: [], Health.DOWN: ["member-down"], Health.UNKNOWN: ["member-unknown"]}
     assert [f.code for f in unread.findings] == expected[health]
 
 
 def test_unreachable_members_are_reported_without_a_configuration() -> None:
     silent = replace(unknown().replica_set, known=False)
-    codes = {f.code for f in judged(replace(unknown(), replica_set=silent)).findings}
+    codes = {f.code for f in judge_snapshot(replace(unknown(), replica_set=silent)).findings}
     assert {"primary-unknown", "member-unknown"} <= codes

@@ -16,14 +16,14 @@ Found = tuple[str, str, str, str, str]
 
 
 def found(snapshot: Snapshot, code: str) -> list[Found]:
-    return [(f.code, f.severity.value, f.subject, f.says, f.mend) for f in snapshot.findings if f.code == code]
+    return [(f.code, f.severity.value, f.subject, f.message, f.fix) for f in snapshot.findings if f.code == code]
 
 
 def without(balancer: str, backend: str) -> Snapshot:
     server = calm().app_server("app2")
     assert server
-    kept = tuple(p for p in server.pools if (p.balancer, p.backend) != (balancer, backend))
-    return with_server(calm(), "app2", pools=kept)
+    kept = tuple(p for p in server.entries if (p.balancer, p.backend) != (balancer, backend))
+    return with_server(calm(), "app2", entries=kept)
 
 
 DRIFT: list[tuple[Snapshot, Found]] = [
@@ -126,10 +126,10 @@ def test_a_finding_names_the_action_that_fixes_it() -> None:
     mends: dict[str, Any] = {
         "pool-split": (with_pools(calm(), "app2", balancer="lb1", admin=Admin.DRAIN), "drain app2"),
         "server-drained": (with_pools(calm(), "app2", admin=Admin.MAINT), "ready app2"),
-        "server-not-in-pool": (with_server(calm(), "app2", pools=()), "add-server app2"),
+        "server-not-in-pool": (with_server(calm(), "app2", entries=()), "add-server app2"),
     }
-    for code, (snapshot, mend) in mends.items():
-        assert {f.mend for f in snapshot.findings if f.code == code} == {mend}
+    for code, (snapshot, fix) in mends.items():
+        assert {f.fix for f in snapshot.findings if f.code == code} == {fix}
 
 
 # States lost by a reload, over several snapshots.
@@ -168,7 +168,7 @@ def looked(*views: BalancerView | HealthView) -> tuple[ObservationStore, list[Fi
 
 
 def lost(board: ObservationStore) -> Iterator[Finding]:
-    return (finding for finding in board.snapshot(0.1, AT).findings if finding.code == "drain-lost")
+    return (finding for finding in board.make_snapshot(0.1, AT).findings if finding.code == "drain-lost")
 
 
 DRAINED, FORGOTTEN = look(entry(Admin.DRAIN)), look(entry(Admin.READY), process_id=8)
@@ -176,7 +176,7 @@ DRAINED, FORGOTTEN = look(entry(Admin.DRAIN)), look(entry(Admin.READY), process_
 
 def test_a_drain_lost_by_a_reload_is_found_in_the_next_snapshot() -> None:
     _, [finding] = looked(DRAINED, FORGOTTEN)
-    assert (finding.subject, finding.mend) == ("app1", "drain app1")
+    assert (finding.subject, finding.fix) == ("app1", "drain app1")
 
 
 def test_a_lost_drain_is_reported_until_the_state_is_set_again() -> None:
@@ -208,9 +208,9 @@ def test_a_maintenance_in_the_configuration_is_not_lost() -> None:
 
 def test_a_new_state_set_by_an_operator_ends_the_finding() -> None:
     board, [_] = looked(DRAINED, FORGOTTEN)
-    board.settle([("lb1", "web", "app1")])
+    board.forget_lost_states([("lb1", "web", "app1")])
     assert list(lost(board))
-    board.settle([("lb1", "app", "app1")])
+    board.forget_lost_states([("lb1", "app", "app1")])
     assert not list(lost(board))
 
 
@@ -220,10 +220,10 @@ WELL = HealthView(server="app4", health=Health.UP, latency_ms=3.0)
 
 
 def test_a_spare_server_in_no_pool_is_monitored_and_not_counted() -> None:
-    snapshot = looked(look(entry(Admin.READY)), WELL)[0].snapshot(0.1, AT)
+    snapshot = looked(look(entry(Admin.READY)), WELL)[0].make_snapshot(0.1, AT)
     assert [server.name for server in snapshot.app_servers] == ["app1"]
     [spare] = snapshot.spare_servers
-    assert (spare.name, spare.health, spare.pools) == ("app4", Health.UP, ())
+    assert (spare.name, spare.health, spare.entries) == ("app4", Health.UP, ())
     assert [f.code for f in snapshot.findings if f.subject == "app4"] == []
     node = snapshot.node("app4")
     assert node
@@ -231,11 +231,11 @@ def test_a_spare_server_in_no_pool_is_monitored_and_not_counted() -> None:
 
 
 def test_a_spare_server_in_a_pool_counts_like_any_other() -> None:
-    snapshot = looked(look(entry(Admin.READY), entry(Admin.READY, "app4")), WELL)[0].snapshot(0.1, AT)
+    snapshot = looked(look(entry(Admin.READY), entry(Admin.READY, "app4")), WELL)[0].make_snapshot(0.1, AT)
     assert [server.name for server in snapshot.app_servers] == ["app1", "app4"]
     assert snapshot.spare_servers == ()
 
 
 def test_a_server_that_is_not_spare_counts_in_pools_that_lack_it() -> None:
-    snapshot = looked(look())[0].snapshot(0.1, AT)
+    snapshot = looked(look())[0].make_snapshot(0.1, AT)
     assert [server.name for server in snapshot.app_servers] == ["app1"]

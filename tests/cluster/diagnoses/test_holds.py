@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from console.cluster.merging.observation_store import judged
+from console.cluster.merging.observation_store import judge_snapshot
 from console.cluster.snapshot import Admin, Finding, Snapshot
 from tests.cluster.diagnoses.test_diagnoses import HOLD as EXPIRED
 from tests.cluster.merging.test_lease import LEASE
@@ -12,7 +12,7 @@ HOLD = replace(EXPIRED, until=None)
 
 
 def not_kept(snapshot: Snapshot) -> list[Finding]:
-    return [finding for finding in judged(snapshot).findings if finding.code == "hold-not-kept"]
+    return [finding for finding in judge_snapshot(snapshot).findings if finding.code == "hold-not-kept"]
 
 
 def test_a_hold_that_a_balancer_does_not_follow_is_reported() -> None:
@@ -20,9 +20,9 @@ def test_a_hold_that_a_balancer_does_not_follow_is_reported() -> None:
     assert not_kept(kept) == []
     half = with_pools(kept, "app2", balancer="lb2", admin=Admin.READY)
     [finding] = not_kept(half)
-    assert (finding.severity, finding.subject, finding.mend) == ("warning", "app2", "drain app2")
-    assert "on lb2, despite its hold (drain set by ann@bastion1 at 02:00 UTC, no end time: kernel)" in finding.says
-    assert "lb1" not in finding.says
+    assert (finding.severity, finding.subject, finding.fix) == ("warning", "app2", "drain app2")
+    assert "on lb2, despite its hold (drain set by ann@bastion1 at 02:00 UTC, no end time: kernel)" in finding.message
+    assert "lb1" not in finding.message
     assert not_kept(replace(half, lease=LEASE)) == [], "a change is under way"
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from console.cluster.diagnoses.progress import progress_words
+from console.cluster.diagnoses.progress import describe_sync_progress
 from console.cluster.snapshot import SyncProgress
 
 
@@ -19,4 +19,4 @@ def test_no_more_than_the_total_is_copied_and_no_time_is_negative(
     copied_kib: int, remaining_s: float | None, text: str
 ) -> None:
     progress = SyncProgress(copied_bytes=copied_kib * 1024, total_bytes=60 * 1024, remaining_s=remaining_s)
-    assert progress_words(progress) == text
+    assert describe_sync_progress(progress) == text

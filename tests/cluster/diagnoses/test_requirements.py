@@ -4,9 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from console.cluster.base.freshness import NOT_LOOKED_AT
-from console.cluster.diagnoses.own_state import unread
-from console.cluster.diagnoses.requirements import check
+from console.cluster.base.freshness import NOT_READ_YET
+from console.cluster.diagnoses.console_state import detect_unread_nodes
+from console.cluster.diagnoses.requirements import check_requirements
 from console.cluster.snapshot import Health, MemberState, Severity, Snapshot
 from tests.cluster.pictures import calm, empty, with_member, with_members, with_node, with_pools, with_server
 
@@ -127,15 +127,15 @@ def one_rack() -> Snapshot:
 def test_a_missing_requirement_is_reported_with_its_numbers(
     snapshot: Snapshot, expected: list[tuple[str, str]]
 ) -> None:
-    assert [(finding.code, finding.says) for finding in check(snapshot)] == expected
+    assert [(finding.code, finding.message) for finding in check_requirements(snapshot)] == expected
 
 
 def test_the_healthy_cluster_meets_every_requirement() -> None:
-    assert check(calm()) == ()
+    assert check_requirements(calm()) == ()
 
 
 def test_an_empty_cluster_file_lacks_every_tier() -> None:
-    assert [finding.code for finding in check(empty())] == [
+    assert [finding.code for finding in check_requirements(empty())] == [
         "requires-members",
         "requires-app-servers",
         "requires-balancers",
@@ -148,22 +148,22 @@ def test_the_requirement_on_domains_agrees_with_the_quorum(domains: list[str]) -
     members = (replace(model, name=f"m{n}", domain=domain) for n, domain in enumerate(domains))
     snapshot = with_members(calm(), *members)
     fatal = {d for d in domains if len(domains) - domains.count(d) < len(domains) // 2 + 1}
-    assert {f.subject for f in check(snapshot) if f.code == "requires-domain-loss"} == fatal
+    assert {f.subject for f in check_requirements(snapshot) if f.code == "requires-domain-loss"} == fatal
 
 
 def test_what_could_not_be_read_is_critical() -> None:
-    never = {"health": Health.UNKNOWN, "reason": NOT_LOOKED_AT, "age_s": None}
-    [finding] = unread(with_server(with_member(calm(), "db1", **never), "app2", **never))
+    never = {"health": Health.UNKNOWN, "reason": NOT_READ_YET, "age_s": None}
+    [finding] = detect_unread_nodes(with_server(with_member(calm(), "db1", **never), "app2", **never))
     assert finding.code == "not-read"
     assert finding.severity is Severity.CRITICAL
-    assert "The state of app2 and db1 is unknown" in finding.says
+    assert "The state of app2 and db1 is unknown" in finding.message
     replica_set = replace(calm().replica_set, known=False)
-    [finding] = unread(replace(calm(), replica_set=replica_set))
-    assert "The state of rs0 is unknown" in finding.says
+    [finding] = detect_unread_nodes(replace(calm(), replica_set=replica_set))
+    assert "The state of rs0 is unknown" in finding.message
 
 
 def test_a_cluster_that_was_read_or_is_down_is_not_reported_as_unread() -> None:
-    assert list(unread(calm())) == []
-    assert list(unread(empty())) == []
+    assert list(detect_unread_nodes(calm())) == []
+    assert list(detect_unread_nodes(empty())) == []
     down = with_member(calm(), "db1", health=Health.DOWN, reason="connection refused", state=MemberState.DOWN)
-    assert list(unread(down)) == []
+    assert list(detect_unread_nodes(down)) == []

@@ -2,8 +2,8 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.analysis.whatif import without_member
-from console.cluster.events.changes import Change, changes
+from console.cluster.analysis.whatif import with_member_down
+from console.cluster.events.changes import Change, diff_snapshots
 from console.cluster.snapshot import Admin, Health, MemberState, Snapshot
 from tests.cluster.pictures import (
     calm,
@@ -23,27 +23,31 @@ PICTURES = (calm(), draining(), primary_lost(), unknown(), empty(), large(5))
 
 
 def lines(before: Snapshot, after: Snapshot, *kinds: str) -> list[tuple[str, str, str, str | None, str | None, str]]:
-    return [(c.kind, c.tier, c.subject, c.before, c.after, c.says) for c in changes(before, after) if c.kind in kinds]
+    return [
+        (c.kind, c.tier, c.subject, c.before, c.after, c.message)
+        for c in diff_snapshots(before, after)
+        if c.kind in kinds
+    ]
 
 
 def test_the_first_snapshot_has_no_changes() -> None:
-    assert changes(None, calm()) == ()
+    assert diff_snapshots(None, calm()) == ()
 
 
 @pytest.mark.parametrize("snapshot", PICTURES)
 def test_equal_snapshots_have_no_changes(snapshot: Snapshot) -> None:
-    assert changes(snapshot, snapshot) == ()
+    assert diff_snapshots(snapshot, snapshot) == ()
 
 
 @pytest.mark.parametrize("before", PICTURES)
 @pytest.mark.parametrize("after", PICTURES)
 def test_every_change_has_two_different_values(before: Snapshot, after: Snapshot) -> None:
-    assert all(change.before != change.after for change in changes(before, after))
+    assert all(change.before != change.after for change in diff_snapshots(before, after))
 
 
 def test_a_growing_age_is_no_change() -> None:
     older = with_server(unknown(), "app1", reason="last seen 43 s ago", age_s=43.0)
-    assert changes(unknown(), older) == ()
+    assert diff_snapshots(unknown(), older) == ()
 
 
 def test_a_change_of_health_is_reported_for_every_tier() -> None:
@@ -101,7 +105,7 @@ def test_a_lost_primary_is_reported_with_the_tolerated_losses() -> None:
 
 
 def test_a_new_primary_is_reported_with_its_term() -> None:
-    after = without_member(calm(), "db1")
+    after = with_member_down(calm(), "db1")
     assert lines(calm(), after, "primary", "term") == [
         ("primary", "replica_set", "rs0", "db1", "db2", "db2 is Primary in term 8"),
         ("term", "replica_set", "rs0", "7", "8", "term of rs0 is 8, was 7"),
@@ -137,12 +141,12 @@ def test_new_and_resolved_findings_are_reported() -> None:
 
 
 def test_added_and_removed_nodes_are_reported() -> None:
-    assert Change(kind="added", tier="app", subject="app4", before=None, after="up", says="app4 was added") in changes(
-        calm(), large(4)
-    )
     assert Change(
-        kind="removed", tier="app", subject="app4", before="up", after=None, says="app4 was removed"
-    ) in changes(large(4), calm())
+        kind="added", tier="app", subject="app4", before=None, after="up", message="app4 was added"
+    ) in diff_snapshots(calm(), large(4))
+    assert Change(
+        kind="removed", tier="app", subject="app4", before="up", after=None, message="app4 was removed"
+    ) in diff_snapshots(large(4), calm())
 
 
 def test_a_recovering_member_changes_its_state() -> None:

@@ -4,10 +4,10 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
-from console.cluster.analysis.whatif import without_member
-from console.cluster.events.changes import changes
-from console.cluster.events.grouping import EventLog, together
-from console.cluster.merging.observation_store import judged
+from console.cluster.analysis.whatif import with_member_down
+from console.cluster.events.changes import diff_snapshots
+from console.cluster.events.grouping import EventLog, group_changes
+from console.cluster.merging.observation_store import judge_snapshot
 from console.cluster.snapshot import Admin, Health, Lease, MemberState, Snapshot
 from tests.cluster.diagnoses.test_holds import HOLD
 from tests.cluster.pictures import AT, calm, draining, primary_lost, with_member, with_node, with_pools
@@ -20,10 +20,10 @@ def events(*seen: tuple[float, Snapshot]) -> list[tuple[float, str]]:
     log, before = EventLog(), calm()
     for second, picture in seen:
         after = replace(picture, at=AT + timedelta(seconds=second))
-        for change in changes(before, after):
+        for change in diff_snapshots(before, after):
             log.appendleft((after.at, change))
         before = after
-    return [((at - AT).total_seconds(), event.says) for at, event in reversed(list(log))]
+    return [((at - AT).total_seconds(), event.message) for at, event in reversed(list(log))]
 
 
 def test_a_drain_is_one_event_although_load_balancers_are_read_one_after_the_other() -> None:
@@ -37,7 +37,7 @@ def test_a_drain_is_one_event_although_load_balancers_are_read_one_after_the_oth
 
 
 def test_a_hold_tells_who_drained_a_server_and_why() -> None:
-    held = judged(replace(draining(), holds=(HOLD,)))
+    held = judge_snapshot(replace(draining(), holds=(HOLD,)))
     assert events((1, draining()), (300, held)) == [
         (1, "app2: drain set by ann@bastion1 at 02:00 UTC, no end time: kernel")
     ]
@@ -58,7 +58,7 @@ def test_a_member_that_starts_is_one_event_although_it_passes_through_several_st
 
 
 def test_an_election_is_one_event() -> None:
-    assert events((1, without_member(calm(), "db1")))[1:] == [(1, "db2 is Primary in term 8")]
+    assert events((1, with_member_down(calm(), "db1")))[1:] == [(1, "db2 is Primary in term 8")]
 
 
 def test_a_slow_election_has_an_event_for_the_loss_and_one_for_the_new_primary() -> None:
@@ -66,7 +66,7 @@ def test_a_slow_election_has_an_event_for_the_loss_and_one_for_the_new_primary()
     short = with_member(calm(), "db2", oplog_window_s=1800.0, oplog_full_s=None)
     unseen = with_member(short, "db1", health=Health.UNKNOWN, state=MemberState.UNKNOWN, reason="no answer")
     down = with_member(primary_lost(), "db2", oplog_window_s=1800.0, oplog_full_s=None)
-    found = events((1, short), (9, unseen), (14, down), (22, without_member(calm(), "db1")), (80, calm()))
+    found = events((1, short), (9, unseen), (14, down), (22, with_member_down(calm(), "db1")), (80, calm()))
     assert [(second, says.partition(":")[0]) for second, says in found] == [
         (1, "The oplog of db2 covers only 30 min"),
         (9, "db1 is unknown, was up"),
@@ -90,6 +90,8 @@ def test_a_planned_stop_names_the_change_and_the_operator() -> None:
     )
     before = replace(calm(), lease=lease)
     stopped = replace(with_member(calm(), "db2", **LOST), lease=lease)
-    assert "db2: stopped by resize (ann@bastion1)" in [event.says for event in together(AT, changes(before, stopped))]
+    assert "db2: stopped by resize (ann@bastion1)" in [
+        event.message for event in group_changes(AT, diff_snapshots(before, stopped))
+    ]
     other = replace(with_member(calm(), "db3", **LOST), lease=lease)
-    assert "db3 is down, was up" in [event.says for event in together(AT, changes(before, other))]
+    assert "db3 is down, was up" in [event.message for event in group_changes(AT, diff_snapshots(before, other))]

@@ -2,12 +2,12 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.history.rates import Rates
+from console.cluster.history.rates import RateTracker
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Health, PoolMember
 from console.cluster.views import BalancerView
-from plugins.memory.views import balancer_view
+from plugins.memory.views import make_balancer_view
 from plugins.memory.world import World
 from tests.cluster.pictures import AT
 
@@ -20,12 +20,12 @@ class Watched:
     """A cluster that is read at given times."""
 
     def __init__(self) -> None:
-        self.world, self.rates, self.at_s = World(), Rates(), 0.0
+        self.world, self.rates, self.at_s = World(), RateTracker(), 0.0
 
     def look(self, after_s: Seconds = 0.0, requests: int = 0, errors: int = 0) -> BalancerView:
         self.at_s += after_s
-        self.world.serve("app1", requests, errors)
-        return self.rates.rated(balancer_view(self.world, "lb1"), self.at_s)
+        self.world.add_requests("app1", requests, errors)
+        return self.rates.measure(make_balancer_view(self.world, "lb1"), self.at_s)
 
 
 def app1(view: BalancerView) -> tuple[float | None, float | None]:
@@ -82,35 +82,35 @@ def test_counters_that_were_reset_restart_the_rate() -> None:
 def test_a_missed_answer_restarts_the_rate() -> None:
     watched = Watched()
     watched.look()
-    watched.rates.rated(BalancerView(balancer="lb1", health=Health.DOWN), 1.0)
+    watched.rates.measure(BalancerView(balancer="lb1", health=Health.DOWN), 1.0)
     assert app1(watched.look(2.0, requests=100)) == (None, None)
 
 
 def test_a_new_server_has_a_rate_since_it_was_added() -> None:
     watched = Watched()
     with_one = watched.look()
-    watched.rates = Rates()
-    watched.rates.rated(replace(with_one, servers=with_one.servers[1:]), 0.0)
+    watched.rates = RateTracker()
+    watched.rates.measure(replace(with_one, servers=with_one.servers[1:]), 0.0)
     assert app1(watched.look(2.0, requests=100)) == (None, None)
     assert app1(watched.look(2.0, requests=100)) == (50.0, 0.0)
 
 
 def test_the_rate_is_in_the_snapshot_while_the_balancer_is_known() -> None:
     board, world = ObservationStore(LAYOUT), World()
-    board.put(balancer_view(world, "lb1"), 0.0)
-    world.serve("app1", 30)
-    board.put(balancer_view(world, "lb1"), 2.0)
-    seen, old = board.snapshot(2.5, AT), board.snapshot(14.0, AT)
-    assert [pool.requests_s for pool in seen.app_servers[0].pools] == [15.0, 15.0]
-    assert seen.load.requests_s == 30.0
-    assert [pool.requests_s for pool in old.app_servers[0].pools] == [None, None]
-    assert old.load.requests_s is None
+    board.put(make_balancer_view(world, "lb1"), 0.0)
+    world.add_requests("app1", 30)
+    board.put(make_balancer_view(world, "lb1"), 2.0)
+    seen, old = board.make_snapshot(2.5, AT), board.make_snapshot(14.0, AT)
+    assert [pool.requests_s for pool in seen.app_servers[0].entries] == [15.0, 15.0]
+    assert seen.load.requests_per_s == 30.0
+    assert [pool.requests_s for pool in old.app_servers[0].entries] == [None, None]
+    assert old.load.requests_per_s is None
 
 
 @pytest.mark.parametrize("health", [Health.DOWN, Health.UNKNOWN])
 def test_a_failed_read_has_no_rate(health: Health) -> None:
     board, world = ObservationStore(LAYOUT), World()
     for at_s in (0.0, 2.0):
-        board.put(balancer_view(world, "lb1"), at_s)
+        board.put(make_balancer_view(world, "lb1"), at_s)
     board.put(BalancerView(balancer="lb1", health=health, reason="refused"), 3.0)
-    assert board.snapshot(3.0, AT).load.requests_s is None
+    assert board.make_snapshot(3.0, AT).load.requests_per_s is None

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from console.cluster.events.changes import changes
+from console.cluster.events.changes import diff_snapshots
 from console.cluster.layout import Layout
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
@@ -31,10 +31,10 @@ class Heard:
 
     def hear(self, at_s: float, view: MemberView) -> Snapshot:
         self._board.put(view, at_s)
-        return self._board.snapshot(at_s, AT)
+        return self._board.make_snapshot(at_s, AT)
 
     def gap_s(self, at_s: float, view: MemberView) -> float | None:
-        return self.hear(at_s, view).replica_set.gap_s
+        return self.hear(at_s, view).replica_set.primary_gap_s
 
 
 @pytest.fixture
@@ -76,5 +76,5 @@ def test_each_change_of_the_primary_has_its_own_gap(heard: Heard) -> None:
 def test_the_event_of_a_new_primary_includes_the_gap(heard: Heard) -> None:
     before = heard.hear(5.0, said("db1", 1))
     after = heard.hear(5.024, said("db2", 2, leads=True))
-    [told] = [change for change in changes(before, after) if change.kind == "primary"]
-    assert told.says == "db2:27017 is Primary in term 2; no Primary for 24 ms as seen from here"
+    [told] = [change for change in diff_snapshots(before, after) if change.kind == "primary"]
+    assert told.message == "db2:27017 is Primary in term 2; no Primary for 24 ms as seen from here"

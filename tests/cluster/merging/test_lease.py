@@ -3,9 +3,9 @@
 from dataclasses import replace
 from datetime import UTC, datetime
 
-from console.cluster.events.changes import changes
+from console.cluster.events.changes import diff_snapshots
 from console.cluster.layout import Layout
-from console.cluster.merging.elections import Elections
+from console.cluster.merging.elections import ElectionCounter
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Admin, Health, Hold, Lease, Member, SetChange, Snapshot
 from console.cluster.views import LeaseView, MemberView
@@ -25,39 +25,39 @@ def board(*views: tuple[LeaseView, float]) -> ObservationStore:
 
 
 def test_the_lease_and_holds_are_in_the_snapshot_with_their_age() -> None:
-    snapshot = board((VIEW, 100.0)).snapshot(102.0, AT)
+    snapshot = board((VIEW, 100.0)).make_snapshot(102.0, AT)
     assert snapshot.lease
     assert (snapshot.lease.owner, snapshot.lease.left_s) == ("ann@one", 6.0)
-    assert (snapshot.lease_reason, snapshot.holds) == ("", (HOLD,))
-    assert snapshot.set_change
-    assert snapshot.set_change.ago_s == 32.0
+    assert (snapshot.lease_error, snapshot.holds) == ("", (HOLD,))
+    assert snapshot.last_set_change
+    assert snapshot.last_set_change.ago_s == 32.0
 
 
 def test_an_expired_lease_is_free() -> None:
-    assert board((VIEW, 100.0)).snapshot(108.5, AT).lease is None
+    assert board((VIEW, 100.0)).make_snapshot(108.5, AT).lease is None
 
 
 def test_an_unreadable_lease_is_unknown_with_a_reason_and_holds_stay_known() -> None:
     lost = LeaseView(health=Health.UNKNOWN, reason="the replica set has no Primary")
-    snapshot = board((VIEW, 100.0), (lost, 101.0)).snapshot(101.0, AT)
-    assert (snapshot.lease, snapshot.lease_reason) == (None, "the replica set has no Primary")
+    snapshot = board((VIEW, 100.0), (lost, 101.0)).make_snapshot(101.0, AT)
+    assert (snapshot.lease, snapshot.lease_error) == (None, "the replica set has no Primary")
     assert snapshot.holds == (HOLD,)
 
 
 def test_a_lease_that_was_read_long_ago_is_unknown() -> None:
     old = replace(VIEW, lease=replace(LEASE, left_s=60.0))
-    snapshot = board((old, 100.0)).snapshot(115.0, AT)
-    assert (snapshot.lease, snapshot.lease_reason) == (None, "last seen 15 s ago")
+    snapshot = board((old, 100.0)).make_snapshot(115.0, AT)
+    assert (snapshot.lease, snapshot.lease_error) == (None, "last seen 15 s ago")
 
 
 def test_a_cluster_without_a_lease_has_none_in_the_snapshot() -> None:
-    snapshot = board().snapshot(100.0, AT)
-    assert (snapshot.lease, snapshot.lease_reason, snapshot.holds) == (None, "", ())
+    snapshot = board().make_snapshot(100.0, AT)
+    assert (snapshot.lease, snapshot.lease_error, snapshot.holds) == (None, "", ())
 
 
 def test_texts_of_other_consoles_are_escaped() -> None:
     evil = replace(VIEW, lease=replace(LEASE, says="\x1b]52;c;eA==\x07"))
-    lease = board((evil, 100.0)).snapshot(100.0, AT).lease
+    lease = board((evil, 100.0)).make_snapshot(100.0, AT).lease
     assert lease
     assert "\x1b" not in lease.says
 
@@ -66,27 +66,27 @@ def test_progress_of_another_console_is_an_event_and_our_own_is_not() -> None:
     before = Snapshot(cluster="prod", at=AT)
     begun = replace(before, lease=LEASE)
     on = replace(before, lease=replace(LEASE, says="Drain app2: 3 sessions left"))
-    assert [c.says for c in changes(before, begun)] == ["ann@one: Drain app2"]
-    assert [c.says for c in changes(begun, on)] == ["ann@one: Drain app2: 3 sessions left"]
-    assert [c.says for c in changes(on, before)] == ["the change by ann@one has ended (run aaaa)"]
-    assert changes(begun, replace(before, lease=replace(LEASE, left_s=3.0))) == ()
-    assert changes(before, replace(before, lease=replace(LEASE, ours=True))) == ()
+    assert [c.message for c in diff_snapshots(before, begun)] == ["ann@one: Drain app2"]
+    assert [c.message for c in diff_snapshots(begun, on)] == ["ann@one: Drain app2: 3 sessions left"]
+    assert [c.message for c in diff_snapshots(on, before)] == ["the change by ann@one has ended (run aaaa)"]
+    assert diff_snapshots(begun, replace(before, lease=replace(LEASE, left_s=3.0))) == ()
+    assert diff_snapshots(before, replace(before, lease=replace(LEASE, ours=True))) == ()
 
 
 def test_a_hold_is_an_event_when_it_begins_changes_and_ends() -> None:
     before = Snapshot(cluster="prod", at=AT)
     held = replace(before, holds=(HOLD,))
     maint = replace(before, holds=(replace(HOLD, admin=Admin.MAINT),))
-    assert [(c.kind, c.before, c.after) for c in changes(before, held)] == [("hold", None, "drain")]
-    assert [(c.before, c.after) for c in changes(held, maint)] == [("drain", "maint")]
-    assert [c.says for c in changes(maint, before)] == ["the hold on app2 was removed"]
+    assert [(c.kind, c.before, c.after) for c in diff_snapshots(before, held)] == [("hold", None, "drain")]
+    assert [(c.before, c.after) for c in diff_snapshots(held, maint)] == [("drain", "maint")]
+    assert [c.message for c in diff_snapshots(maint, before)] == ["the hold on app2 was removed"]
 
 
 def test_elections_of_the_last_minute_are_counted_by_terms() -> None:
-    elections = Elections()
+    elections = ElectionCounter()
     for term, at_s in ((7, 0.0), (7, 1.0), (8, 10.0), (8, 11.0), (7, 12.0), (10, 20.0), (None, 21.0)):
-        elections.note(term, at_s)
-    assert [elections.lately(now_s) for now_s in (25.0, 75.0, 90.0)] == [3, 2, 0]
+        elections.record(term, at_s)
+    assert [elections.count_recent(now_s) for now_s in (25.0, 75.0, 90.0)] == [3, 2, 0]
 
 
 def test_the_snapshot_has_the_number_of_elections() -> None:
@@ -94,4 +94,4 @@ def test_the_snapshot_has_the_number_of_elections() -> None:
     for term, at_s in ((3, 0.0), (4, 5.0), (6, 9.0)):
         itself = Member(name="", address="db1:27017", health=Health.UP, term=term)
         made.put(MemberView(address="db1:27017", itself=itself), at_s)
-    assert made.snapshot(10.0, AT).replica_set.elections_last_minute == 3
+    assert made.make_snapshot(10.0, AT).replica_set.elections_last_minute == 3

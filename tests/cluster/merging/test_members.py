@@ -63,7 +63,7 @@ def merged(*views: MemberView, now_s: float = 0.0, nodes: tuple[NodeLine, ...] =
     board = ObservationStore(Layout(cluster="small", nodes=nodes))
     for order, one in enumerate(views):
         board.put(one, order * 0.001)
-    return board.snapshot(now_s, AT).replica_set
+    return board.make_snapshot(now_s, AT).replica_set
 
 
 def test_a_complete_set_has_names_votes_and_lag() -> None:
@@ -75,16 +75,16 @@ def test_a_complete_set_has_names_votes_and_lag() -> None:
         ("db3", "rack-3", MemberState.SECONDARY, 1, 3.0),
     ]
     assert found.primary is found.members[0]
-    assert found.operable is True
+    assert found.can_operate is True
 
 
 def test_a_stopped_service_explains_why_a_member_is_unknown() -> None:
     board = ObservationStore(Layout(cluster="small", nodes=NODES))
     for one in (view(1), view(2), silent(3, Health.UNKNOWN, "the member may require TLS")):
         board.put(one, 0.0)
-    assert board.snapshot(0.0, AT).replica_set.members[2].reason == "the member may require TLS"
+    assert board.make_snapshot(0.0, AT).replica_set.members[2].reason == "the member may require TLS"
     board.put(ServiceView(node="db3", state=ServiceState.STOPPED), 0.0)
-    member = board.snapshot(0.0, AT).replica_set.members[2]
+    member = board.make_snapshot(0.0, AT).replica_set.members[2]
     assert (member.health, member.reason) == (Health.UNKNOWN, "it does not answer, and its service is stopped")
 
 
@@ -189,7 +189,7 @@ def test_a_node_shows_the_fuller_one_of_its_disks(root: int | None, data: int, d
     store.put(view(1, itself=replace(view(1).itself, disk_bytes=100, disk_used_bytes=data)), 0.0)
     if root:
         store.put(HostView(node="db1", health=Health.UP, disk_bytes=100, disk_used_bytes=root), 0.0)
-    snapshot = store.snapshot(0.0, AT)
+    snapshot = store.make_snapshot(0.0, AT)
     assert snapshot.nodes[0].disk_used_bytes == 99
     [finding] = [finding for finding in snapshot.findings if finding.code == "disk-nearly-full"]
-    assert finding.says.startswith(f"The {disk} of db1 is 99 % full")
+    assert finding.message.startswith(f"The {disk} of db1 is 99 % full")

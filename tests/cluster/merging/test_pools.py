@@ -33,7 +33,7 @@ def picture(*views: BalancerView | HealthView, nodes: tuple[NodeLine, ...] = (),
     board = ObservationStore(layout)
     for at, view in enumerate(views):
         board.put(view, at * 0.001)
-    return board.snapshot(now_s, AT)
+    return board.make_snapshot(now_s, AT)
 
 
 APP1 = NodeLine(name="app1", address="10.0.1.11", roles=("app",))
@@ -45,7 +45,7 @@ APP1 = NodeLine(name="app1", address="10.0.1.11", roles=("app",))
 )
 def test_a_pool_server_is_matched_to_a_node_by_name_or_address(seen: PoolMember) -> None:
     assert picture(look(seen), nodes=(APP1,)).app_servers == (
-        AppServer(name="app1", address="10.0.1.11", reason="not read yet", pools=(seen,)),
+        AppServer(name="app1", address="10.0.1.11", reason="not read yet", entries=(seen,)),
     )
 
 
@@ -60,7 +60,7 @@ def test_load_balancers_with_the_same_address_in_the_cluster_file_cannot_be_chan
             ("lb4", socket, "web"),
         )
     ]
-    assert [(found.writable, found.writable_reason) for found in picture(*views).balancers] == [
+    assert [(found.writable, found.read_only_reason) for found in picture(*views).balancers] == [
         (False, "it has the same address as lb2 in the cluster file"),
         (False, "it has the same address as lb1 in the cluster file"),
         (True, ""),
@@ -71,7 +71,7 @@ def test_load_balancers_with_the_same_address_in_the_cluster_file_cannot_be_chan
 def test_nodes_on_one_host_are_distinguished_by_port() -> None:
     nodes = (replace(APP1, port=8081), NodeLine(name="app2", address="10.0.1.11", port=8082, roles=("app",)))
     servers = picture(look(entry("a", "10.0.1.11:8082"), entry("b", "10.0.1.11:8081")), nodes=nodes).app_servers
-    assert [(s.name, s.address, [p.server for p in s.pools]) for s in servers] == [
+    assert [(s.name, s.address, [p.server for p in s.entries]) for s in servers] == [
         ("app1", "10.0.1.11:8081", ["b"]),
         ("app2", "10.0.1.11:8082", ["a"]),
     ]
@@ -80,21 +80,21 @@ def test_nodes_on_one_host_are_distinguished_by_port() -> None:
 def test_a_server_without_a_node_is_still_shown() -> None:
     seen = entry("forgotten", "10.9.9.9:80")
     assert picture(look(seen), nodes=(APP1,)).app_servers[1] == AppServer(
-        name="forgotten", address="10.9.9.9:80", reason="not in the cluster file", pools=(seen,)
+        name="forgotten", address="10.9.9.9:80", reason="not in the cluster file", entries=(seen,)
     )
 
 
 def test_a_server_has_the_state_of_every_balancer() -> None:
     here, there = entry("app1"), entry("app1", balancer="lb2")
     snapshot = picture(look(there, balancer="lb2"), look(here), nodes=(APP1,))
-    assert [server.pools for server in snapshot.app_servers] == [(here, there)]
+    assert [server.entries for server in snapshot.app_servers] == [(here, there)]
     assert [balancer.name for balancer in snapshot.balancers] == ["lb1", "lb2"]
 
 
 def test_the_last_state_from_a_failed_balancer_is_kept_and_never_healthy() -> None:
     failed = look(health=Health.DOWN, reason="connection refused")
     snapshot = picture(look(entry("app1")), failed, HealthView(server="app1", health=Health.UP), nodes=(APP1,))
-    (pool,) = snapshot.app_servers[0].pools
+    (pool,) = snapshot.app_servers[0].entries
     assert (pool.admin, pool.check, pool.check_says, pool.serving) == (
         Admin.READY,
         Health.UNKNOWN,
@@ -106,6 +106,6 @@ def test_the_last_state_from_a_failed_balancer_is_kept_and_never_healthy() -> No
 
 def test_an_old_state_from_a_balancer_is_never_healthy() -> None:
     snapshot = picture(look(entry("app1")), nodes=(APP1,), now_s=12.0)
-    (pool,) = snapshot.app_servers[0].pools
+    (pool,) = snapshot.app_servers[0].entries
     assert (pool.check, pool.check_says, pool.known) == (Health.UNKNOWN, "lb1: last seen 12 s ago", False)
     assert (snapshot.balancers[0].health, snapshot.balancers[0].writable) == (Health.UNKNOWN, None)

@@ -23,5 +23,5 @@ def test_a_link_counts_as_broken_only_some_time_after_a_return(before: dict[str,
     for at_s in (101, 105, 112):
         for report in (db1, view(2), db3):
             store.put(report, at_s)
-        links.append(find_broken_links(store.snapshot(at_s, AT).replica_set))
+        links.append(find_broken_links(store.make_snapshot(at_s, AT).replica_set))
     assert links == [set(), set(), {("db1", "db3")}]

@@ -17,7 +17,7 @@ def merged(*views: Any, now_s: float = 0.0) -> Snapshot:
     board = ObservationStore(Layout(cluster="test", nodes=(*NODES, DB4)))
     for one in views:
         board.put(one, 0.0)
-    return board.snapshot(now_s, AT)
+    return board.make_snapshot(now_s, AT)
 
 
 def look(**changes: Any) -> SpareView:

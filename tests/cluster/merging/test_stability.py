@@ -1,6 +1,6 @@
 """A server whose health check fails again and again."""
 
-from console.cluster.events.changes import changes
+from console.cluster.events.changes import diff_snapshots
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Health
@@ -18,7 +18,7 @@ def seen(*checks: tuple[HealthView, float]) -> list[tuple[Health, str]]:
     board, results = ObservationStore(LAYOUT), []
     for view, at_s in checks:
         board.put(view, at_s)
-        server = board.snapshot(at_s, AT).app_servers[0]
+        server = board.make_snapshot(at_s, AT).app_servers[0]
         results.append((server.health, server.reason))
     return results
 
@@ -26,11 +26,11 @@ def seen(*checks: tuple[HealthView, float]) -> list[tuple[Health, str]]:
 def test_a_flapping_server_stays_down_and_causes_few_events() -> None:
     board, events = ObservationStore(LAYOUT), []
     board.put(UP, 0.0)
-    before = board.snapshot(0.0, AT)
+    before = board.make_snapshot(0.0, AT)
     for second in range(1, 61):
         board.put((UP, DOWN)[second % 2], second)
-        now = board.snapshot(second, AT)
-        events += [event for event in changes(before, now) if event.subject == "app1"]
+        now = board.make_snapshot(second, AT)
+        events += [event for event in diff_snapshots(before, now) if event.subject == "app1"]
         before = now
     assert before.app_servers[0].reason == "unstable: 3 failures within a minute"
     assert len(events) < 12

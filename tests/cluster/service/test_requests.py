@@ -9,11 +9,11 @@ import pytest
 from console.change.pools import drain
 from console.change.runbook.conditions import CONDITIONS
 from console.cluster.analysis.whatif import Grade
-from console.cluster.assessment.next_step import next_step
-from console.cluster.assessment.topology import domains
-from console.cluster.assessment.verdict import verdict
+from console.cluster.assessment.next_step import suggest_next_step
+from console.cluster.assessment.topology import list_domains
+from console.cluster.assessment.verdict import judge_cluster
 from console.cluster.events.changes import ChangeTracker
-from console.cluster.merging.observation_store import judged
+from console.cluster.merging.observation_store import judge_snapshot
 from console.cluster.snapshot import (
     BalancerFacts,
     ConsoleState,
@@ -41,18 +41,18 @@ def idle() -> Snapshot:
 
 
 def with_probes(snapshot: Snapshot, *probes: Probe) -> Snapshot:
-    return judged(replace(snapshot, probes=probes))
+    return judge_snapshot(replace(snapshot, probes=probes))
 
 
 def with_console(snapshot: Snapshot, **state: Any) -> Snapshot:
-    return judged(replace(snapshot, console=ConsoleState(**state)))
+    return judge_snapshot(replace(snapshot, console=ConsoleState(**state)))
 
 
 def without_balancers(health: Health) -> Snapshot:
     snapshot = calm()
     for name in SERVERS:
         snapshot = with_pools(snapshot, name, known=False)
-    return judged(
+    return judge_snapshot(
         replace(snapshot, balancers=tuple(replace(b, health=health, facts=BalancerFacts()) for b in snapshot.balancers))
     )
 
@@ -119,7 +119,7 @@ def with_queue(**changes: Any) -> Snapshot:
 )
 def test_answer_verdict_and_first_finding(snapshot: Snapshot, result: str, condition: str, code: str | None) -> None:
     first = next(iter(snapshot.findings), None)
-    assert (snapshot.service.requests.result, verdict(snapshot).condition, first and first.code) == (
+    assert (snapshot.service.requests.result, judge_cluster(snapshot).condition, first and first.code) == (
         result,
         condition,
         code,
@@ -133,15 +133,15 @@ def test_answer_verdict_and_first_finding(snapshot: Snapshot, result: str, condi
 def test_a_disturbed_console_does_not_blame_the_cluster(state: dict[str, Any], code: str) -> None:
     snapshot = with_console(with_probes(unknown(), SILENT), **state)
     assert [finding.code for finding in snapshot.findings] == [code]
-    assert (verdict(snapshot).condition, snapshot.service.failing) == ("UNKNOWN", False)
+    assert (judge_cluster(snapshot).condition, snapshot.service.failing) == ("UNKNOWN", False)
     assert [change.after for change in ChangeTracker(calm()).advance(snapshot)] == [code]
 
 
 @pytest.mark.parametrize(("sticky", "action"), [(False, "drain"), (True, "maint")])
 def test_the_next_step_takes_the_failing_server_out(sticky: bool, action: str) -> None:
     snapshot = with_pools(failing("app2"), "app2", sticky=sticky)
-    assert snapshot.findings[0].says == "app2 fails 100 % of its requests, but passes its health check."
-    assert next_step(snapshot.findings[0], snapshot).says == f"{action} app2"
+    assert snapshot.findings[0].message == "app2 fails 100 % of its requests, but passes its health check."
+    assert suggest_next_step(snapshot.findings[0], snapshot).label == f"{action} app2"
 
 
 @pytest.mark.parametrize(
@@ -155,7 +155,7 @@ def test_the_next_step_takes_the_failing_server_out(sticky: bool, action: str) -
     ],
 )
 def test_a_failing_or_saturated_server_is_no_replacement(snapshot: Snapshot, refused: bool, grade: Grade) -> None:
-    plan = drain.ACTION.plan(snapshot, "app1", drain.ACTION.values({}))
+    plan = drain.ACTION.make_plan(snapshot, "app1", drain.ACTION.parse_parameters({}))
     assert (bool(plan.refusals), plan.impact.grade) == (refused, grade)
 
 
@@ -166,12 +166,16 @@ def test_one_answer_to_a_probe_is_not_enough_without_counters(sent: int, pending
 
 
 def test_service_does_not_continue_on_a_closed_load_balancer() -> None:
-    assert [domain.service for domain in domains(with_frontend(calm(), "lb2", closed=True))] == [False, True, True]
-    assert domains(with_frontend(calm(), "lb1", "lb2", closed=True))[0].says.startswith("requests fail now")
+    assert [domain.service_survives for domain in list_domains(with_frontend(calm(), "lb2", closed=True))] == [
+        False,
+        True,
+        True,
+    ]
+    assert list_domains(with_frontend(calm(), "lb1", "lb2", closed=True))[0].summary.startswith("requests fail now")
 
 
 def test_a_closed_load_balancer_is_no_spare() -> None:
-    assert (calm().tolerates.balancers, with_frontend(calm(), "lb2", closed=True).tolerates.balancers) == (1, 0)
+    assert (calm().tolerance.balancers, with_frontend(calm(), "lb2", closed=True).tolerance.balancers) == (1, 0)
 
 
 @pytest.mark.parametrize("name", ["requests succeed", "every app server serves", "nothing critical"])

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from console.cluster.assessment.verdict import Condition, verdict
-from console.cluster.merging.observation_store import judged
+from console.cluster.assessment.verdict import Condition, judge_cluster
+from console.cluster.merging.observation_store import judge_snapshot
 from console.cluster.snapshot import (
     Connections,
     Health,
@@ -28,7 +28,7 @@ UNREAD: dict[str, Any] = {"health": Health.DOWN, "state": MemberState.DOWN, "wri
 
 def measured(snapshot: Snapshot, w: int | str = "majority", **facts: Any) -> Snapshot:
     values = {"write_concern": WriteConcern(w=w, explicit=True), "facts": SetFacts(**{"commit_wait_s": 0.0, **facts})}
-    return judged(replace(snapshot, replica_set=replace(snapshot.replica_set, **values)))
+    return judge_snapshot(replace(snapshot, replica_set=replace(snapshot.replica_set, **values)))
 
 
 def changed(*names: str, **values: Any) -> Snapshot:
@@ -59,7 +59,7 @@ def test_votes_alone_are_no_evidence_that_writes_succeed() -> None:
         (2, {"commit_wait_s": 6.0, "write_probe": WriteProbe(latency_ms=4)}, Result.NO, "critical writes-stalled"),
         (1, {"commit_wait_s": 6.0}, Result.YES, "warning writes-stalled"),
         (1, {"write_probe": WriteProbe(error="blocked")}, Result.YES, ""),
-        (1, {"write_probe": WriteProbe(error="blocked", repeated=True)}, Result.NO, "critical write-probe-failing"),
+        (1, {"write_probe": WriteProbe(error="blocked", failed_twice=True)}, Result.NO, "critical write-probe-failing"),
         (1, {"write_probe": WriteProbe(refusal="no operator user")}, Result.YES, "info not-measured"),
     ],
 )
@@ -74,7 +74,7 @@ def test_only_an_undecided_wait_needs_another_reading(wait_s: float, pending: bo
 
 def test_the_answer_has_the_latency_and_the_age_of_the_probe() -> None:
     writes = measured(calm(), write_probe=WriteProbe(latency_ms=4.2, age_s=2.0)).service.writes
-    assert (writes.figure, writes.age_s) == ("4 ms", 2.2)
+    assert (writes.headline_value, writes.age_s) == ("4 ms", 2.2)
 
 
 @pytest.mark.parametrize(
@@ -83,11 +83,16 @@ def test_the_answer_has_the_latency_and_the_age_of_the_probe() -> None:
         ("db1", {"backup_lock": True}, Result.NO, "critical backup-lock"),
         ("db2", {"backup_lock": True, "lag_s": 60.0}, Result.YES, "warning backup-lock"),
         ("db2 db3", {"backup_lock": True}, Result.NO, "critical backup-lock"),
-        ("db1", {"connections": Connections.of(80, 80)}, Result.PARTLY, "critical connections-used-up"),
-        ("db1", {"connections": Connections.of(75, 80, rejects=True)}, Result.PARTLY, "critical connections-used-up"),
-        ("db1", {"connections": Connections.of(20, 80, rejects=True)}, Result.YES, ""),
-        ("db2", {"connections": Connections.of(80, 80)}, Result.YES, "warning connections-used-up"),
-        ("db1", {**UNREAD, "closing_s": 3.0}, Result.PARTLY, "critical connections-used-up"),
+        ("db1", {"connections": Connections.from_usage(80, 80)}, Result.PARTLY, "critical connections-used-up"),
+        (
+            "db1",
+            {"connections": Connections.from_usage(75, 80, rejects=True)},
+            Result.PARTLY,
+            "critical connections-used-up",
+        ),
+        ("db1", {"connections": Connections.from_usage(20, 80, rejects=True)}, Result.YES, ""),
+        ("db2", {"connections": Connections.from_usage(80, 80)}, Result.YES, "warning connections-used-up"),
+        ("db1", {**UNREAD, "rejecting_for_s": 3.0}, Result.PARTLY, "critical connections-used-up"),
         ("db1", {"certificate_expired": True}, Result.PARTLY, "critical certificate-expired"),
         ("db2", {"certificate_expired": True}, Result.YES, "critical certificate-expired"),
         ("db1", {"certificate_expires_at": AT + timedelta(days=15)}, Result.YES, ""),
@@ -103,13 +108,13 @@ def test_stalled_writes_name_the_lost_member_first() -> None:
     snapshot = with_member(
         changed("db3", **UNREAD, seen_by=()), "db2", sync_source=calm().replica_set.members[2].address
     )
-    messages = {finding.code: finding.says for finding in measured(snapshot, commit_wait_s=6.0).findings}
+    messages = {finding.code: finding.message for finding in measured(snapshot, commit_wait_s=6.0).findings}
     assert list(messages)[:2] == ["member-down", "writes-stalled"]
     assert messages["writes-stalled"].startswith("db3 is down; db2 still copies from db3. Writes are not")
 
 
 def test_a_member_that_has_just_crashed_has_not_used_up_its_connections() -> None:
-    snapshot = changed("db1", **UNREAD, closing_s=0.5)
+    snapshot = changed("db1", **UNREAD, rejecting_for_s=0.5)
     assert "connections-used-up" not in [finding.code for finding in snapshot.findings]
     assert snapshot.service.writes.pending
 
@@ -117,21 +122,25 @@ def test_a_member_that_has_just_crashed_has_not_used_up_its_connections() -> Non
 @pytest.mark.parametrize(
     ("values", "code", "advice"),
     [
-        ({"connections": Connections.of(64, 80)}, "connections-nearly-used", "net.maxIncomingConnections"),
+        ({"connections": Connections.from_usage(64, 80)}, "connections-nearly-used", "net.maxIncomingConnections"),
         ({"certificate_expires_at": AT + HOUR}, "certificate-expiring", "rotateCertificates"),
         ({"version": "7.0.3"}, "compatibility-version-behind", 'Version: "7.0", confirm: true}'),
         ({"compatibility": "5.0"}, "compatibility-version-behind", 'Version: "6.0"}'),
         ({"end_of_life": AT.date() - timedelta(days=1)}, "version-end-of-life", "one series at a time"),
         ({"oplog_full_s": 600.0}, "oplog-window-short", "storage.oplogMinRetentionHours: 24"),
-        ({"missing_privileges": (MissingPrivilege(subject="x", grant="grant()"),)}, "not-measured", "run `grant()`."),
+        (
+            {"missing_privileges": (MissingPrivilege(subject="x", grant_command="grant()"),)},
+            "not-measured",
+            "run `grant()`.",
+        ),
     ],
 )
 def test_a_warning_about_the_future_leaves_the_cluster_healthy(values: dict[str, Any], code: str, advice: str) -> None:
     snapshot = changed("db1", "db2", "db3", **values)
     assert {finding.code for finding in snapshot.findings} == {code}
-    assert advice in snapshot.findings[0].says
+    assert advice in snapshot.findings[0].message
     assert snapshot.findings[0].severity is not Severity.CRITICAL
-    assert verdict(snapshot).condition is Condition.HEALTHY
+    assert judge_cluster(snapshot).condition is Condition.HEALTHY
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from typing import Any
 
 from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.plugins.support.mongod_set import HOST, MongodSet
 
@@ -35,10 +35,10 @@ class Cluster:
 
     @asynccontextmanager
     async def open_session(self, folder: Path, text: str = "") -> AsyncIterator[Session]:
-        plugins = Plugins((bundled("plugins"),))
+        plugins = PluginLoader((find_bundled_dir("plugins"),))
         file = ClusterFile.decode(text or self.make_file(folder.name), Path("shop.toml"), plugins)
         async with Session.open(file, folder / "session") as session:
-            await read_until(session, lambda now: now.replica_set.primary and not now.lease_reason)
+            await read_until(session, lambda now: now.replica_set.primary and not now.lease_error)
             yield session
 
     def run(self, member: str, command: str, value: object = 1, **fields: object) -> dict[str, Any]:
@@ -56,7 +56,7 @@ class Cluster:
 
 async def read_until(session: Session, condition: Callable[[Snapshot], object]) -> Snapshot:
     for _ in range(120):
-        if condition(snapshot := await session.look()):
+        if condition(snapshot := await session.refresh()):
             return snapshot
         await asyncio.sleep(0.5)
-    raise AssertionError([finding.says for finding in snapshot.findings])
+    raise AssertionError([finding.message for finding in snapshot.findings])

@@ -40,14 +40,14 @@ async def test_a_change_is_refused_until_the_configuration_of_a_new_term_is_comm
             await read_until(session, lambda now: now.member(successor).writable)
             before = cluster.run(successor, "replSetGetConfig", commitmentStatus=True)
             assert before["commitmentStatus"] is False
-            plan = session.plan("set-priority", third, {"priority": 0.5})
-            assert await session.start(plan, confirmed(plan)).finished() is Outcome.REFUSED
+            plan = session.make_plan("set-priority", third, {"priority": 0.5})
+            assert await session.start(plan, confirmed(plan)).wait() is Outcome.REFUSED
             assert cluster.run(successor, "replSetGetConfig")["config"] == before["config"]
         await read_until(session, lambda now: is_complete(now) and now.replica_set.facts.commit_wait_s == 0)
-        await read_until(session, lambda now: now.lease is None and not now.lease_reason)
-        plan = session.plan("set-priority", third, {"priority": 0.5})
+        await read_until(session, lambda now: now.lease is None and not now.lease_error)
+        plan = session.make_plan("set-priority", third, {"priority": 0.5})
         run = session.start(plan, confirmed(plan))
-        assert await run.finished() is Outcome.DONE, run.events[-1].says
+        assert await run.wait() is Outcome.DONE, run.events[-1].message
 
 
 async def test_a_hanging_primary_refuses_changes_until_another_is_elected(cluster: Cluster, tmp_path: Path) -> None:
@@ -61,10 +61,12 @@ async def test_a_hanging_primary_refuses_changes_until_another_is_elected(cluste
         try:
             snapshot = await read_until(session, lambda now: now.member(primary).health is not Health.UP)
             assert "no answer" in snapshot.member(primary).reason
-            assert "Primary" in refusal(session.plan("step-down", ""))
-            assert "Primary" in refusal(session.plan("remove-member", primary))
+            assert "Primary" in refusal(session.make_plan("step-down", ""))
+            assert "Primary" in refusal(session.make_plan("remove-member", primary))
             cluster.run(successor, "replSetFreeze", 0)
             await read_until(session, lambda now: now.member(successor).writable)
         finally:
             cluster.processes[primary].send_signal(signal.SIGCONT)
-        await read_until(session, lambda now: is_complete(now) and not session.plan("step-down", successor).refusals)
+        await read_until(
+            session, lambda now: is_complete(now) and not session.make_plan("step-down", successor).refusals
+        )

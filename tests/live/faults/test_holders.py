@@ -51,7 +51,7 @@ async def test_a_console_that_was_stopped_past_its_lease_sends_nothing_more(
         async with cluster.open_session(tmp_path) as session:
             await read_until(session, lambda now: now.expired_lease and now.expired_lease.left_s < -3)
             if taken_over:
-                assert await session.start(session.plan("drain", "app1"), YES).finished() is Outcome.DONE
+                assert await session.start(session.make_plan("drain", "app1"), YES).wait() is Outcome.DONE
         process.send_signal(signal.SIGCONT)
         output, _ = process.communicate(timeout=100)
     assert "stopped by the loss of the lease" in output
@@ -73,14 +73,14 @@ async def test_the_lease_of_a_killed_console_is_taken_over_after_its_step_was_sh
         async with cluster.open_session(tmp_path) as session:
             lease = (await read_until(session, lambda now: now.lease and "sessions left" in now.lease.says)).lease
             process.kill()
-            run = session.start(session.plan("drain", "app1"), YES)
-            assert await run.finished() is Outcome.REFUSED
-            assert "another change is running" in run.events[-1].says
+            run = session.start(session.make_plan("drain", "app1"), YES)
+            assert await run.wait() is Outcome.REFUSED
+            assert "another change is running" in run.events[-1].message
             await read_until(session, lambda now: now.expired_lease)
-            plan = session.plan("drain", "app1")
+            plan = session.make_plan("drain", "app1")
             assert any(lease.says in check.value and "taken over" in check.value for check in plan.checks)
-            assert await session.start(plan, YES).finished() is Outcome.DONE
-            refused, takeover, *_ = session.journal.records()
+            assert await session.start(plan, YES).wait() is Outcome.DONE
+            refused, takeover, *_ = session.journal.read_records()
     assert (refused.kind, takeover.kind) == ("refused", "lease.taken_over")
     assert takeover.detail["fence"] == lease.fence + 1
 
@@ -98,9 +98,9 @@ async def test_after_a_write_concern_timeout_the_request_id_decides(cluster: Clu
 
 async def test_a_lease_that_no_majority_acknowledges_refuses_the_change(cluster: Cluster, tmp_path: Path) -> None:
     async with cluster.open_session(tmp_path) as session:
-        plan = session.plan("drain", "app1")
+        plan = session.make_plan("drain", "app1")
         with cluster.enable_fail_point("stopReplProducer", "db2", "db3"):
             run = session.start(plan, YES)
-            assert await run.finished() is Outcome.REFUSED
-        assert "Could not acquire the lease" in run.events[-1].says
+            assert await run.wait() is Outcome.REFUSED
+        assert "Could not acquire the lease" in run.events[-1].message
         assert world(tmp_path.name).commands == []

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from pymongo.errors import PyMongoError
 
-from console.change.nodes.proofs import Rejoined, Replicates
+from console.change.nodes.proofs import MemberCaughtUp, MemberRejoined
 from console.cluster.snapshot import Snapshot
 from tests.live.faults.cluster import Cluster, read_until
 from tests.live.test_members import refusal
@@ -36,16 +36,16 @@ def restart_db3(cluster: Cluster, **options: object) -> Iterator[None]:
 
 
 def assert_not_back(snapshot: Snapshot) -> None:
-    assert not Replicates("db3").look(snapshot, 60).holds
-    assert not Rejoined("db3").look(snapshot, 60).holds
-    assert snapshot.tolerates.members == 0
+    assert not MemberCaughtUp("db3").evaluate(snapshot, 60).holds
+    assert not MemberRejoined("db3").evaluate(snapshot, 60).holds
+    assert snapshot.tolerance.members == 0
 
 
 async def test_a_name_that_resolves_to_a_member_is_not_added(cluster: Cluster, tmp_path: Path) -> None:
     spare = f'name = "db4"\naddress = "localhost"\nport = {cluster.ports["db2"]}\nroles = ["member"]\nspare = true'
     async with cluster.open_session(tmp_path, f"{cluster.make_file()}\n[[nodes]]\n{spare}") as session:
-        await session.look("db4")
-        assert "already member db2" in refusal(session.plan("add-secondary", "db4"))
+        await session.refresh("db4")
+        assert "already member db2" in refusal(session.make_plan("add-secondary", "db4"))
 
 
 async def test_a_member_comes_back_with_another_replica_set_id(cluster: Cluster, tmp_path: Path) -> None:
@@ -83,7 +83,7 @@ async def test_a_member_comes_back_with_another_replica_set_id(cluster: Cluster,
                 assert await asyncio.to_thread(wait_for, step)
             snapshot = await read_until(session, lambda now: "replicaSetId" in now.member("db3").reason)
             assert_not_back(snapshot)
-            assert "another replica set" in Replicates("db3").look(snapshot, 60).says
+            assert "another replica set" in MemberCaughtUp("db3").evaluate(snapshot, 60).message
             assert roles(snapshot) == ("db1", ["db2", "db3"])
             async with cluster.open_session(tmp_path / "later") as later:
                 assert roles(later.snapshot) == ("db1", ["db2", "db3"])
@@ -97,7 +97,7 @@ async def test_a_member_comes_back_at_another_address(cluster: Cluster, tmp_path
             snapshot = await read_until(session, lambda now: now.member("db3").state == "REMOVED")
     assert_not_back(snapshot)
     assert "not in the replica set configuration" in snapshot.member("db3").reason
-    assert any(cluster.members.addresses[2] in finding.says for finding in snapshot.findings)
+    assert any(cluster.members.addresses[2] in finding.message for finding in snapshot.findings)
 
 
 async def test_the_address_of_a_member_leads_to_the_process_of_another(cluster: Cluster, tmp_path: Path) -> None:
@@ -115,6 +115,6 @@ async def test_the_address_of_a_member_leads_to_the_process_of_another(cluster: 
         cluster.processes["db3"].kill()
         cluster.processes["db3"].wait()
         with closing(await asyncio.start_server(forward, HOST, cluster.ports["db3"])):
-            snapshot = await read_until(session, lambda now: now.node("db3").unclear)
+            snapshot = await read_until(session, lambda now: now.node("db3").identity_problem)
             assert_not_back(snapshot)
-            assert "db2 and db3 are the same process" in refusal(session.plan("restart", "db3"))
+            assert "db2 and db3 are the same process" in refusal(session.make_plan("restart", "db3"))

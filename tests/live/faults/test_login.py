@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.live.faults.cluster import read_until
 from tests.live.test_members import refusal
@@ -24,10 +24,10 @@ async def test_a_wrong_password_or_a_missing_role_refuses_the_plan(tmp_path: Pat
                 f'name = "shop"\n[replica_set]\nplugin = "mongodb"\nuri = "{members.uri()}"\n{login}"monitor"\n'
                 f'[replica_set.operator]\n{login}"{user}"\n'
             )
-            file = ClusterFile.decode(text, Path("shop.toml"), Plugins((bundled("plugins"),)))
+            file = ClusterFile.decode(text, Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),)))
             async with Session.open(file, tmp_path / "state") as session:
                 await read_until(
-                    session, lambda now: now.replica_set.operable is not None or "wrong password" in now.lease_reason
+                    session, lambda now: now.replica_set.can_operate is not None or "wrong password" in now.lease_error
                 )
-                plan = session.plan("set-priority", members.addresses[0], {"priority": 2})
+                plan = session.make_plan("set-priority", members.addresses[0], {"priority": 2})
             assert ("permission to change the replica set" in refusal(plan)) == (user != "operator")

@@ -9,7 +9,7 @@ import signal
 
 from pymongo import AsyncMongoClient
 
-from console.lab.app import STOP_PATIENCE_S, Application, Document
+from console.lab.app import STOP_TIMEOUT_S, Application, Document
 from console.lab.http import Server
 
 WORKERS = 8
@@ -30,12 +30,12 @@ async def serve() -> None:
         timeoutMS=9000,
         maxPoolSize=20,
     )
-    server = Server(name, Application(name, environment["APP_TOKEN"], WORKERS, client).answer)
+    server = Server(name, Application(name, environment["APP_TOKEN"], WORKERS, client).handle_request)
     await server.listen(environment["APP_ADDRESS"], int(environment["APP_PORT"]))
     stop = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
     await stop.wait()
-    await server.stop(STOP_PATIENCE_S)
+    await server.stop(STOP_TIMEOUT_S)
     await client.close()
 
 

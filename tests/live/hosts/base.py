@@ -62,7 +62,7 @@ def ready(say: Callable[[str], None]) -> Path:
 
 def _copy_mongod(root: Path) -> None:
     """A mongod from conda-forge loads its own libraries from `../lib`."""
-    program, target = Path(programs.mongod()).resolve(), root / "opt/mongodb"
+    program, target = Path(programs.find_mongod()).resolve(), root / "opt/mongodb"
     for name in ("bin", "lib"):
         (target / name).mkdir(parents=True)
     shutil.copy(program, target / "bin/mongod")

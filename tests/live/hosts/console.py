@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any
 
 from console.lab.http import Client
-from console.lab.ledger import read
-from console.lab.traffic import READ_PERIOD_S, Traffic
+from console.lab.ledger import read_writes
+from console.lab.traffic import READ_PERIOD_S, TrafficGenerator
 from tests.live.hosts import replica_set
 from tests.live.hosts.lab import Lab
 from tests.live.hosts.layout import FRONT_PORT, HAPROXY, NGINX
@@ -114,24 +114,24 @@ class Console:
 class Load:
     """The results of the load generator."""
 
-    traffic: Traffic
+    traffic: TrafficGenerator
     ledger: Path
 
     @property
     def failed(self) -> list[dict[str, Any]]:
         """The last failed requests."""
-        found: Any = self.traffic.stats()["last_failures"]
+        found: Any = self.traffic.get_stats()["last_failures"]
         return list(found)
 
     @property
     def requests(self) -> int:
         """The number of failed requests."""
-        found: Any = self.traffic.stats()["requests"]
+        found: Any = self.traffic.get_stats()["requests"]
         return int(found)
 
     def lost(self, lab: Lab) -> int:
         """Acknowledged writes that are not in the database."""
-        written = [write.entry for write in read(self.ledger)]
+        written = [write.entry_id for write in read_writes(self.ledger)]
         with replica_set.client(lab.layout, replica_set.uri(lab.layout)) as whole:
             there = {entry["_id"] for entry in whole["app"]["entries"].find({"_id": {"$in": written}}, {"_id": 1})}
         return len(set(written) - there)
@@ -144,9 +144,9 @@ async def load(lab: Lab, folder: Path) -> AsyncIterator[Load]:
     clients = [(host.name, Client(lab.layout.service(host), FRONT_PORT)) for host in (*FRONTS, *FRONTS)]
     writers, readers = clients[: len(FRONTS)], clients[len(FRONTS) :]
     with path.open("a", buffering=1) as ledger:
-        traffic = Traffic(ledger)
-        going = [asyncio.create_task(traffic.write(*writer, 0.0)) for writer in writers]
-        going += [asyncio.create_task(traffic.read(*reader, READ_PERIOD_S / 2)) for reader in readers]
+        traffic = TrafficGenerator(ledger)
+        going = [asyncio.create_task(traffic.write_forever(*writer, 0.0)) for writer in writers]
+        going += [asyncio.create_task(traffic.read_forever(*reader, READ_PERIOD_S / 2)) for reader in readers]
         try:
             yield Load(traffic, path)
         finally:

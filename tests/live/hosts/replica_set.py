@@ -8,7 +8,7 @@ from typing import Any
 import pymongo
 from pymongo.errors import PyMongoError
 
-from console.lab.replica_set import ROLES, is_whole
+from console.lab.replica_set import USER_ROLES, is_healthy
 from tests.live.hosts.layout import MEMBERS, MONGODB_PORT, Host, Layout
 
 SET = "rs0"
@@ -30,8 +30,8 @@ def initiate(layout: Layout, patience_s: float) -> None:
             _until(ends_s, f"{host.name} answers", partial(_answers, layout, host))
         first.admin.command("replSetInitiate", config)
     with client(layout, uri(layout)) as whole:
-        _until(ends_s, "the set is whole", lambda: is_whole(states(whole)))
-        for user, roles in ROLES.items():
+        _until(ends_s, "the set is whole", lambda: is_healthy(states(whole)))
+        for user, roles in USER_ROLES.items():
             whole.admin.command(
                 "createUser",
                 user,

@@ -13,7 +13,7 @@ import pymongo
 from pymongo.errors import PyMongoError
 
 from console.lab import programs
-from console.lab.replica_set import ROLES
+from console.lab.replica_set import USER_ROLES
 from tests.live.sites.processes import Service, running, until
 
 Document = dict[str, Any]
@@ -89,7 +89,7 @@ class ReplicaSet:
 
     def add_user(self, name: str, like: str, *, database: str = "admin", **more: Any) -> None:
         """Create a user with the roles from the installation page, of the kind `monitor` or `operator`."""
-        roles = [{"role": role, "db": of} for role, of in ROLES[like]]
+        roles = [{"role": role, "db": of} for role, of in USER_ROLES[like]]
         self.members[self.settled()].ask("createUser", name, database=database, roles=roles, **more)
 
 
@@ -144,7 +144,7 @@ def _mongod(folder: Path, place: Place, options: Sequence[str], key: str) -> Ite
         "wiredTigerCacheSizeGB": 0.25,
     }
     words = [str(word) for name, value in named.items() for word in (f"--{name}", value)]
-    command = [*place.around, programs.mongod(), *words, *options, *place.options]
+    command = [*place.around, programs.find_mongod(), *words, *options, *place.options]
     with running(folder, place.node, command) as service:
         yield Mongod(place, service, socket, key)
 

@@ -68,7 +68,7 @@ def balancer(folder: Path, backends: Backends, around: Sequence[str] = ()) -> It
     texts = {"apps": f"{DEFAULTS}{answering}", "lb1": f"{stats}{DEFAULTS}{pools}"}
     for name, text in texts.items():
         (folder / f"{name}.cfg").write_text(text)
-    commands = {name: [*around, programs.haproxy(), "-db", "-f", str(folder / f"{name}.cfg")] for name in texts}
+    commands = {name: [*around, programs.find_haproxy(), "-db", "-f", str(folder / f"{name}.cfg")] for name in texts}
     with running(folder, "apps", commands["apps"]), running(folder, "lb1", commands["lb1"]):
         until(found.socket.exists, bool, "a stats socket")
         until(found.states, lambda states: set(states.values()) == {"UP"}, "every server is UP")

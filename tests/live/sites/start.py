@@ -11,13 +11,13 @@ import time
 from pathlib import Path
 
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 
 
 async def watch(cluster_file: Path, state_dir: Path, seconds: float) -> dict[str, float]:
     """Print every finding with the seconds until it first appeared."""
-    file = ClusterFile.read(cluster_file, Plugins((bundled("plugins"),)))
+    file = ClusterFile.read(cluster_file, PluginLoader((find_bundled_dir("plugins"),)))
     found: dict[str, float] = {}
     began_s = time.monotonic()
     async with Session.open(file, state_dir) as session:
@@ -25,7 +25,7 @@ async def watch(cluster_file: Path, state_dir: Path, seconds: float) -> dict[str
         async def collect() -> None:
             async for snapshot in session.follow():
                 for finding in snapshot.findings:
-                    found.setdefault(f"{finding.code}: {finding.says}", round(time.monotonic() - began_s, 2))
+                    found.setdefault(f"{finding.code}: {finding.message}", round(time.monotonic() - began_s, 2))
 
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(seconds):

@@ -36,7 +36,7 @@ def every_core_busy() -> Iterator[None]:
 
 @pytest.mark.parametrize("number", range(STARTS))
 def test_a_start_on_a_healthy_cluster_finds_nothing_wrong(lab: RunningLab, tmp_path: Path, number: int) -> None:
-    labs.await_green(lab.name, lab.state_dir)
+    labs.wait_until_healthy(lab.name, lab.state_dir)
     words = map(str, (lab.status.cluster_file, tmp_path, WATCHED_S))
     child = [sys.executable, "-m", "tests.live.sites.start", *words]
     with every_core_busy() if number % 2 else ExitStack():

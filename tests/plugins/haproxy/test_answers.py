@@ -5,12 +5,12 @@ import pytest
 from console.cluster.snapshot import Admin, Health, PoolMember
 from console.ports.plugins import Context
 from console.ports.protocols import Refused
-from plugins._shared.host.output import TRUNCATED
+from plugins._shared.host.output import TRUNCATION_MARK
 from plugins.haproxy import HAProxy
-from plugins.haproxy.answers import ParseError, complete, parse_info, parse_stat, parse_states
+from plugins.haproxy.answers import ParseError, parse_info, parse_stat, parse_states, require_complete
 from plugins.haproxy.config import parse_config, read_config
-from plugins.haproxy.runtime import Runtime
-from plugins.haproxy.servers import pool_members
+from plugins.haproxy.runtime import RuntimeApi
+from plugins.haproxy.servers import parse_pool_members
 from tests.contract.replay.host import ReplayHost, said
 
 HEADER = (
@@ -63,7 +63,7 @@ backend again from tcp
 
 
 def members(stat: str = STAT, states: str = STATES, config: str = CONFIG) -> dict[str, PoolMember]:
-    found = pool_members("lb1", parse_stat(stat), parse_states(states), parse_config(config), "2.8.25")
+    found = parse_pool_members("lb1", parse_stat(stat), parse_states(states), parse_config(config), "2.8.25")
     return {member.server: member for member in found}
 
 
@@ -207,7 +207,7 @@ def test_a_backup_says_so_and_has_its_place_among_the_servers() -> None:
     ],
 )
 def test_whether_all_backups_take_over_is_read_from_the_configuration(config: str, all_of_them: bool) -> None:
-    assert parse_config(config)["a"].all_backups is all_of_them
+    assert parse_config(config)["a"].uses_all_backups is all_of_them
 
 
 def test_a_tracking_server_has_the_check_of_the_one_it_tracks() -> None:
@@ -299,7 +299,7 @@ def test_the_process_is_known_by_its_id() -> None:
 @pytest.mark.parametrize("cut", [1, 2, 40, len(STAT) // 2])
 def test_half_an_answer_is_no_answer(cut: int) -> None:
     with pytest.raises(ParseError):
-        parse_stat(complete(STAT[:-cut]))
+        parse_stat(require_complete(STAT[:-cut]))
 
 
 @pytest.mark.parametrize(
@@ -358,7 +358,7 @@ def test_a_socket_that_cannot_be_one_is_told_at_the_start(socket: str) -> None:
 
 
 async def test_a_truncated_configuration_is_not_used() -> None:
-    for text, used in ((CONFIG, True), (CONFIG + TRUNCATED + CONFIG, False)):
+    for text, used in ((CONFIG, True), (CONFIG + TRUNCATION_MARK + CONFIG, False)):
         host = ReplayHost({"cat": lambda _, text=text: said(text)})
-        found = await read_config("/etc/haproxy/haproxy.cfg", Runtime("ssh://lb1/admin.sock", host, 1.0), 1.0)
+        found = await read_config("/etc/haproxy/haproxy.cfg", RuntimeApi("ssh://lb1/admin.sock", host, 1.0), 1.0)
         assert (found is not None) == used

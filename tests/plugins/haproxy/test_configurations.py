@@ -20,8 +20,8 @@ from console.ports.config.files import LocalFiles
 from console.ports.plugins import Context
 from console.ports.protocols.written import WrittenBalancer, WrittenCheck
 from plugins.haproxy import HAProxy
-from plugins.haproxy.discovery import WrittenConfig
-from plugins.haproxy.options import WITH_VALUE
+from plugins.haproxy.discovery import ConfigReader
+from plugins.haproxy.options import OPTIONS_WITH_VALUE
 
 pytestmark = pytest.mark.live
 
@@ -56,9 +56,9 @@ async def running(example: Path) -> AsyncIterator[WrittenBalancer]:
     folder = Path(tempfile.mkdtemp(prefix="wk", dir="/tmp"))  # the path of a socket must be short
     try:
         copy = copied(example, folder)
-        found = await WrittenConfig.read(str(copy), LocalFiles())
+        found = await ConfigReader.read(str(copy), LocalFiles())
         env = {**os.environ, "WK_HOST": "127.0.1.14"}
-        process = await asyncio.create_subprocess_exec(programs.haproxy(), "-f", copy, stderr=DEVNULL, env=env)
+        process = await asyncio.create_subprocess_exec(programs.find_haproxy(), "-f", copy, stderr=DEVNULL, env=env)
         try:
             until_s = time.monotonic() + 30
             while not (folder / "admin.sock").exists():
@@ -98,13 +98,13 @@ async def test_every_running_server_is_read_or_reported(example: Path) -> None:
 async def test_parameters_with_values_are_those_of_haproxy(tmp_path: Path) -> None:
     """Otherwise, a value that is called like a parameter would be taken for one."""
     (tmp_path / "haproxy.cfg").write_text("global\n stats timeout 1s\n")
-    words = (programs.haproxy(), "-dKcfg", "-c", "-f", tmp_path / "haproxy.cfg")
+    words = (programs.find_haproxy(), "-dKcfg", "-c", "-f", tmp_path / "haproxy.cfg")
     process = await asyncio.create_subprocess_exec(*words, stdout=PIPE, stderr=DEVNULL)
     printed = (await process.communicate())[0].decode()
     known = {name: bool(values) for name, values in KEYWORD.findall(printed)}
     assert len(known) > 50
-    assert {name for name, values in known.items() if values} <= WITH_VALUE
-    assert {name for name, values in known.items() if not values}.isdisjoint(WITH_VALUE)
+    assert {name for name, values in known.items() if values} <= OPTIONS_WITH_VALUE
+    assert {name for name, values in known.items() if not values}.isdisjoint(OPTIONS_WITH_VALUE)
 
 
 CHECKS = {

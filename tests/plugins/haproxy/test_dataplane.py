@@ -9,7 +9,7 @@ import pytest
 from console.cluster.snapshot import Admin, Health
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Context, Plugins, bundled
+from console.ports.plugins import Context, PluginLoader, find_bundled_dir
 from console.ports.protocols import Refused, Unclear
 from console.ports.secrets import Secret
 from plugins.haproxy_dataplane import DataPlane
@@ -132,7 +132,7 @@ async def test_that_a_leaving_server_has_it_reloaded_is_told_before() -> None:
 
 
 async def test_a_server_that_still_has_sessions_is_not_deleted(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("plugins.haproxy_dataplane.SETTLES_S", 0.3)
+    monkeypatch.setattr("plugins.haproxy_dataplane.WAIT_TIMEOUT_S", 0.3)
     replay = replayed.DataPlane({"app": ADDRESSES})
     replay.scur["app2"] = 3
     async with opened(replay) as port:
@@ -188,10 +188,10 @@ def test_the_cluster_file_names_it_as_its_vendor_does(monkeypatch: pytest.Monkey
     monkeypatch.setenv("WK_DATAPLANE", "s3cret")
     table = '[[balancers]]\nname = "lb1"\nplugin = "haproxy-dataplane"\nurl = "{}"\nusername = "admin"\n'
     table += 'password = {{ env = "WK_DATAPLANE" }}\n'
-    plugins = Plugins((bundled("plugins"),))
+    plugins = PluginLoader((find_bundled_dir("plugins"),))
     file = ClusterFile.decode('name = "x"\n' + table.format("https://lb1:5555/v3"), Path("x.toml"), plugins)
-    assert isinstance(PluginInstances.of(file).balancer("lb1"), DataPlane)
+    assert isinstance(PluginInstances.from_file(file).get_balancer("lb1"), DataPlane)
     assert [secret.reveal() for secret in file.secrets] == ["s3cret"]
     leaking = ClusterFile.decode('name = "x"\n' + table.format("https://admin:pw@lb1/v3"), Path("x.toml"), plugins)
     with pytest.raises(ClusterFileError, match="must not contain credentials"):
-        PluginInstances.of(leaking)
+        PluginInstances.from_file(leaking)

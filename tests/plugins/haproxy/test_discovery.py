@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from console.ports.config.init_template import InitTemplate, text_of
+from console.ports.config.init_template import InitTemplate, render_template
 from console.ports.protocols.written import Files, WrittenBalancer, WrittenCheck
-from plugins.haproxy.discovery import WrittenConfig
+from plugins.haproxy.discovery import ConfigReader
 
 SOCKET = "global\n stats socket /run/lb.sock level admin\n"
 
@@ -40,24 +40,24 @@ class OneFile:
 )
 async def test_the_socket_that_is_reached_from_here_is_taken(socket: str, lines: list[str]) -> None:
     text = "global\n" + "".join(f" stats socket {line}\n" for line in lines)
-    found = await WrittenConfig.read("/etc/haproxy/haproxy.cfg", OneFile(text, "lb1", "10.0.1.1"))
+    found = await ConfigReader.read("/etc/haproxy/haproxy.cfg", OneFile(text, "lb1", "10.0.1.1"))
     assert found.settings["socket"] == socket
     assert not found.notes
 
 
 async def test_every_address_of_a_host_by_ipv6_is_written_as_an_address_is() -> None:
     files: Files = OneFile("global\n stats socket :::9999 level admin\n", "lb1", "fd00::1")
-    assert (await WrittenConfig.read("haproxy.cfg", files)).settings["socket"] == "tcp://[fd00::1]:9999"
+    assert (await ConfigReader.read("haproxy.cfg", files)).settings["socket"] == "tcp://[fd00::1]:9999"
 
 
 async def test_a_socket_that_only_its_own_host_reaches_is_told_with_what_is_reached() -> None:
     files = OneFile("global\n stats socket 127.0.0.1:9999 level admin\n", "lb1", "10.0.1.1")
-    [note] = (await WrittenConfig.read("haproxy.cfg", files)).notes
+    [note] = (await ConfigReader.read("haproxy.cfg", files)).notes
     assert note == "tcp://127.0.0.1:9999 is reachable only on lb1: add a unix socket, which is reached through SSH"
 
 
 async def read(text: str) -> WrittenBalancer:
-    return await WrittenConfig.read("haproxy.cfg", OneFile(f"{SOCKET}{text}", "", "127.0.0.1"))
+    return await ConfigReader.read("haproxy.cfg", OneFile(f"{SOCKET}{text}", "", "127.0.0.1"))
 
 
 async def test_servers_of_one_name_in_two_backends_are_two_servers() -> None:
@@ -217,7 +217,7 @@ async def test_more_than_one_process_is_said() -> None:
 
 async def test_a_socket_whose_path_is_not_known_is_asked_for() -> None:
     text = 'global\n stats socket "${RUNDIR}/admin.sock" level admin\n'
-    found = await WrittenConfig.read("haproxy.cfg", OneFile(text, "", "127.0.0.1"))
+    found = await ConfigReader.read("haproxy.cfg", OneFile(text, "", "127.0.0.1"))
     assert found.settings["socket"] == "unix:///run/haproxy/admin.sock"
     assert found.notes == (
         "the stats socket ${RUNDIR}/admin.sock depends on ${RUNDIR}: set `socket` to its real address",
@@ -238,7 +238,7 @@ async def test_the_files_of_a_directory_are_read_in_order() -> None:
             assert pattern == "/etc/haproxy/*.cfg"
             return list(texts)
 
-    found = await WrittenConfig.read("/etc/haproxy/", Folder("", "", "127.0.0.1"))
+    found = await ConfigReader.read("/etc/haproxy/", Folder("", "", "127.0.0.1"))
     assert found.settings == {"socket": "unix:///run/lb.sock", "backends": ("shop",)}
 
 
@@ -254,7 +254,7 @@ async def test_the_time_grows_with_the_size_and_no_faster() -> None:
             began_s = time.process_time()
             found = await read(text(servers))
             begun = InitTemplate(name="a", environment="", balancers=[("lb1", "haproxy", found)], replica_set=None)
-            assert text_of(begun).count("[[nodes]]") == servers
+            assert render_template(begun).count("[[nodes]]") == servers
             taken.append(time.process_time() - began_s)
         return min(taken)
 
@@ -280,4 +280,4 @@ async def test_too_many_large_files_are_refused() -> None:
             return ["a.cfg", "b.cfg"]
 
     with pytest.raises(ValueError, match="larger than 4096 KiB together"):
-        await WrittenConfig.read("/etc/haproxy", Large("#" * 3_000_000, "", ""))
+        await ConfigReader.read("/etc/haproxy", Large("#" * 3_000_000, "", ""))

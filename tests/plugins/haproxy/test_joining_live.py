@@ -64,7 +64,7 @@ backend chat
     server app1 127.0.0.1:9 track rich/app1
 {backends}""")
     with folder.joinpath("log").open("wb") as log:
-        process = subprocess.Popen([programs.haproxy(), "-db", "-f", folder / "haproxy.cfg"], stderr=log)
+        process = subprocess.Popen([programs.find_haproxy(), "-db", "-f", folder / "haproxy.cfg"], stderr=log)
     try:
         until_s = time.monotonic() + 20
         while not folder.joinpath("admin").exists():
@@ -143,7 +143,7 @@ async def test_a_deletion_waits_for_the_request_in_flight_which_is_answered(
 async def test_a_deletion_that_waits_in_vain_is_refused_in_haproxys_words(
     haproxy: HAProxy, slow: Slow, folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(plugins.haproxy.commands, "DELETE_PATIENCE_S", 0.5)
+    monkeypatch.setattr(plugins.haproxy.commands, "DELETE_TIMEOUT_S", 0.5)
     asking = asyncio.create_task(request(folder))
     await slow.asked.wait()
     await haproxy.set_admin("app", "slow", Admin.MAINT)

@@ -68,7 +68,7 @@ backend plain
     server app1 127.0.0.1:{well.getsockname()[1]}
 """)
         with folder.joinpath("log").open("wb") as log:
-            running = subprocess.Popen([programs.haproxy(), "-db", "-f", folder / "haproxy.cfg"], stderr=log)
+            running = subprocess.Popen([programs.find_haproxy(), "-db", "-f", folder / "haproxy.cfg"], stderr=log)
         try:
             until_s = time.monotonic() + 10
             while not folder.joinpath("admin").exists():

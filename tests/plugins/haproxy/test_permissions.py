@@ -40,7 +40,7 @@ async def haproxy(use: Use, level: str = "") -> AsyncIterator[HAProxy]:
     line = f"{permission.text.rpartition(' ')[0]} {level}" if level else permission.text
     (folder / "haproxy.cfg").write_text(f"global\n    {line}\n{BACKEND}")
     process = await asyncio.create_subprocess_exec(
-        programs.haproxy(), "-db", "-f", folder / "haproxy.cfg", stderr=DEVNULL
+        programs.find_haproxy(), "-db", "-f", folder / "haproxy.cfg", stderr=DEVNULL
     )
     try:
         until_s = time.monotonic() + 30

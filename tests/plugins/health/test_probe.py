@@ -12,7 +12,7 @@ import pytest
 from console.cluster.snapshot import ProbeFailure, Result
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.prober import Prober
 from tests.live.sites.certificates import Authority
 from tests.plugins.support.http_server import answer, serving
@@ -20,7 +20,9 @@ from tests.plugins.support.http_server import answer, serving
 
 def make_prober(settings: str) -> Prober:
     text = f'name = "shop"\n[[probes]]\ndeadline_s = 9\n{settings}'
-    return PluginInstances.of(ClusterFile.decode(text, Path("shop.toml"), Plugins((bundled("plugins"),)))).probers[0]
+    return PluginInstances.from_file(
+        ClusterFile.decode(text, Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),)))
+    ).probers[0]
 
 
 @pytest.mark.parametrize(

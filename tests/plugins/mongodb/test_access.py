@@ -10,12 +10,12 @@ import pytest
 
 from console.cluster.snapshot import Health, MemberState
 from console.cluster.views import MemberView
-from console.contract.lease import claim
+from console.contract.lease import make_claim
 from console.ports.plugins import Context
 from console.ports.protocols import NotKept, Refused, Use
 from console.ports.secrets import Secret
 from plugins.mongodb import MongoDB
-from plugins.mongodb.copy import MongoCopy
+from plugins.mongodb.journal_copy import MongoJournalCopy
 from plugins.mongodb.settings import Operator
 from tests.plugins.support.mongod_set import MONITOR, OPERATOR, Certificates, MongodSet, mongod_set
 
@@ -47,7 +47,7 @@ async def test_a_set_without_access_control_is_changed_without_an_operator(open_
     async with console(open_set.uri()) as port:
         (view,) = await port.look()
         assert (view.access_control, view.operable) == (False, True)
-        assert (await port.lease.acquire(claim("r1"))).rid == "r1"
+        assert (await port.lease.acquire(make_claim("r1"))).rid == "r1"
         await port.lease.release("r1")
         await port.reconfigure(view.config, [replace(view.config[0], priority=2.0)])
         assert (await port.look())[0].config[0].priority == 2.0
@@ -71,7 +71,7 @@ async def test_the_localhost_exception_is_not_taken_for_a_set_without_access_con
         views = await port.look()
         assert {(view.access_control, view.operable) for view in views} == {(True, False)}
         with pytest.raises(Refused, match="operator"):
-            await port.lease.acquire(claim("r1"))
+            await port.lease.acquire(make_claim("r1"))
 
 
 @pytest.fixture(scope="module")
@@ -106,7 +106,7 @@ async def test_each_user_may_be_in_admin_or_in_the_database_of_the_path(
     async with console(uri, username=user, password=Secret(password), operator=second) as port:
         view, _ = await port.look()
         assert (view.itself.health, view.operable) == (Health.UP, True)
-        assert (await port.lease.acquire(claim(user))).rid == user
+        assert (await port.lease.acquire(make_claim(user))).rid == user
         await port.lease.release(user)
 
 
@@ -128,15 +128,17 @@ async def test_grants_name_the_database_of_each_user(keyed_set: MongodSet) -> No
         assert grant in permission.text
         assert 'getSiblingDB("admin").grantRolesToUser("operator"' in permission.text
         with pytest.raises(Refused, match=re.escape(grant)):
-            await port.lease.acquire(claim("r1"))
+            await port.lease.acquire(make_claim("r1"))
 
 
 @pytest.mark.parametrize(("user", "database"), [("deputy", "ops"), ("operator", "admin"), ("new", "admin")])
 async def test_a_journal_copy_finds_the_database_of_its_user(keyed_set: MongodSet, user: str, database: str) -> None:
-    settings = MongoCopy.Settings(uri=keyed_set.uri().replace("/?", "/ops?"), username=user, password=Secret("change"))
-    [permission] = await MongoCopy(settings, Context(name="copy")).permissions(Use.OPERATOR)
+    settings = MongoJournalCopy.Settings(
+        uri=keyed_set.uri().replace("/?", "/ops?"), username=user, password=Secret("change")
+    )
+    [permission] = await MongoJournalCopy(settings, Context(name="copy")).permissions(Use.OPERATOR)
     assert f'getSiblingDB("{database}").grantRolesToUser("{user}"' in permission.text
-    copy = MongoCopy(settings, Context(name="copy"))
+    copy = MongoJournalCopy(settings, Context(name="copy"))
     try:
         if user == "new":
             with pytest.raises(NotKept, match="refused the user 'new'"):
@@ -196,7 +198,7 @@ async def test_both_users_log_in_by_certificates_and_without_passwords(
     async with console(uri, operator=Operator(certificate_key_file=operator)) as port:
         (view,) = await port.look()
         assert (view.itself.state, view.itself.health, view.operable) == (MemberState.PRIMARY, Health.UP, True)
-        assert (await port.lease.acquire(claim("r1"))).rid == "r1"
+        assert (await port.lease.acquire(make_claim("r1"))).rid == "r1"
         await port.lease.release("r1")
         assert [right.granted for right in await port.rights()] == [True, True, True]
     async with console(uri, operator=Operator(username="OU=people,CN=monitor")) as port:

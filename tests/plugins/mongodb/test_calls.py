@@ -4,20 +4,20 @@ import asyncio
 
 import pytest
 
-from plugins.mongodb.client import Calls
+from plugins.mongodb.client import ShieldedCalls
 
 
 async def test_a_call_ends_by_itself_when_its_caller_is_cancelled_or_stops_waiting() -> None:
-    calls, may_end, ended = Calls(), asyncio.Event(), list[str]()
+    calls, may_end, ended = ShieldedCalls(), asyncio.Event(), list[str]()
 
     async def call(name: str) -> str:
         await may_end.wait()
         ended.append(name)
         return name
 
-    caller = asyncio.create_task(calls.result(call("cancelled")))
+    caller = asyncio.create_task(calls.run(call("cancelled")))
     with pytest.raises(TimeoutError):
-        await calls.result(call("late"), within_s=0.01)
+        await calls.run(call("late"), timeout_s=0.01)
     caller.cancel()
     with pytest.raises(asyncio.CancelledError):
         await caller
@@ -31,4 +31,4 @@ async def test_the_error_of_a_call_is_that_of_the_caller() -> None:
         raise ValueError("refused")
 
     with pytest.raises(ValueError, match="refused"):
-        await Calls().result(call())
+        await ShieldedCalls().run(call())

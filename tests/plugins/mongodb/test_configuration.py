@@ -11,9 +11,9 @@ from pymongo.errors import AutoReconnect, ExecutionTimeout, NetworkTimeout, NotP
 
 from console.cluster.views import MemberConfig
 from console.ports.protocols import Refused, Unclear
-from plugins.mongodb.configuration import changed, edits, lines
-from plugins.mongodb.documents import clock_ahead_s, oplog_full_s
-from plugins.mongodb.errors import freeze_problem, reconfigure_problem
+from plugins.mongodb.configuration import format_edits, make_next_config, parse_members
+from plugins.mongodb.documents import compute_clock_ahead_s, estimate_full_window_s
+from plugins.mongodb.errors import convert_freeze_error, convert_reconfigure_error
 
 
 def member(number: int, **more: Any) -> dict[str, Any]:
@@ -41,7 +41,7 @@ CONFIG: dict[str, Any] = {
     "settings": {"electionTimeoutMillis": 10000, "replicaSetId": "x", "somethingNew": 1},
     "somethingElse": {"kept": True},
 }
-LINES = lines(CONFIG)
+LINES = parse_members(CONFIG)
 NEW = MemberConfig(address="db9:27017", votes=0, priority=0.0)
 
 
@@ -55,7 +55,7 @@ def test_what_is_the_default_is_no_option_and_tags_are_one_each() -> None:
 
 
 def test_a_change_keeps_every_field_that_no_line_tells() -> None:
-    made = changed(CONFIG, (replace(LINES[0], priority=2.0), *LINES[1:]))
+    made = make_next_config(CONFIG, (replace(LINES[0], priority=2.0), *LINES[1:]))
     assert made["version"] == 8
     assert {key: value for key, value in made.items() if key not in ("version", "members")} == {
         key: value for key, value in CONFIG.items() if key not in ("version", "members")
@@ -64,7 +64,7 @@ def test_a_change_keeps_every_field_that_no_line_tells() -> None:
 
 
 def test_a_new_member_has_a_number_of_its_own() -> None:
-    assert changed(CONFIG, (*LINES, NEW))["members"][-1] == {
+    assert make_next_config(CONFIG, (*LINES, NEW))["members"][-1] == {
         "_id": 5,
         "host": "db9:27017",
         "votes": 0,
@@ -73,9 +73,9 @@ def test_a_new_member_has_a_number_of_its_own() -> None:
 
 
 def test_a_member_that_was_removed_is_added_again_as_it_was() -> None:
-    without = changed(CONFIG, (LINES[0], LINES[2]))
+    without = make_next_config(CONFIG, (LINES[0], LINES[2]))
     assert [m["_id"] for m in without["members"]] == [0, 4]
-    again = changed(without, LINES)["members"][1]
+    again = make_next_config(without, LINES)["members"][1]
     assert again == {
         "_id": 1,
         "host": "db1:27017",
@@ -83,13 +83,14 @@ def test_a_member_that_was_removed_is_added_again_as_it_was() -> None:
         "votes": 1,
         "priority": 1.0,
     }
-    assert lines(changed(without, LINES))[1] == LINES[1]
+    assert parse_members(make_next_config(without, LINES))[1] == LINES[1]
 
 
 def test_its_old_number_may_be_taken_by_then() -> None:
     taken = {**CONFIG, "members": [member(0), member(4) | {"_id": 1}]}
     assert [
-        m["_id"] for m in changed(taken, (LINES[0], LINES[1], replace(LINES[2], options=("_id=1",))))["members"]
+        m["_id"]
+        for m in make_next_config(taken, (LINES[0], LINES[1], replace(LINES[2], options=("_id=1",))))["members"]
     ] == [
         0,
         2,
@@ -98,9 +99,9 @@ def test_its_old_number_may_be_taken_by_then() -> None:
 
 
 def test_a_hidden_delayed_member_is_restored_with_all_that() -> None:
-    [line] = lines({"members": [member(3, hidden=True, priority=0, secondaryDelaySecs=Int64(3600))]})
+    [line] = parse_members({"members": [member(3, hidden=True, priority=0, secondaryDelaySecs=Int64(3600))]})
     assert (line.hidden, line.delay_s) == (True, 3600)
-    [made] = changed({"version": 1, "members": []}, [line])["members"]
+    [made] = make_next_config({"version": 1, "members": []}, [line])["members"]
     assert (made["hidden"], made["secondaryDelaySecs"], made["_id"]) == (True, 3600, 3)
 
 
@@ -117,11 +118,11 @@ def test_a_hidden_delayed_member_is_restored_with_all_that() -> None:
     ],
 )
 def test_what_is_done_is_told_as_it_would_be_typed(after: Sequence[MemberConfig], words: list[str]) -> None:
-    assert list(edits(LINES, after)) == words
+    assert list(format_edits(LINES, after)) == words
 
 
 def test_a_hostile_address_stays_text_in_the_words() -> None:
-    [word] = edits((), (MemberConfig(address='x"); db.dropDatabase(); ("'),))
+    [word] = format_edits((), (MemberConfig(address='x"); db.dropDatabase(); ("'),))
     assert '"x\\"); db.dropDatabase(); (\\""' in word
 
 
@@ -154,7 +155,7 @@ def test_a_hostile_address_stays_text_in_the_words() -> None:
 def test_a_reconfiguration_is_refused_only_where_nothing_is_known_to_have_changed(
     error: Exception, kind: type, words: str
 ) -> None:
-    problem = reconfigure_problem(error, "db1")
+    problem = convert_reconfigure_error(error, "db1")
     assert isinstance(problem, kind)
     assert words in str(problem)
 
@@ -169,20 +170,20 @@ def test_a_reconfiguration_is_refused_only_where_nothing_is_known_to_have_change
     ],
 )
 def test_a_freeze_is_refused_by_primaries_and_unclear_when_its_answer_is_lost(error: Exception, kind: type) -> None:
-    assert isinstance(freeze_problem(error, "db1"), kind)
+    assert isinstance(convert_freeze_error(error, "db1"), kind)
 
 
 def test_an_oplog_that_is_not_full_will_reach_back_further() -> None:
-    assert oplog_full_s(100.0, {"size": 10, "maxSize": 50}, {}) == 500.0
-    assert oplog_full_s(100.0, {"size": 60, "maxSize": 50}, {}) == 100.0
-    assert oplog_full_s(100.0, {}, {}) == 100.0
+    assert estimate_full_window_s(100.0, {"size": 10, "maxSize": 50}, {}) == 500.0
+    assert estimate_full_window_s(100.0, {"size": 60, "maxSize": 50}, {}) == 100.0
+    assert estimate_full_window_s(100.0, {}, {}) == 100.0
     one_day = {"oplogTruncation": {"oplogMinRetentionHours": 24.0}}
-    assert oplog_full_s(100.0, {"size": 10, "maxSize": 50}, one_day) == 86_400.0
-    assert oplog_full_s(0.0, {"size": 10, "maxSize": 50}, {}) == 5.0  # a new set
-    assert oplog_full_s(None, {"size": 10, "maxSize": 50}, {}) is None
+    assert estimate_full_window_s(100.0, {"size": 10, "maxSize": 50}, one_day) == 86_400.0
+    assert estimate_full_window_s(0.0, {"size": 10, "maxSize": 50}, {}) == 5.0  # a new set
+    assert estimate_full_window_s(None, {"size": 10, "maxSize": 50}, {}) is None
 
 
 def test_a_clock_is_compared_with_the_middle_of_the_question() -> None:
     at = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
-    assert clock_ahead_s({"localTime": (at + timedelta(seconds=90)).replace(tzinfo=None)}, at) == 90.0
-    assert clock_ahead_s({}, at) is None
+    assert compute_clock_ahead_s({"localTime": (at + timedelta(seconds=90)).replace(tzinfo=None)}, at) == 90.0
+    assert compute_clock_ahead_s({}, at) is None

@@ -15,16 +15,24 @@ from pymongo.errors import (
 
 from console.cluster.snapshot import Health, MemberState
 from console.ports.protocols import Refused, Unclear
-from plugins.mongodb.documents import Facts, member_view, oplog_full_s, oplog_window_s, term, unseen, write_concern
-from plugins.mongodb.errors import (
-    command_problem,
-    connection_problem,
-    is_connection_problem,
-    step_down_problem,
+from plugins.mongodb.documents import (
+    MemberFacts,
+    compute_oplog_window_s,
+    estimate_full_window_s,
+    get_term,
+    make_failed_view,
+    make_member_view,
+    parse_write_concern,
 )
-from plugins.mongodb.peers import peers
-from plugins.mongodb.raw import COMMANDS
-from plugins.mongodb.release import release
+from plugins.mongodb.errors import (
+    classify_connection_error,
+    convert_step_down_error,
+    describe_command_error,
+    is_connection_error,
+)
+from plugins.mongodb.peers import parse_peers
+from plugins.mongodb.raw import FILTER_BY_COMMAND
+from plugins.mongodb.release import infer_release
 
 NOW = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
@@ -47,20 +55,26 @@ def status(*members: dict[str, Any], **more: Any) -> dict[str, Any]:
 
 def test_lag_is_between_two_optimes_of_one_document_and_never_the_clock() -> None:
     idle = status(line("a", 1, "PRIMARY", 10_000), line("b", 2, "SECONDARY", 10_048))
-    assert [peer.lag_s for peer in peers(idle)] == [0.0, 48.0]
+    assert [peer.lag_s for peer in parse_peers(idle)] == [0.0, 48.0]
 
 
 def test_a_member_that_looks_ahead_of_the_primary_has_no_negative_lag() -> None:
-    assert [p.lag_s for p in peers(status(line("a", 1, "PRIMARY", 2), line("b", 2, "SECONDARY", 0)))] == [0.0, 0.0]
+    assert [p.lag_s for p in parse_peers(status(line("a", 1, "PRIMARY", 2), line("b", 2, "SECONDARY", 0)))] == [
+        0.0,
+        0.0,
+    ]
 
 
 def test_without_a_primary_lag_is_behind_the_freshest_healthy_member() -> None:
-    assert [p.lag_s for p in peers(status(line("a", 2, "SECONDARY", 5), line("b", 2, "SECONDARY", 1)))] == [4.0, 0.0]
+    assert [p.lag_s for p in parse_peers(status(line("a", 2, "SECONDARY", 5), line("b", 2, "SECONDARY", 1)))] == [
+        4.0,
+        0.0,
+    ]
 
 
 def test_the_lag_of_a_member_that_cannot_be_reached_is_unknown_not_56_years() -> None:
     dead = {**line("b", 8, "(not reachable/healthy)"), "health": 0.0, "optimeDate": EPOCH, "lastHeartbeatMessage": "no"}
-    _, peer = peers(status(line("a", 1, "PRIMARY"), dead))
+    _, peer = parse_peers(status(line("a", 1, "PRIMARY"), dead))
     assert (peer.state, peer.health, peer.lag_s, peer.says) == (MemberState.DOWN, Health.DOWN, None, "no")
 
 
@@ -71,22 +85,22 @@ def test_the_lag_on_an_idle_set_is_by_the_last_applied_write_not_by_the_last_hea
         line("b", 2, "SECONDARY", 20, lastAppliedWallTime=applied),
         line("c", 2, "SECONDARY", 20, lastAppliedWallTime=applied - timedelta(seconds=3)),
     )
-    assert [peer.lag_s for peer in peers(idle)] == [0.0, 0.0, 3.0]
+    assert [peer.lag_s for peer in parse_peers(idle)] == [0.0, 0.0, 3.0]
 
 
 def test_the_age_of_a_heartbeat_is_by_the_members_own_clock() -> None:
     heard = line("b", 2, "SECONDARY", lastHeartbeatRecv=NOW - timedelta(seconds=6))
-    assert peers(status(line("a", 1, "PRIMARY"), heard))[1].heartbeat_age_s == 6.0
+    assert parse_peers(status(line("a", 1, "PRIMARY"), heard))[1].heartbeat_age_s == 6.0
 
 
 def test_a_member_that_was_never_heard_has_no_heartbeat() -> None:
     silent = line("b", 8, "(not reachable/healthy)", lastHeartbeatRecv=datetime(1970, 1, 1, tzinfo=UTC))
-    assert peers(status(line("a", 1, "PRIMARY"), silent))[1].heartbeat_age_s is None
+    assert parse_peers(status(line("a", 1, "PRIMARY"), silent))[1].heartbeat_age_s is None
 
 
 def test_the_term_of_a_primary_is_in_its_election_id() -> None:
-    assert term({"electionId": ObjectId("7fffffff0000000000000010")}) == 16
-    assert term({}) is None
+    assert get_term({"electionId": ObjectId("7fffffff0000000000000010")}) == 16
+    assert get_term({}) is None
 
 
 @pytest.mark.parametrize(
@@ -105,12 +119,12 @@ def test_the_term_of_a_primary_is_in_its_election_id() -> None:
 )
 def test_what_was_pushed_is_newer_than_what_was_polled(hello: dict[str, Any], word: str, state: MemberState) -> None:
     own = line("a", 0, word, self=True)
-    assert member_view(Facts(address="a", hello=hello, status=status(own))).itself.state is state
+    assert make_member_view(MemberFacts(address="a", hello=hello, status=status(own))).itself.state is state
 
 
 def test_the_first_answer_on_a_connection_names_a_primary_in_the_older_words() -> None:
     hello = {"ismaster": True, "secondary": False, "setName": "rs0", "me": "a:1", "primary": "a:1"}
-    itself = member_view(Facts(address="a:1", hello=hello)).itself
+    itself = make_member_view(MemberFacts(address="a:1", hello=hello)).itself
     assert (itself.state, itself.writable) == (MemberState.PRIMARY, True)
 
 
@@ -121,35 +135,35 @@ def test_a_member_is_identified_by_its_own_entry_in_the_configuration() -> None:
         "members": [{"host": "a:1", "horizons": {"lan": "lan-a:1", "wan": "out:1"}}, {"host": "b:1"}],
     }
     known = status(line("b:1", 1, "PRIMARY"), line("a:1", 2, "SECONDARY", self=True))
-    view = member_view(Facts(address="10.0.0.1:1", hello=hello, status=known, config=config))
+    view = make_member_view(MemberFacts(address="10.0.0.1:1", hello=hello, status=known, config=config))
     assert (view.address, view.itself.address, view.itself.process_id) == ("10.0.0.1:1", "a:1", "p1")
     assert view.names == (("a:1", "lan-a:1"), ("a:1", "out:1"))
 
 
 def test_a_member_that_only_says_hello_is_identified_by_that() -> None:
     hello = {"setName": "rs0", "arbiterOnly": True, "me": "a:1", "topologyVersion": {"processId": "p1", "counter": 6}}
-    view = member_view(Facts(address="10.0.0.1:1", hello=hello))
+    view = make_member_view(MemberFacts(address="10.0.0.1:1", hello=hello))
     assert (view.address, view.itself.address, view.itself.process_id) == ("10.0.0.1:1", "a:1", "p1")
     assert view.names == ()
 
 
 def test_a_member_that_stops_answering_keeps_its_names() -> None:
     known = status(line("a:1", 2, "SECONDARY", self=True))
-    before = Facts(address="10.0.0.1:1", hello={"me": "out:1"}, status=known)
-    view = unseen("10.0.0.1:1", Health.DOWN, "connection refused", before)
+    before = MemberFacts(address="10.0.0.1:1", hello={"me": "out:1"}, status=known)
+    view = make_failed_view("10.0.0.1:1", Health.DOWN, "connection refused", before)
     assert (view.itself.address, view.names) == ("a:1", (("a:1", "out:1"),))
     assert (view.itself.health, view.itself.reason) == (Health.DOWN, "connection refused")
 
 
 def test_a_member_that_is_too_old_for_every_oplog_says_so() -> None:
     stale = status(line("a", 3, "RECOVERING", self=True), tooStale=True)
-    assert member_view(Facts(address="a", hello={"setName": "rs0"}, status=stale)).itself.too_stale
-    assert not member_view(Facts(address="a", hello={"setName": "rs0"}, status=status())).itself.too_stale
+    assert make_member_view(MemberFacts(address="a", hello={"setName": "rs0"}, status=stale)).itself.too_stale
+    assert not make_member_view(MemberFacts(address="a", hello={"setName": "rs0"}, status=status())).itself.too_stale
 
 
 def test_a_view_holds_configuration_run_screen_and_election() -> None:
-    view = member_view(
-        Facts(
+    view = make_member_view(
+        MemberFacts(
             address="a:1",
             hello={"setName": "rs0", "secondary": True, "me": "a:1", "primary": "b:1", "setVersion": 3},
             status=status(
@@ -173,8 +187,8 @@ def test_a_view_holds_configuration_run_screen_and_election() -> None:
 
 
 def test_the_oplog_window_is_in_seconds() -> None:
-    assert oplog_window_s({"ts": Timestamp(100, 1)}, {"ts": Timestamp(4100, 1)}) == 4000.0
-    assert oplog_window_s(None, {"ts": Timestamp(1, 1)}) is None
+    assert compute_oplog_window_s({"ts": Timestamp(100, 1)}, {"ts": Timestamp(4100, 1)}) == 4000.0
+    assert compute_oplog_window_s(None, {"ts": Timestamp(1, 1)}) is None
 
 
 TIMEOUTS = "(configured timeouts: socketTimeoutMS: 1500.0ms, connectTimeoutMS: 1500.0ms)"
@@ -211,14 +225,14 @@ def caused(cause: BaseException) -> AutoReconnect:
     ],
 )
 def test_dead_and_unseen_are_different_words(error: BaseException, health: Health, reason: str) -> None:
-    assert is_connection_problem(error)
-    assert connection_problem(error, 1.5) == (health, reason)
+    assert is_connection_error(error)
+    assert classify_connection_error(error, 1.5) == (health, reason)
 
 
 def test_wrong_credentials_are_said_with_the_mend() -> None:
-    assert "wrong password" in command_problem(OperationFailure("Authentication failed.", 18), "monitor")
-    assert "requires a login" in command_problem(OperationFailure("x", 13), "")
-    assert "clusterMonitor" in command_problem(OperationFailure("x", 13), "monitor")
+    assert "wrong password" in describe_command_error(OperationFailure("Authentication failed.", 18), "monitor")
+    assert "requires a login" in describe_command_error(OperationFailure("x", 13), "")
+    assert "clusterMonitor" in describe_command_error(OperationFailure("x", 13), "monitor")
 
 
 @pytest.mark.parametrize(
@@ -233,7 +247,7 @@ def test_wrong_credentials_are_said_with_the_mend() -> None:
     ],
 )
 def test_a_lost_answer_to_a_step_down_is_never_a_failure(error: BaseException, kind: type) -> None:
-    assert isinstance(step_down_problem(error, "db1"), kind)
+    assert isinstance(convert_step_down_error(error, "db1"), kind)
 
 
 @pytest.mark.parametrize(
@@ -241,7 +255,7 @@ def test_a_lost_answer_to_a_step_down_is_never_a_failure(error: BaseException, k
     [(9, "4.4"), (13, "5.0"), (17, "6.0"), (24, "7.3"), (25, "8.0"), (26, "8.1"), (29, "9.0"), (99, "")],
 )
 def test_the_release_is_known_by_the_protocol_without_a_login(wire: int, series: str) -> None:
-    assert release({"maxWireVersion": wire}) == series
+    assert infer_release({"maxWireVersion": wire}) == series
 
 
 @pytest.mark.parametrize(
@@ -257,7 +271,7 @@ def test_the_release_is_known_by_the_protocol_without_a_login(wire: int, series:
 def test_the_default_write_concern_is_explicit_only_when_it_was_set(
     answer: dict[str, Any], expected: tuple[int | str, bool]
 ) -> None:
-    found = write_concern(answer)
+    found = parse_write_concern(answer)
     assert (found.w, found.explicit) == expected
 
 
@@ -268,22 +282,24 @@ def test_the_default_write_concern_is_explicit_only_when_it_was_set(
 def test_a_set_without_access_control_can_be_changed_without_an_operator(
     access_control: bool | None, operator_may: bool, operable: bool | None
 ) -> None:
-    facts = Facts(address="a", hello={"setName": "rs0"}, access_control=access_control, operable=operator_may)
-    assert member_view(facts).operable is operable
+    facts = MemberFacts(address="a", hello={"setName": "rs0"}, access_control=access_control, may_change=operator_may)
+    assert make_member_view(facts).operable is operable
 
 
 def test_a_member_that_is_in_no_set_says_so_as_its_reason() -> None:
-    outside = member_view(Facts(address="a", hello={"info": "Does not have a valid replica set config"})).itself
+    outside = make_member_view(
+        MemberFacts(address="a", hello={"info": "Does not have a valid replica set config"})
+    ).itself
     assert (outside.state, outside.reason) == (
         MemberState.REMOVED,
         "REMOVED: not in the replica set configuration",
     )
-    new = member_view(Facts(address="a", hello={}, awaits_config=True)).itself
+    new = make_member_view(MemberFacts(address="a", hello={}, awaits_config=True)).itself
     assert (new.state, new.reason[:8]) == (MemberState.STARTUP, "STARTUP:")
 
 
 def test_tickets_are_shown_where_the_release_has_them() -> None:
-    shown = COMMANDS["serverStatus"]
+    shown = FILTER_BY_COMMAND["serverStatus"]
     tickets = {"read": {"out": 1}, "write": {"out": 0}}
     old = shown({"wiredTiger": {"cache": {}, "concurrentTransactions": tickets}})
     assert old["wiredTiger"]["concurrentTransactions"] == tickets
@@ -293,7 +309,7 @@ def test_tickets_are_shown_where_the_release_has_them() -> None:
 
 @pytest.mark.parametrize("size", [0, -300])
 def test_an_oplog_that_has_lost_its_size_in_a_crash_is_not_taken_for_full(size: int) -> None:
-    assert oplog_full_s(1.0, {"size": size, "maxSize": 2**30}, {}) > 86_400
+    assert estimate_full_window_s(1.0, {"size": size, "maxSize": 2**30}, {}) > 86_400
 
 
 @pytest.mark.parametrize("host", ["db2.expresslane.test", "ssl", "certificates.test", "preset-1", "refused.test"])
@@ -310,4 +326,4 @@ def test_an_oplog_that_has_lost_its_size_in_a_crash_is_not_taken_for_full(size: 
 )
 def test_words_in_a_host_name_do_not_change_the_reason(host: str, message: str, reason: str) -> None:
     error = ServerSelectionTimeoutError(f"{host}:27017: {message}, <ServerDescription ('{host}', 27017)>")
-    assert connection_problem(error, 1.5)[1] == reason
+    assert classify_connection_error(error, 1.5)[1] == reason

@@ -11,7 +11,7 @@ from pymongo.errors import AutoReconnect, OperationFailure
 
 from plugins.mongodb import handover
 from plugins.mongodb.client import Client
-from plugins.mongodb.handover import Follower, line_up
+from plugins.mongodb.handover import Follower, prepare_sync_sources
 
 SLIP_S = 0.02
 """Seconds for which a member reports a source that it then rejects."""
@@ -104,7 +104,7 @@ class Set:
             Follower(address=m.name, source="db2" if m.name != "db2" else "db1", client=cast(Client, m))
             for m in self.others
         ]
-        await line_up(cast(Client, self.primary), followers)
+        await prepare_sync_sources(cast(Client, self.primary), followers)
         return {m.name: m.source for m in self.others}
 
 
@@ -145,7 +145,7 @@ async def test_those_that_others_lean_on_turn_last() -> None:
 
 
 async def test_when_all_take_too_long_those_that_a_majority_needs_are_enough(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(handover, "ENOUGH_S", 0.0)
+    monkeypatch.setattr(handover, "PREPARE_ALL_TIMEOUT_S", 0.0)
     five = Set([Mongod("db2", "db1"), Mongod("db3", "db1"), Mongod("db4", "db1"), Mongod("db5", "db1")])
     assert await five.line_up() == {"db2": "db1", "db3": "db2", "db4": "db2", "db5": "db1"}
 
@@ -157,7 +157,7 @@ async def test_one_that_cannot_be_turned_is_left_out(broken: dict[str, Any]) -> 
 
 
 async def test_one_that_names_its_source_and_stands_still_is_waited_for_and_not_asked() -> None:
-    until_s = time.monotonic() + 2 * handover.STANDING_S
+    until_s = time.monotonic() + 2 * handover.STEP_DOWN_DELAY_S
     three = Set([Mongod("db2", "db1"), Mongod("db3", "db2", stands_until_s=until_s)])
     await three.line_up()
     assert time.monotonic() > until_s

@@ -2,7 +2,7 @@
 
 import pytest
 
-from plugins.mongodb.log import log_record
+from plugins.mongodb.log import parse_log_line
 
 TIME = '{"t":{"$date":"2026-12-23T15:05:07.123+02:00"},'
 SLOW = (
@@ -18,7 +18,7 @@ FAILED = (
 
 
 def test_a_record_has_its_most_useful_values_first() -> None:
-    record = log_record(SLOW)
+    record = parse_log_line(SLOW)
     assert record
     assert (f"{record.at:%H:%M:%S %Z}", record.level, record.component) == ("13:05:07 UTC", "info", "COMMAND")
     assert record.message == "Slow query"
@@ -28,21 +28,21 @@ def test_a_record_has_its_most_useful_values_first() -> None:
 
 
 def test_an_error_names_its_reason() -> None:
-    record = log_record(FAILED)
+    record = parse_log_line(FAILED)
     assert record
     assert (record.level, record.details) == ("error", "error=connection refused  syncSource=db1:27017")
 
 
 @pytest.mark.parametrize(("severity", "level"), [("F", "fatal"), ("W", "warning"), ("D1", "debug"), ("D5", "debug")])
 def test_every_severity_has_a_level(severity: str, level: str) -> None:
-    record = log_record(TIME + f'"s":"{severity}","c":"-","id":1,"ctx":"main","msg":"x"}}')
+    record = parse_log_line(TIME + f'"s":"{severity}","c":"-","id":1,"ctx":"main","msg":"x"}}')
     assert record
     assert (record.level, record.component, record.details) == (level, "", "")
 
 
 @pytest.mark.parametrize("prefix", ["2026-12-23T13:05:07Z ", "2026-12-23T13:05:07+0000 db1 mongod[12]: "])
 def test_the_prefix_of_a_log_service_is_skipped(prefix: str) -> None:
-    assert log_record(prefix + SLOW) == log_record(SLOW)
+    assert parse_log_line(prefix + SLOW) == parse_log_line(SLOW)
 
 
 @pytest.mark.parametrize(
@@ -61,4 +61,4 @@ def test_the_prefix_of_a_log_service_is_skipped(prefix: str) -> None:
     ],
 )
 def test_any_other_line_is_left_as_it_is(line: str) -> None:
-    assert log_record(line) is None
+    assert parse_log_line(line) is None

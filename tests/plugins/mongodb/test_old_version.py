@@ -11,7 +11,7 @@ import pytest
 from console.cluster.snapshot import Health
 from console.ports.plugins import Context
 from plugins.mongodb import MongoDB
-from plugins.mongodb.discovery import WrittenAddress
+from plugins.mongodb.discovery import ReplicaSetDiscovery
 
 HELLO = bson.encode({"ok": 1.0, "ismaster": True, "setName": "rs0", "minWireVersion": 0, "maxWireVersion": 8})
 MESSAGE = "MongoDB 4.2 is not supported: upgrade it to 4.4 or newer"
@@ -44,5 +44,5 @@ async def test_the_member_is_unknown_with_the_version_that_it_needs(uri: str) ->
 
 
 async def test_init_names_the_version_too(uri: str) -> None:
-    [note] = (await asyncio.to_thread(WrittenAddress.read, uri)).notes
+    [note] = (await asyncio.to_thread(ReplicaSetDiscovery.read, uri)).notes
     assert MESSAGE in note

@@ -6,27 +6,31 @@ from unittest.mock import AsyncMock
 
 from pymongo.errors import OperationFailure, PyMongoError
 
-from plugins.mongodb.rights import Granted, changing, first_answer, watching
+from plugins.mongodb.rights import UserGrants, check_monitor_right, check_operator_rights, read_grants
 
 
 def allows(db: str, *actions: str) -> dict[str, Any]:
     return {"resource": {"db": db, "collection": ""}, "actions": list(actions)}
 
 
-def granted(*privileges: dict[str, Any], database: str = "admin") -> Granted:
-    return Granted(user="operator", database=database, privileges=privileges)
+def granted(*privileges: dict[str, Any], database: str = "admin") -> UserGrants:
+    return UserGrants(user="operator", database=database, privileges=privileges)
 
 
 MANAGER = {"resource": {"cluster": True}, "actions": ["replSetStateChange", "replSetConfigure"]}
 
 
 def test_a_user_with_both_roles_may_change_the_set_and_keep_the_lease() -> None:
-    rights = changing("operator", granted(MANAGER, allows("watchkeeper", "find", "insert", "update", "remove")))
+    rights = check_operator_rights(
+        "operator", granted(MANAGER, allows("watchkeeper", "find", "insert", "update", "remove"))
+    )
     assert [right.granted for right in rights] == [True, True]
 
 
 def test_a_lacking_role_is_told_with_the_command_that_grants_it_where_the_user_is_kept() -> None:
-    _, lease = changing("", granted(MANAGER, allows("passwork", "find", "insert", "update", "remove"), database="ops"))
+    _, lease = check_operator_rights(
+        "", granted(MANAGER, allows("passwork", "find", "insert", "update", "remove"), database="ops")
+    )
     assert lease.granted is False
     assert lease.mend == (
         'db.getSiblingDB("ops").grantRolesToUser("operator", [{role: "readWrite", db: "watchkeeper"}])'
@@ -34,16 +38,16 @@ def test_a_lacking_role_is_told_with_the_command_that_grants_it_where_the_user_i
 
 
 def test_a_set_that_asks_for_a_login_and_gets_none_is_told_with_the_mend() -> None:
-    right = watching("", None)
+    right = check_monitor_right("", None)
     assert (right.granted, right.mend) == (False, "add username and password to [replica_set]")
 
 
 def test_without_an_operator_nothing_is_known_and_nothing_failed() -> None:
-    assert {right.granted for right in changing("", None)} == {None}
+    assert {right.granted for right in check_operator_rights("", None)} == {None}
 
 
 def test_who_cannot_be_asked_is_not_taken_for_one_who_may() -> None:
-    right = watching("monitor", OperationFailure("Authentication failed."))
+    right = check_monitor_right("monitor", OperationFailure("Authentication failed."))
     assert right.granted is False
     assert "Authentication failed." in right.says
 
@@ -54,10 +58,10 @@ async def test_a_member_that_is_too_busy_or_answers_something_else_is_skipped() 
     clients = {address: SimpleNamespace(admin=AsyncMock(), close=AsyncMock()) for address in answers}
     for address, client in clients.items():
         client.admin.command.side_effect = [answers[address]]
-    found = await first_answer(clients.__getitem__, list(answers))
-    assert isinstance(found, Granted)
+    found = await read_grants(clients.__getitem__, list(answers))
+    assert isinstance(found, UserGrants)
     assert found.user == "ops"
-    assert isinstance(await first_answer(lambda _: busy(), ["db1"]), PyMongoError)
+    assert isinstance(await read_grants(lambda _: busy(), ["db1"]), PyMongoError)
 
 
 def busy() -> Any:

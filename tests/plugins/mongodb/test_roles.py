@@ -14,7 +14,7 @@ import pytest
 from pymongo.errors import OperationFailure
 
 from console.cluster.snapshot import Admin, Approval, Health, Hold
-from console.contract.lease import claim
+from console.contract.lease import make_claim
 from console.ports.plugins import Context
 from console.ports.protocols import Refused, Use
 from console.ports.secrets import Secret
@@ -107,7 +107,7 @@ async def test_the_operator_keeps_the_lease_and_does_not_configure(keyed_set: Mo
 async def keeps(port: MongoDB) -> None:
     """Use every shared collection."""
     lease, now = port.lease, datetime.now(UTC)
-    assert (await lease.acquire(claim("r1"))).rid == "r1"
+    assert (await lease.acquire(make_claim("r1"))).rid == "r1"
     assert (await lease.renew("r1", ttl_s=5, says="x", changes_set="y")).rid == "r1"
     await lease.hold(Hold(target="app1", admin=Admin.DRAIN, owner="me", reason="x", since=now, until=None))
     await lease.bar("db1:1", now)

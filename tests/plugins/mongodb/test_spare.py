@@ -6,7 +6,7 @@ from typing import Any
 
 from pymongo.errors import OperationFailure
 
-from plugins.mongodb.spare import opens, version_of
+from plugins.mongodb.spare import can_connect, read_version
 from tests.plugins.support.ssh_server import Network
 
 
@@ -17,15 +17,15 @@ async def test_a_host_opens_a_port_that_listens_and_not_one_that_does_not(networ
     shell = network.shells().on("db1")
     listener = await asyncio.start_server(lambda reader, writer: writer.close(), "127.0.0.1", 0)
     port = listener.sockets[0].getsockname()[1]
-    assert await opens(shell, f"127.0.0.1:{port}") is True
-    assert await opens(shell, f"127.0.0.1:{unused_port}") is False
-    assert await opens(shell, "no-such-host.invalid:27017") is False
+    assert await can_connect(shell, f"127.0.0.1:{port}") is True
+    assert await can_connect(shell, f"127.0.0.1:{unused_port}") is False
+    assert await can_connect(shell, "no-such-host.invalid:27017") is False
     listener.close()
 
 
 async def test_a_host_that_cannot_be_asked_says_nothing_of_the_spare(network: Network, unused_port: int) -> None:
     network.alias("db1", unused_port)
-    assert await opens(network.shells().on("db1"), "127.0.0.1:27017") is None
+    assert await can_connect(network.shells().on("db1"), "127.0.0.1:27017") is None
 
 
 async def test_an_address_is_never_a_command(network: Network) -> None:
@@ -33,8 +33,8 @@ async def test_an_address_is_never_a_command(network: Network) -> None:
     network.know(server)
     network.alias("db1", server.port)
     shell = network.shells().on("db1")
-    assert await opens(shell, f"$(touch {network.folder / 'harm'}):1") is False
-    assert await opens(shell, f"x;touch {network.folder / 'harm'}:1") is False
+    assert await can_connect(shell, f"$(touch {network.folder / 'harm'}):1") is False
+    assert await can_connect(shell, f"x;touch {network.folder / 'harm'}:1") is False
     assert not (network.folder / "harm").exists()
 
 
@@ -43,4 +43,4 @@ async def test_a_candidate_from_8_1_on_is_known_by_its_protocol_since_its_versio
         raise OperationFailure(f"Command {command} requires authentication", 13)
 
     client: Any = SimpleNamespace(admin=SimpleNamespace(command=refused))
-    assert await version_of(client, {"maxWireVersion": 26}) == "8.1"
+    assert await read_version(client, {"maxWireVersion": 26}) == "8.1"

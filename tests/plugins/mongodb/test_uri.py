@@ -9,9 +9,9 @@ from console.cluster.layout import NodeLine
 from console.ports.plugins import Context
 from console.ports.secrets import Secret
 from plugins.mongodb import MongoDB
-from plugins.mongodb.client import Login, anonymous
+from plugins.mongodb.client import Login, strip_login
 from plugins.mongodb.settings import Operator
-from plugins.mongodb.uri import SetUri, read, resolved, without_user
+from plugins.mongodb.uri import MongoUri, format_without_user, parse, resolve
 from tests.plugins.support.dns_server import dns_server
 
 X509 = "authMechanism=MONGODB-X509&authSource=$external&tls=true"
@@ -22,7 +22,7 @@ def settings(uri: str, **more: Any) -> MongoDB.Settings:
 
 
 def test_options_for_one_member_are_kept_as_they_are_written() -> None:
-    found = read(
+    found = parse(
         "mongodb://a,b:7/?replicaSet=rs0&authSource=ops&authMechanism=SCRAM-SHA-256&compressors=zlib&appName=x"
         "&readPreference=nearest&connectTimeoutMS=60000&w=1&maxIdleTimeMS=5000&ssl=true"
     )
@@ -42,14 +42,14 @@ def test_options_for_one_member_are_kept_as_they_are_written() -> None:
     [("mongodb://a,b/", 27017), ("mongodb://a:7,b:7/", 7), ("mongodb://a:7,b:8/", 27017), ("mongodb://[::1]:9/", 9)],
 )
 def test_the_default_port_is_the_one_that_all_hosts_share(uri: str, port: int) -> None:
-    assert read(uri).port == port
+    assert parse(uri).port == port
 
 
 def test_a_name_of_srv_records_is_read_without_dns_and_uses_tls() -> None:
-    assert read("mongodb+srv://db.example.com/?authSource=x") == SetUri(
+    assert parse("mongodb+srv://db.example.com/?authSource=x") == MongoUri(
         hosts=(), options={"tls": "true", "authsource": "x"}
     )
-    assert read("mongodb+srv://db.example.com/?tls=false").options["tls"] == "false"
+    assert parse("mongodb+srv://db.example.com/?tls=false").options["tls"] == "false"
 
 
 @pytest.mark.parametrize(
@@ -63,24 +63,24 @@ def test_a_name_of_srv_records_is_read_without_dns_and_uses_tls() -> None:
 )
 def test_a_uri_that_cannot_be_used_is_refused_in_one_sentence(uri: str, says: str) -> None:
     with pytest.raises(ValueError, match=says) as refused:
-        read(uri)
+        parse(uri)
     assert "\n" not in str(refused.value)
 
 
 def test_a_user_with_a_password_does_not_log_in_by_the_certificate_of_the_uri() -> None:
-    options = read(f"mongodb://a/?{X509}").options
-    assert Login().applied(options)["authmechanism"] == "MONGODB-X509"
-    by_password = Login(username="ann", password=Secret("s")).applied(options)
+    options = parse(f"mongodb://a/?{X509}").options
+    assert Login().apply_to(options)["authmechanism"] == "MONGODB-X509"
+    by_password = Login(username="ann", password=Secret("s")).apply_to(options)
     assert by_password == {"tls": "true", "username": "ann", "password": "s"}
 
 
 def test_a_user_may_have_a_certificate_of_its_own() -> None:
-    options = read("mongodb://a/?authSource=ops").options
-    assert Login(certificate_key_file="/own.pem").applied(options) == {
+    options = parse("mongodb://a/?authSource=ops").options
+    assert Login(certificate_key_file="/own.pem").apply_to(options) == {
         "authmechanism": "MONGODB-X509",
         "tlscertificatekeyfile": "/own.pem",
     }
-    assert anonymous(options) == {}
+    assert strip_login(options) == {}
 
 
 def test_settings_accept_users_without_a_password_only_where_none_is_needed() -> None:
@@ -110,10 +110,10 @@ SRV = {
 
 def test_hosts_and_options_of_srv_come_from_dns_and_the_uri_has_the_last_word() -> None:
     with dns_server(SRV):
-        found = resolved("mongodb+srv://db.example.com/")
+        found = resolve("mongodb+srv://db.example.com/")
         assert sorted(found.addresses) == ["a.example.com:27017", "b.example.com:27018"]
         assert (found.options, found.set_name) == ({"authsource": "ops", "tls": "true"}, "rs7")
-        assert resolved("mongodb+srv://db.example.com/?authSource=x").options["authsource"] == "x"
+        assert resolve("mongodb+srv://db.example.com/?authSource=x").options["authsource"] == "x"
 
 
 def test_without_dns_a_set_is_refused_unless_the_cluster_file_names_its_members() -> None:
@@ -145,4 +145,4 @@ def test_without_dns_a_set_is_refused_unless_the_cluster_file_names_its_members(
 def test_a_uri_is_written_down_with_its_options_and_without_its_user(
     uri: str, hosts: list[tuple[str, int]], written: str
 ) -> None:
-    assert without_user(uri, hosts, "rs0") == written
+    assert format_without_user(uri, hosts, "rs0") == written

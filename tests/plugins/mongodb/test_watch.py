@@ -15,7 +15,7 @@ from console.cluster.snapshot import Health, Member, MemberState
 from console.cluster.views import MemberView
 from console.ports.plugins import Context
 from plugins.mongodb import MongoDB
-from plugins.mongodb.client import Client, direct_client
+from plugins.mongodb.client import Client, make_client
 from tests.plugins.support.mongod_set import HOST, MongodSet, mongod_set
 
 pytestmark = pytest.mark.live
@@ -104,7 +104,7 @@ class Sent(CommandListener):
 
 async def test_a_reconfiguration_is_sent_as_the_plan_shows_it(pair: MongodSet, monkeypatch: pytest.MonkeyPatch) -> None:
     sent = Sent()
-    monkeypatch.setattr("plugins.mongodb.users.direct_client", partial(direct_client, event_listeners=[sent]))
+    monkeypatch.setattr("plugins.mongodb.users.make_client", partial(make_client, event_listeners=[sent]))
     port = MongoDB(MongoDB.Settings(uri=pair.uri(), deadline_s=5.0), Context(name="rs0"))
     try:
         before = next(view.config for view in await port.look() if view.config)
@@ -122,9 +122,9 @@ async def test_a_member_without_changes_gets_one_command_for_each_poll(
     sent = Sent()
 
     def listened(*args: Any, event_listeners: Sequence[Any] = (), **options: Any) -> Client:
-        return direct_client(*args, event_listeners=[*event_listeners, sent], **options)
+        return make_client(*args, event_listeners=[*event_listeners, sent], **options)
 
-    monkeypatch.setattr("plugins.mongodb.answers.direct_client", listened)
+    monkeypatch.setattr("plugins.mongodb.member_reader.make_client", listened)
     settings = MongoDB.Settings(uri=f"mongodb://{pair.addresses[0]}/", deadline_s=5.0, status_every_s=0.05)
     port = MongoDB(settings, Context(name="rs0"))
     try:

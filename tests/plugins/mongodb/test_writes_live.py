@@ -15,9 +15,9 @@ import pytest
 
 from console.cluster.snapshot import Health, Result, Snapshot
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
-from plugins.mongodb.roles import READS, SHARED, STEPS_DOWN, Privilege
+from plugins.mongodb.roles import LEASE_PRIVILEGES, MONITOR_PRIVILEGES, STEP_DOWN_ACTIONS, Privilege
 from tests.plugins.support.mongod_set import MongodSet, mongod_set
 
 pytestmark = pytest.mark.live
@@ -46,7 +46,7 @@ class Site:
 
     @asynccontextmanager
     async def console(self, *, probe: bool = False, read_only: bool = False) -> AsyncIterator[Session]:
-        file = ClusterFile.read(self.file(probe=probe), Plugins((bundled("plugins"),)))
+        file = ClusterFile.read(self.file(probe=probe), PluginLoader((find_bundled_dir("plugins"),)))
         async with Session.open(file, self.home / "state", read_only=read_only) as session:
             await until(session, writes_succeed)
             yield session
@@ -75,7 +75,10 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         admin = site.primary.admin
         for client in site.clients:
             stack.callback(client.close)
-        for user, privileges in (("monitor", READS), ("operator", (Privilege({"cluster": True}, STEPS_DOWN), *SHARED))):
+        for user, privileges in (
+            ("monitor", MONITOR_PRIVILEGES),
+            ("operator", (Privilege({"cluster": True}, STEP_DOWN_ACTIONS), *LEASE_PRIVILEGES)),
+        ):
             granted = [
                 {"resource": p.resource, "actions": [a for a in p.actions if a not in ADDED_LATER]} for p in privileges
             ]
@@ -118,8 +121,8 @@ async def test_a_backup_lock_is_the_cause_and_its_members_stay_readable(site: Si
                 site.clients[number].admin.command("fsync", lock=True)
                 locks.callback(site.clients[number].admin.command, "fsyncUnlock")
             snapshot = await until(session, caused_by("backup-lock"))
-            assert "db.fsyncUnlock()" in snapshot.findings[0].says
-            await session.look()
+            assert "db.fsyncUnlock()" in snapshot.findings[0].message
+            await session.refresh()
             await until(session, lambda s: all(member.health is Health.UP for member in s.replica_set.members))
         await until(session, writes_succeed)
 
@@ -148,7 +151,7 @@ async def test_a_read_only_console_never_writes(site: Site) -> None:
     leases = site.primary["watchkeeper"]["lease"]
     leases.delete_many({})
     async with site.console(probe=True, read_only=True) as session:
-        await session.look()
+        await session.refresh()
     command = [sys.executable, "-m", "console", "--cluster", site.file(probe=True), "--state-dir", site.home / "state"]
     await asyncio.to_thread(subprocess.run, [*command, "--read-only", "status"], check=True)
     assert leases.find_one() is None
@@ -186,14 +189,14 @@ async def test_index_builds_are_measured_after_the_printed_grant(site: Site) -> 
     member = snapshot.replica_set.members[0]
     [missing] = member.missing_privileges
     assert (missing.subject, member.index_builds, member.backup_lock) == ("index builds", None, False)
-    assert 'grantRolesToUser("monitor", [{role: "clusterMonitor", db: "admin"}])' in missing.grant
+    assert 'grantRolesToUser("monitor", [{role: "clusterMonitor", db: "admin"}])' in missing.grant_command
     site.primary.admin.command("grantRolesToUser", "monitor", roles=["clusterMonitor"])
     site.write(w=3)
     with site.fail_point("hangAfterStartingIndexBuild", 2):
         building = asyncio.create_task(asyncio.to_thread(site.primary["shop"]["orders"].create_index, "n"))
         async with site.console() as session, asyncio.timeout(60):
             while session.snapshot.replica_set.members[2].index_builds != ("shop.orders",):
-                await session.look()
+                await session.refresh()
                 await asyncio.sleep(0.2)
     await building
     site.primary.admin.command("revokeRolesFromUser", "monitor", roles=["clusterMonitor"])

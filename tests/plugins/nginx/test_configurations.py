@@ -15,7 +15,7 @@ import pytest
 
 from console.ports.config.files import LocalFiles
 from console.ports.protocols.written import WrittenServer
-from plugins.nginx.discovery import WrittenConfig
+from plugins.nginx.discovery import ConfigReader
 from tests.contract.nginx_process import TEMPORARY, draining_nginx, installed
 
 pytestmark = pytest.mark.live
@@ -94,7 +94,7 @@ async def test_every_server_is_read_or_reported(example: Path) -> None:
         finally:
             process.terminate()
             await process.wait()
-        found = await WrittenConfig.read(str(main), LocalFiles())
+        found = await ConfigReader.read(str(main), LocalFiles())
     finally:
         shutil.rmtree(folder)
     assert set(found.settings["upstreams"]) == names
@@ -110,6 +110,6 @@ def address_of(server: WrittenServer) -> str:
 
 
 async def test_servers_without_an_upstream_are_reported() -> None:
-    found = await WrittenConfig.read(str(FOLDER / "protocols.conf"), LocalFiles())
+    found = await ConfigReader.read(str(FOLDER / "protocols.conf"), LocalFiles())
     skipped = {note.split("`")[1] for note in found.notes if note.startswith("skipped")}
     assert skipped == {"uwsgi_pass 127.0.3.11:3031", "scgi_pass unix:/run/scgi.sock", "memcached_pass 127.0.4.11:11211"}

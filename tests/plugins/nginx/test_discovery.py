@@ -1,12 +1,12 @@
 """Creating a cluster file from nginx.conf."""
 
-from plugins.nginx.discovery import WrittenConfig
+from plugins.nginx.discovery import ConfigReader
 from tests.plugins.haproxy.test_discovery import OneFile
 
 
 async def test_a_unix_socket_is_a_note_and_no_node() -> None:
     text = "http { upstream shop { server unix:/run/php.sock; server 10.0.1.11:8080; } }"
-    found = await WrittenConfig.read("/etc/nginx/nginx.conf", OneFile(text, "lb1", "10.0.0.1"))
+    found = await ConfigReader.read("/etc/nginx/nginx.conf", OneFile(text, "lb1", "10.0.0.1"))
     assert [server.address for server in found.servers] == ["10.0.1.11"]
     assert found.notes == ("a server of shop uses a Unix socket, unix:/run/php.sock: add a [[nodes]] table for it",)
 
@@ -17,13 +17,13 @@ async def test_lua_may_contain_braces_in_strings_and_comments() -> None:
         if a then ngx.say({1, 2}) end
     }"""
     text = f"http {{ server {{ location / {{ {lua} }} }} upstream shop {{ server 10.0.1.11:8080; }} }}"
-    found = await WrittenConfig.read("/etc/nginx/nginx.conf", OneFile(text, "lb1", "10.0.0.1"))
+    found = await ConfigReader.read("/etc/nginx/nginx.conf", OneFile(text, "lb1", "10.0.0.1"))
     assert found.settings["upstreams"] == ("shop",)
 
 
 async def test_a_server_from_dns_records_is_reported() -> None:
     text = "http { upstream shop { server orders.example service=http resolve; } }"
-    found = await WrittenConfig.read("/etc/nginx/nginx.conf", OneFile(text, "lb1", "10.0.0.1"))
+    found = await ConfigReader.read("/etc/nginx/nginx.conf", OneFile(text, "lb1", "10.0.0.1"))
     assert not found.servers
     assert found.notes == (
         "a server of shop comes from DNS records (`service`), orders.example: add a [[nodes]] table for it",
@@ -32,7 +32,7 @@ async def test_a_server_from_dns_records_is_reported() -> None:
 
 async def test_a_state_file_is_reported_with_the_plugin_for_nginx_plus() -> None:
     text = "upstream app { zone app 64k; state /var/lib/nginx/app.conf; } map $a $b { state 1; }"
-    found = await WrittenConfig.read("/etc/nginx/nginx.conf", OneFile(text, "lb1", "10.0.0.1"))
+    found = await ConfigReader.read("/etc/nginx/nginx.conf", OneFile(text, "lb1", "10.0.0.1"))
     [note] = found.notes
     assert "`state` file /var/lib/nginx/app.conf" in note
     assert 'plugin = "nginx-plus"' in note

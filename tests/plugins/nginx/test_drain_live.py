@@ -7,7 +7,7 @@ import httpx
 import pytest
 
 from console.cluster.snapshot import Admin, Health
-from console.contract.behaviour import within
+from console.contract.behaviour import poll_until
 from console.ports.plugins import Context
 from console.ports.protocols import Refused
 from plugins.nginx import Nginx
@@ -32,7 +32,7 @@ async def running(addresses: list[str]) -> AsyncIterator[NginxProcess]:
 @pytest.fixture
 async def nginx(running: NginxProcess, addresses: list[str]) -> Nginx:
     made = Nginx(running.settings, Context(name="lb1", lines=nodes_at(addresses)))
-    await within(made.look, lambda view: view.health is Health.UP, "nginx is up")
+    await poll_until(made.look, lambda view: view.health is Health.UP, "nginx is up")
     return made
 
 

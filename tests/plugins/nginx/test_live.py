@@ -9,7 +9,7 @@ import httpx
 import pytest
 
 from console.cluster.snapshot import Admin, Health
-from console.contract.behaviour import within
+from console.contract.behaviour import poll_until
 from console.ports.plugins import Context
 from console.ports.protocols import Completed, Refused, Unclear
 from plugins._shared.host.local import LocalShell
@@ -36,7 +36,7 @@ async def running(addresses: list[str]) -> AsyncIterator[NginxProcess]:
 @pytest.fixture
 async def nginx(running: NginxProcess, addresses: list[str]) -> Nginx:
     made = Nginx(running.settings, Context(name="lb1", lines=nodes_at(addresses)))
-    await within(made.look, lambda view: view.health is Health.UP, "nginx is up")
+    await poll_until(made.look, lambda view: view.health is Health.UP, "nginx is up")
     return made
 
 
@@ -145,7 +145,7 @@ async def test_a_reload_that_fails_puts_the_file_back_or_says_where_it_stands(
     running: NginxProcess, addresses: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     made = Nginx(running.settings, Context(name="lb1", lines=nodes_at(addresses)))
-    await within(made.look, lambda view: view.health is Health.UP, "nginx is up")
+    await poll_until(made.look, lambda view: view.health is Health.UP, "nginx is up")
     before, real, refusals = running.app.read_bytes(), LocalShell.run, [1]
 
     async def run(shell: LocalShell, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
@@ -179,7 +179,7 @@ async def test_the_commands_tell_the_edit_and_the_reload(nginx: Nginx) -> None:
 async def test_a_running_nginx_with_a_stale_or_missing_pid_file_is_unknown(
     running: NginxProcess, tmp_path: Path
 ) -> None:
-    await within(Nginx(running.settings, Context(name="lb1")).look, lambda view: view.health is Health.UP, "up")
+    await poll_until(Nginx(running.settings, Context(name="lb1")).look, lambda view: view.health is Health.UP, "up")
     running.folder.joinpath("old.pid").write_text("4194305\n")  # more than Linux allows
     settings = running.settings
     settings.pid_file = str(running.folder / "old.pid")
@@ -199,7 +199,7 @@ async def test_over_ssh_it_is_looked_at_changed_and_left_as_it_was_when_the_conn
     shells, settings = network.shells(), running.settings
     settings.host = ""
     made = Nginx(settings, Context(name="lb1", lines=nodes_at(addresses), shells=shells))
-    await within(made.look, lambda view: view.health is Health.UP, "nginx is up")
+    await poll_until(made.look, lambda view: view.health is Health.UP, "nginx is up")
     await made.set_admin("app", "app2", Admin.MAINT)
     [app2] = [s for s in (await made.look()).servers if (s.backend, s.server) == ("app", "app2")]
     assert app2.admin is Admin.MAINT
@@ -220,5 +220,5 @@ def test_without_a_shell_table_it_must_be_on_this_machine() -> None:
 
 def nine(nginx: Nginx) -> str:
     """The address of app9."""
-    [line] = [line for line in nginx._lines if line.name == "app9"]
+    [line] = [line for line in nginx._nodes if line.name == "app9"]
     return f"{line.address}:{line.port}"

@@ -51,7 +51,7 @@ async def test_the_dry_run_changes_nothing() -> None:
     async with opened(replay) as plus:
         assert (await plus.look()).writable is True
     assert [asked for asked in replay.asked if not asked.startswith("GET")] == [
-        f"PATCH /http/upstreams/app/servers/{plugin.NO_SUCH_ID}"
+        f"PATCH /http/upstreams/app/servers/{plugin.UNUSED_SERVER_ID}"
     ]
 
 
@@ -63,7 +63,7 @@ async def test_a_static_upstream_is_told_as_what_it_is() -> None:
 
 
 async def test_a_server_that_still_has_connections_is_not_deleted(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(plugin, "DELETE_PATIENCE_S", 0.3)
+    monkeypatch.setattr(plugin, "DELETE_TIMEOUT_S", 0.3)
     replay = NginxPlus({"app": ADDRESSES})
     replay.active["10.0.0.2:80"] = 2
     async with opened(replay) as plus:

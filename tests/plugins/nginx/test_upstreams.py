@@ -4,15 +4,15 @@ import pytest
 
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
-from plugins.nginx.edits import statement, with_added, with_admin, with_weight, without
-from plugins.nginx.pools import backend_of
-from plugins.nginx.upstreams import ParseError, ServerLine, Upstream, files_of, upstreams_of
+from plugins.nginx.edits import format_server_line, with_admin, with_server, with_weight, without_server
+from plugins.nginx.pools import make_backend
+from plugins.nginx.upstreams import ParseError, ServerLine, Upstream, parse_upstreams, split_dump
 
 MAIN = "/etc/nginx/nginx.conf"
 
 
 def read(text: str, **more: str) -> dict[str, Upstream]:
-    return upstreams_of({MAIN: text, **more})
+    return parse_upstreams({MAIN: text, **more})
 
 
 def line(text: str, number: int = 0) -> ServerLine:
@@ -22,8 +22,13 @@ def line(text: str, number: int = 0) -> ServerLine:
 def test_servers_are_read_with_their_parameters() -> None:
     text = "http { upstream app { server 10.0.0.1:8080 weight=5 max_fails=2 max_conns=40; server b.example backup; } }"
     one, other = read(text)["app"].servers
-    assert (one.address, one.weight, one.limit, one.options) == ("10.0.0.1:8080", 5, 40, "max_fails=2 max_conns=40")
-    assert (other.address, other.weight, other.limit, other.backup) == ("b.example:80", 1, None, True)
+    assert (one.address, one.weight, one.max_connections, one.options) == (
+        "10.0.0.1:8080",
+        5,
+        40,
+        "max_fails=2 max_conns=40",
+    )
+    assert (other.address, other.weight, other.max_connections, other.backup) == ("b.example:80", 1, None, True)
     assert not one.down
 
 
@@ -58,7 +63,7 @@ def test_what_pins_a_client_is_known(directive: str, sticky: bool) -> None:
 
 
 def test_what_an_upstream_includes_belongs_to_it_and_is_edited_where_it_stands() -> None:
-    found = upstreams_of(
+    found = parse_upstreams(
         {
             MAIN: "include conf.d/*.conf;",
             "/etc/nginx/conf.d/app.conf": "upstream app { server 10.0.0.1:80; include servers/*.conf; }",
@@ -78,13 +83,13 @@ def test_a_file_that_includes_itself_ends() -> None:
 
 def test_a_dump_is_taken_apart_into_its_files() -> None:
     dump = f"# configuration file {MAIN}:\nevents {{}}\n\n# configuration file /etc/nginx/conf.d/a.conf:\nx;\n"
-    assert list(files_of(dump)) == [MAIN, "/etc/nginx/conf.d/a.conf"]
-    assert files_of(dump)["/etc/nginx/conf.d/a.conf"] == "x;\n"
+    assert list(split_dump(dump)) == [MAIN, "/etc/nginx/conf.d/a.conf"]
+    assert split_dump(dump)["/etc/nginx/conf.d/a.conf"] == "x;\n"
 
 
 def test_what_is_no_configuration_says_where() -> None:
     with pytest.raises(ParseError, match="nginx -T printed no configuration file"):
-        files_of("nonsense")
+        split_dump("nonsense")
     with pytest.raises(ParseError, match="unclosed quote in line 2"):
         read("\nset $x 'a;")
 
@@ -125,12 +130,12 @@ def test_a_server_is_taken_down_and_put_back_and_all_else_stays(text: str, down:
 )
 def test_which_nginx_drains(version: str, upstream: str, refuses: str) -> None:
     found = read(f"upstream app {{ {upstream} server a:1; }}")["app"]
-    assert backend_of(found, version).refuses_drain == refuses
+    assert make_backend(found, version).refuses_drain == refuses
 
 
 def test_a_new_server_gets_no_route_of_another() -> None:
     found = read("upstream app { sticky route $cookie_r; server a:1 max_fails=2 route=a drain; }")["app"]
-    joining = backend_of(found, "nginx/1.29.6")
+    joining = make_backend(found, "nginx/1.29.6")
     assert joining.options == "max_fails=2"
     assert "`route=`" in joining.notes[-1]
     assert found.servers[0].options == "max_fails=2 route=a", "the server itself keeps it when it returns"
@@ -151,8 +156,8 @@ def test_a_weight_is_written_where_it_stands_or_behind_the_address(before: str, 
 
 def test_a_deleted_server_takes_its_line_with_it_and_a_comment_stays() -> None:
     text = "upstream app {\n    server a:1;\n    server b:1; # rack b\n}\n"
-    assert without(text, line(text, 0)) == "upstream app {\n    server b:1; # rack b\n}\n"
-    assert without(text, line(text, 1)) == "upstream app {\n    server a:1;\n     # rack b\n}\n"
+    assert without_server(text, line(text, 0)) == "upstream app {\n    server b:1; # rack b\n}\n"
+    assert without_server(text, line(text, 1)) == "upstream app {\n    server a:1;\n     # rack b\n}\n"
 
 
 @pytest.mark.parametrize(
@@ -164,17 +169,17 @@ def test_a_deleted_server_takes_its_line_with_it_and_a_comment_stays() -> None:
     ],
 )
 def test_a_new_server_stands_behind_the_last_as_that_is_written(text: str, added: str) -> None:
-    assert with_added(text, line(text), "server c:1 down;") == added
+    assert with_server(text, line(text), "server c:1 down;") == added
 
 
 def test_in_an_included_file_without_a_last_newline_it_gets_a_line_of_its_own() -> None:
     included = "server a:1;"
-    last = upstreams_of({MAIN: "upstream app { include x.conf; }", "/etc/nginx/x.conf": included})["app"].servers[-1]
-    assert with_added(included, last, "server c:1 down;") == "server a:1;\nserver c:1 down;"
+    last = parse_upstreams({MAIN: "upstream app { include x.conf; }", "/etc/nginx/x.conf": included})["app"].servers[-1]
+    assert with_server(included, last, "server c:1 down;") == "server a:1;\nserver c:1 down;"
 
 
 def test_a_new_server_is_in_maintenance_with_the_parameters_of_the_others() -> None:
-    assert statement("10.0.0.4:80", 7, "max_fails=2") == "server 10.0.0.4:80 weight=7 max_fails=2 down;"
+    assert format_server_line("10.0.0.4:80", 7, "max_fails=2") == "server 10.0.0.4:80 weight=7 max_fails=2 down;"
 
 
 @pytest.mark.parametrize(
@@ -183,4 +188,4 @@ def test_a_new_server_is_in_maintenance_with_the_parameters_of_the_others() -> N
 )
 def test_what_could_be_more_than_a_server_is_refused(address: str, options: str) -> None:
     with pytest.raises(Refused):
-        statement(address, 1, options)
+        format_server_line(address, 1, options)

@@ -146,7 +146,7 @@ async def test_a_command_that_never_ends_is_cut(monkeypatch: pytest.MonkeyPatch)
             await asyncio.sleep(60)
             raise AssertionError("it was waited for")
 
-    monkeypatch.setattr("plugins._shared.host.node_commands.REACH_S", 0.0)
+    monkeypatch.setattr("plugins._shared.host.node_commands.TIMEOUT_MARGIN_S", 0.0)
     with pytest.raises(Unclear, match=r"did not finish within 0\.1 s"):
         await service(Endless(), deadline_s=0.1).turn("start")
 

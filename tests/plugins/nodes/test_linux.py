@@ -11,7 +11,7 @@ from console.cluster.snapshot import Health
 from console.cluster.views import HostView
 from console.ports.plugins import Context
 from console.ports.protocols import Completed, HostFacts, Shell, ShellError
-from plugins.linux import Linux, parse
+from plugins.linux import Linux, parse_host_view
 
 SAID = """\
 4
@@ -98,7 +98,7 @@ def test_it_is_what_reads_host_facts() -> None:
 
 
 def test_every_fact_is_read_in_its_unit() -> None:
-    view = parse("app1", SAID)
+    view = parse_host_view("app1", SAID)
     assert (view.node, view.health, view.reason) == ("app1", Health.UP, "")
     assert (view.cpus, view.load1) == (4, 0.42)
     assert (view.memory_bytes, view.memory_used_bytes) == (8_000_000 * 1024, 2_000_000 * 1024)
@@ -106,7 +106,7 @@ def test_every_fact_is_read_in_its_unit() -> None:
 
 
 def test_a_device_with_a_space_in_its_name_moves_no_column() -> None:
-    assert parse("app1", SAID.replace("/dev/sda1", "//nas/my share")).disk_bytes == 1_000_000 * 1024
+    assert parse_host_view("app1", SAID.replace("/dev/sda1", "//nas/my share")).disk_bytes == 1_000_000 * 1024
 
 
 @pytest.mark.parametrize("line", range(8))
@@ -218,7 +218,7 @@ async def test_without_a_counter_the_rest_is_still_known(lost: str) -> None:
 
 @pytest.mark.skipif(not Path("/proc/stat").exists(), reason="needs Linux")
 async def test_this_machine_counts_its_cpu_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("plugins.linux.INTERVAL_LEAST_S", 0.02)
+    monkeypatch.setattr("plugins.linux.MIN_SAMPLE_INTERVAL_S", 0.02)
     plugin = facts()
     await plugin.look("app1", ThisMachine())
     await asyncio.sleep(0.1)
@@ -233,4 +233,4 @@ def test_a_deadline_that_nothing_can_keep_is_refused() -> None:
 
 
 def test_the_boot_id_is_read() -> None:
-    assert (parse("db1", cpu(MACHINE, 100.0)).boot_id, parse("db1", SAID).boot_id) == ("one", "")
+    assert (parse_host_view("db1", cpu(MACHINE, 100.0)).boot_id, parse_host_view("db1", SAID).boot_id) == ("one", "")

@@ -17,7 +17,7 @@ GIB = 2**30
 
 @pytest.fixture(autouse=True)
 def hurried(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("plugins.proxmox.guest.TASK_EVERY_S", 0.01)
+    monkeypatch.setattr("plugins.proxmox.guest.TASK_POLL_INTERVAL_S", 0.01)
 
 
 @asynccontextmanager

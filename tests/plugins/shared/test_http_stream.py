@@ -4,7 +4,7 @@ import pytest
 
 from console.cluster.snapshot import Health
 from console.ports.plugins import Context
-from plugins.http import HTTP, Requests, Unfit, Where
+from plugins.http import HTTP, CheckClient, CheckSettings, RequestError
 from tests.plugins.support.http_server import read_request, serving
 
 LARGE = b"x" * 100_000
@@ -18,8 +18,8 @@ async def said(sent: bytes, seen: list[bytes] | None = None, **settings: str) ->
         writer.write(sent)  # type: ignore[attr-defined]
 
     async with serving(send) as port:
-        answer = await Requests(Where(**settings)).answer("GET", "127.0.0.1", port, accept="*/*")
-    return answer.status, answer.body()
+        answer = await CheckClient(CheckSettings(**settings)).request("GET", "127.0.0.1", port, accept="*/*")
+    return answer.status, answer.get_body()
 
 
 @pytest.mark.parametrize(
@@ -74,7 +74,7 @@ async def test_an_imprecise_answer_is_read(rest: bytes) -> None:
     ],
 )
 async def test_an_invalid_or_endless_answer_is_refused(sent: bytes, reason: str) -> None:
-    with pytest.raises(Unfit, match=reason):
+    with pytest.raises(RequestError, match=reason):
         await said(sent)
 
 

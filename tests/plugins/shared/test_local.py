@@ -5,9 +5,9 @@ import tracemalloc
 import pytest
 
 from console.ports.protocols import ShellError
-from console.ports.secrets import resolve
+from console.ports.secrets import resolve_secret
 from plugins._shared.host.local import LocalShell
-from plugins._shared.host.output import LIMIT_BYTES, TRUNCATED
+from plugins._shared.host.output import MAX_OUTPUT_BYTES, TRUNCATION_MARK
 
 
 async def test_a_command_gets_the_environment_without_the_secrets_of_the_cluster_file(
@@ -15,7 +15,7 @@ async def test_a_command_gets_the_environment_without_the_secrets_of_the_cluster
 ) -> None:
     monkeypatch.setenv("WK_MONGO_PASSWORD", "s3cret")
     monkeypatch.setenv("DOCKER_HOST", "unix:///run/docker.sock")
-    assert resolve({"env": "WK_MONGO_PASSWORD"}).reveal() == "s3cret"
+    assert resolve_secret({"env": "WK_MONGO_PASSWORD"}).reveal() == "s3cret"
     lines = (await LocalShell().run(["/usr/bin/env"])).stdout.splitlines()
     assert "DOCKER_HOST=unix:///run/docker.sock" in lines
     assert "s3cret" not in str(lines)
@@ -29,15 +29,15 @@ async def test_a_long_output_is_truncated_while_it_is_read() -> None:
     finally:
         tracemalloc.stop()
     assert done.status == 0
-    assert len(done.stdout) == LIMIT_BYTES
-    assert TRUNCATED in done.stdout
+    assert len(done.stdout) == MAX_OUTPUT_BYTES
+    assert TRUNCATION_MARK in done.stdout
     assert done.stdout.endswith("the end\n")
-    assert peak_bytes < 10 * LIMIT_BYTES
+    assert peak_bytes < 10 * MAX_OUTPUT_BYTES
 
 
 async def test_an_output_of_exactly_the_limit_is_complete() -> None:
-    done = await LocalShell().run(["head", "-c", str(LIMIT_BYTES), "/dev/zero"])
-    assert done.stdout == "\0" * LIMIT_BYTES
+    done = await LocalShell().run(["head", "-c", str(MAX_OUTPUT_BYTES), "/dev/zero"])
+    assert done.stdout == "\0" * MAX_OUTPUT_BYTES
 
 
 async def test_a_command_may_end_without_reading_its_input() -> None:

@@ -10,7 +10,7 @@ import msgspec
 import pytest
 
 from console.cluster.snapshot import Admin, Health, Size
-from console.contract.behaviour import within
+from console.contract.behaviour import poll_until
 from console.lab import programs
 from console.ports.plugins import Context
 from console.ports.protocols import Completed, LineChange, Permission, ShellError, Use
@@ -177,7 +177,7 @@ async def test_haproxy_cfg_is_read_checked_and_replaced(tmp_path: Path) -> None:
         socket="ssh://lb1/run/none.sock",
         config=str(path),
         sudo=True,
-        checker=(programs.haproxy(), "-c", "-f", "{config}"),
+        checker=(programs.find_haproxy(), "-c", "-f", "{config}"),
     )
     balancer = HAProxy(settings, Context(name="lb1", shells=shell))
     rules = text(await balancer.permissions(Use.OPERATOR))
@@ -200,7 +200,7 @@ async def test_nginx_is_read_changed_and_reloaded(tmp_path: Path) -> None:
         shell = Root()
         settings = msgspec.structs.replace(process.settings, host="lb1", sudo=True, upstreams=["app"])
         nginx = Nginx(settings, Context(name="lb1", shells=shell, lines=nodes_at(addresses)))
-        await within(nginx.look, lambda view: view.health is Health.UP, "nginx is up")
+        await poll_until(nginx.look, lambda view: view.health is Health.UP, "nginx is up")
         rules = {use: text(await nginx.permissions(use)) for use in Use}
         shell.ran.clear()
         fresh = Nginx(settings, Context(name="lb1", shells=shell, lines=nodes_at(addresses)))

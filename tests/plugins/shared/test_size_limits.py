@@ -10,20 +10,20 @@ import pytest
 from msgspec.structs import replace
 
 from console.cluster.snapshot import Admin, Health
-from console.contract.behaviour import within
+from console.contract.behaviour import poll_until
 from console.ports.config.files import LocalFiles, RemoteFiles
 from console.ports.inspection import logs
 from console.ports.plugins import Context
 from console.ports.protocols import Refused, Shell, Shells
 from console.ports.protocols.written import Unread
 from plugins._shared.host.local import LocalShell
-from plugins._shared.host.output import TRUNCATED
+from plugins._shared.host.output import TRUNCATION_MARK
 from plugins._shared.host.textfile import TextFile
-from plugins._shared.http.api import Api, Where
-from plugins._shared.http.settings import Unfit
+from plugins._shared.http.api import ApiClient, ApiSettings
+from plugins._shared.http.settings import RequestError
 from plugins.command import CommandService
 from plugins.haproxy.config import read_config
-from plugins.haproxy.runtime import NotAnswered, Runtime
+from plugins.haproxy.runtime import NoAnswerError, RuntimeApi
 from plugins.nginx import Nginx
 from tests.contract.nginx_process import installed, nginx_process, nodes_at
 from tests.faults.memory_limit import limit_memory  # noqa: F401 - a fixture for every test
@@ -66,7 +66,7 @@ def largest_file(tmp_path: Path) -> Path:
 
 async def test_output_keeps_its_limit_during_and_after_the_reading_of_a_file(shell: Shell, largest_file: Path) -> None:
     async def is_truncated(size_bytes: int) -> bool:
-        return TRUNCATED in (await shell.run(["head", "-c", str(size_bytes), str(largest_file)])).stdout
+        return TRUNCATION_MARK in (await shell.run(["head", "-c", str(size_bytes), str(largest_file)])).stdout
 
     during = asyncio.gather(is_truncated(256 * 1024), is_truncated(256 * 1024 + 1))
     await TextFile("lb1", shell, str(largest_file)).read()
@@ -94,7 +94,7 @@ async def test_init_reads_a_file_up_to_the_limit(shell: Shell, largest_file: Pat
 
 async def test_haproxy_cfg_is_read_up_to_the_limit(host: str, shells: Shells, largest_file: Path) -> None:
     scheme = "unix://" if host == "local" else "ssh://lb1"
-    runtime = Runtime(f"{scheme}{largest_file}.sock", shells, 60)
+    runtime = RuntimeApi(f"{scheme}{largest_file}.sock", shells, 60)
     assert list(await read_config(str(largest_file), runtime, 60) or ()) == ["app"]
     add_comments(largest_file, 1)
     assert await read_config(str(largest_file), runtime, 60) is None
@@ -110,10 +110,10 @@ async def test_nginx_is_read_and_changed_up_to_the_limit(host: str, shells: Shel
     with nginx_process(installed("nginx"), addresses[:3]) as process:
         context = Context(name="lb1", lines=nodes_at(addresses), shells=shells)
         nginx = Nginx(replace(process.settings, host=host), context)
-        await within(nginx.look, lambda view: view.health is Health.UP, "nginx is up")
+        await poll_until(nginx.look, lambda view: view.health is Health.UP, "nginx is up")
         add_comments(process.app, LIMIT_BYTES - len(" down") - measure_dump(process.program))
         await shell.run([*process.program, "-s", "reload"])
-        await within(nginx.look, lambda view: view.health is Health.UP and view.writable is True, "it is loaded")
+        await poll_until(nginx.look, lambda view: view.health is Health.UP and view.writable is True, "it is loaded")
         await nginx.set_admin("app", "app2", Admin.MAINT)
         assert measure_dump(process.program) == LIMIT_BYTES
         assert (await nginx.look()).health is Health.UP
@@ -131,20 +131,20 @@ async def test_haproxy_answers_up_to_the_limit(host: str, shells: Shells, short_
             await writer.wait_closed()
 
     path = short_dir / f"limit-{host}.sock"
-    runtime = Runtime(f"{'unix://' if host == 'local' else 'ssh://lb1'}{path}", shells, 60)
+    runtime = RuntimeApi(f"{'unix://' if host == 'local' else 'ssh://lb1'}{path}", shells, 60)
     async with await asyncio.start_unix_server(send_bytes, path):
-        assert len(await runtime.ask(str(8 * 2**20), runtime.deadline())) == 8 * 2**20
-        with pytest.raises(NotAnswered, match="larger than 8 MiB"):
-            await runtime.ask(str(8 * 2**20 + 1), runtime.deadline())
+        assert len(await runtime.send(str(8 * 2**20), runtime.make_deadline())) == 8 * 2**20
+        with pytest.raises(NoAnswerError, match="larger than 8 MiB"):
+            await runtime.send(str(8 * 2**20 + 1), runtime.make_deadline())
 
 
 async def test_an_api_answers_up_to_the_limit() -> None:
     async def read(size_bytes: int) -> object:
         async with serving(answer(b"[1]".rjust(size_bytes))) as port:
-            api = Api(Where(url=f"http://127.0.0.1:{port}", deadline_s=60))
+            api = ApiClient(ApiSettings(url=f"http://127.0.0.1:{port}", deadline_s=60))
             try:
                 return await api.get("nodes")
-            except Unfit as problem:
+            except RequestError as problem:
                 return str(problem)
             finally:
                 await api.close()
@@ -162,6 +162,8 @@ async def test_a_health_check_answers_up_to_the_limit() -> None:
 async def test_a_log_has_up_to_1000_lines_over_ssh(shells: Shells, lines: int) -> None:
     settings = CommandService.Settings(state=["true"], logs=["seq", "2000"])
     service = CommandService(settings, Context(name="lb1", shells=shells, hosts={"lb1": "lb1"}))
-    plugins = SimpleNamespace(service=lambda _: service, replica_set=None, balancers={}, check=lambda _: None)
-    log = await logs.read(plugins, "lb1", lines)
+    plugins = SimpleNamespace(
+        service=lambda _: service, replica_set=None, balancers={}, get_health_check=lambda _: None
+    )
+    log = await logs.read_log(plugins, "lb1", lines)
     assert log.lines == tuple(map(str, range(1001, 2001)))

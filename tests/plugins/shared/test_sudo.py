@@ -9,7 +9,13 @@ from pathlib import Path
 import pytest
 
 from plugins._shared.host.local import LocalShell
-from plugins._shared.host.sudo import REFUSED, Sudo, asks_password, sudoers_line, sudoers_rule
+from plugins._shared.host.sudo import (
+    DENIAL_PATTERN,
+    SudoEnvironment,
+    format_sudoers_rule,
+    make_sudoers_line,
+    needs_password,
+)
 
 VISUDO = shutil.which("visudo", path=f"{os.environ['PATH']}:/usr/sbin")
 SUDO, SUDO_RS = "Sudo version 1.9.13p3", "sudo-rs 0.2.5"
@@ -50,26 +56,26 @@ STOP = "/usr/bin/systemctl stop mongod.service"
     ],
 )
 def test_the_last_rule_that_matches_decides_whether_a_password_is_asked_for(rules: str, asks: bool) -> None:
-    assert asks_password(STOP, HEAD + rules) is asks
+    assert needs_password(STOP, HEAD + rules) is asks
 
 
 def test_what_sudoers_escapes_is_the_character_itself() -> None:
     rules = HEAD + entry(FREE, r"/usr/bin/dd of\=/etc/nginx/conf.d/.app.conf conv\=fsync", r"/usr/bin/id -u\:x")
-    assert not asks_password("/usr/bin/dd of=/etc/nginx/conf.d/.app.conf conv=fsync", rules)
-    assert not asks_password("/usr/bin/id -u:x", rules)
-    assert asks_password("/usr/bin/dd of=/etc/shadow conv=fsync", rules)
+    assert not needs_password("/usr/bin/dd of=/etc/nginx/conf.d/.app.conf conv=fsync", rules)
+    assert not needs_password("/usr/bin/id -u:x", rules)
+    assert needs_password("/usr/bin/dd of=/etc/shadow conv=fsync", rules)
 
 
 def test_the_rule_to_add_is_one_that_sudoers_takes() -> None:
     argv = ("systemctl", "set-property", "mongod.service", "MemoryMax=infinity")
-    assert sudoers_rule(argv) == r"NOPASSWD: systemctl set-property mongod.service MemoryMax\=infinity"
-    assert sudoers_rule(("cat", "a#b")) == r"NOPASSWD: cat a\#b"  # otherwise the rest of the line is a comment
+    assert format_sudoers_rule(argv) == r"NOPASSWD: systemctl set-property mongod.service MemoryMax\=infinity"
+    assert format_sudoers_rule(("cat", "a#b")) == r"NOPASSWD: cat a\#b"  # otherwise the rest of the line is a comment
 
 
 def test_a_default_of_the_user_counts_where_no_rule_says_otherwise() -> None:
     free = HEAD.replace("use_pty", "!authenticate")
-    assert not asks_password(STOP, free + entry("", STOP))
-    assert asks_password(STOP, free + entry("authenticate", STOP))
+    assert not needs_password(STOP, free + entry("", STOP))
+    assert needs_password(STOP, free + entry("authenticate", STOP))
 
 
 def test_an_escaped_wildcard_is_the_character_itself() -> None:
@@ -77,9 +83,9 @@ def test_an_escaped_wildcard_is_the_character_itself() -> None:
         FREE, r"/usr/bin/env a\*b", r"/usr/bin/env a\[x\]b", r"/usr/bin/env a\\b", r"/usr/bin/env \^a$"
     )
     for allowed in ("a*b", "a[x]b", "a\\b", "^a$"):
-        assert not asks_password(f"/usr/bin/env {allowed}", rules)
+        assert not needs_password(f"/usr/bin/env {allowed}", rules)
     for other in ("axb", "ab", "a"):
-        assert asks_password(f"/usr/bin/env {other}", rules)
+        assert needs_password(f"/usr/bin/env {other}", rules)
 
 
 @pytest.mark.parametrize(
@@ -97,7 +103,7 @@ def test_an_escaped_wildcard_is_the_character_itself() -> None:
     ],
 )
 def test_a_refusal_is_recognized_by_the_words_of_both_programs(says: str, refused: bool) -> None:
-    assert (REFUSED.search(f"warning\n{says}\n") is not None) is refused
+    assert (DENIAL_PATTERN.search(f"warning\n{says}\n") is not None) is refused
 
 
 @pytest.mark.parametrize(
@@ -114,13 +120,17 @@ def test_a_refusal_is_recognized_by_the_words_of_both_programs(says: str, refuse
 def test_a_line_allows_its_command_and_no_other(arguments: list[str], by_sudo: str, by_sudo_rs: str) -> None:
     """Each line was tested with the real program: it allowed the command, and refused a different one."""
     start = "ops ALL=(root) NOPASSWD: /usr/bin/env "
-    assert Sudo("ops", SUDO, "/usr/bin/env").line(arguments) == start + by_sudo
-    assert Sudo("ops", SUDO_RS, "/usr/bin/env").line(arguments) == start + by_sudo_rs
+    assert SudoEnvironment("ops", SUDO, "/usr/bin/env").format_line(arguments) == start + by_sudo
+    assert SudoEnvironment("ops", SUDO_RS, "/usr/bin/env").format_line(arguments) == start + by_sudo_rs
 
 
 def test_a_regular_expression_is_used_where_sudo_takes_one() -> None:
     for version, allowed in ((SUDO, "^x( y)+$"), ("Sudo version 1.9.5p2", "x y"), (SUDO_RS, "x y"), ("", "x y")):
-        assert Sudo("ops", version, "/bin/env").line(["x", "y"], "x( y)+").endswith(f"/bin/env {allowed}")
+        assert (
+            SudoEnvironment("ops", version, "/bin/env")
+            .format_line(["x", "y"], "x( y)+")
+            .endswith(f"/bin/env {allowed}")
+        )
 
 
 @pytest.mark.skipif(VISUDO is None, reason="visudo is not installed (sudo)")
@@ -135,7 +145,7 @@ def test_a_regular_expression_is_used_where_sudo_takes_one() -> None:
 )
 def test_visudo_accepts_every_line(tmp_path: Path, user: str, arguments: list[str], pattern: str) -> None:
     path = tmp_path / "sudoers"
-    path.write_text(Sudo(user, SUDO, "/usr/bin/systemctl").line(arguments, pattern) + "\n")
+    path.write_text(SudoEnvironment(user, SUDO, "/usr/bin/systemctl").format_line(arguments, pattern) + "\n")
     path.chmod(0o440)
     assert VISUDO
     done = subprocess.run([VISUDO, "-c", "-f", str(path)], capture_output=True, text=True, check=False)
@@ -144,6 +154,6 @@ def test_visudo_accepts_every_line(tmp_path: Path, user: str, arguments: list[st
 
 @pytest.mark.skipif(shutil.which("sudo") is None, reason="sudo is not installed")
 async def test_user_program_and_version_are_those_of_the_host() -> None:
-    found = await sudoers_line(LocalShell().run, ["env", "x"])
+    found = await make_sudoers_line(LocalShell().run, ["env", "x"])
     assert found.startswith(f"{getpass.getuser()} ALL=(root) NOPASSWD: /")
     assert found.endswith("/env x")

@@ -11,9 +11,9 @@ import pytest
 import plugins.ssh.openssh
 import plugins.ssh.target
 from console.ports.plugins import Context
-from console.ports.secrets import resolve
+from console.ports.secrets import resolve_secret
 from plugins.ssh import SSH
-from plugins.ssh.target import Target, target
+from plugins.ssh.target import Target, resolve_target
 from tests.plugins.support.ssh_server import Network, refusal, write_key
 
 HOST = "Host app1\n    HostName 127.0.0.1\n    User deploy\n"
@@ -41,8 +41,8 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def found(home: Path) -> Found:
     async def read(text: str, spec: str = "app1", nodes: dict[str, str] | None = None) -> Target:
         (home / ".ssh/config").write_text(text)
-        hosts = await SSH(SSH.Settings(), Context(name="shell", nodes=nodes or {}))._hosts()
-        return await target(spec, hosts._settings)
+        hosts = await SSH(SSH.Settings(), Context(name="shell", nodes=nodes or {}))._get_hosts()
+        return await resolve_target(spec, hosts._settings)
 
     return read
 
@@ -99,7 +99,7 @@ async def test_the_first_of_proxy_command_and_proxy_jump_counts(
     found: Found, lines: str, command: str, jump: str
 ) -> None:
     told = await found(f"Host app1\n HostName 127.0.0.1\n {lines}\n")
-    assert told.jump == jump
+    assert told.proxy_jump == jump
     assert told.options.get("proxy_command", [""])[-1] == command
 
 
@@ -108,7 +108,7 @@ async def test_a_proxy_command_gets_no_secret_of_the_cluster_file(
 ) -> None:
     monkeypatch.setenv("WK_PROXY_SECRET", "s3cret")
     monkeypatch.setenv("AWS_PROFILE", "shop")
-    resolve({"env": "WK_PROXY_SECRET"})
+    resolve_secret({"env": "WK_PROXY_SECRET"})
     target = await found("Host app1\n HostName 127.0.0.1\n ProxyCommand env\n")
     process = await asyncio.create_subprocess_exec(*target.options["proxy_command"], stdout=asyncio.subprocess.PIPE)
     stdout, _ = await process.communicate()
@@ -130,7 +130,7 @@ async def test_the_address_of_a_node_is_its_host_name_also_for_match_and_tokens(
     text = "Match host 127.0.0.2\n User ops\n IdentityFile ~/.ssh/%h.%r\n"
     told = await found(text, "db1", {"db1": "127.0.0.2"})
     assert (told.host, told.user) == ("127.0.0.2", "ops")
-    assert told.configuration.files("identityfile") == (home / ".ssh/127.0.0.2.ops",)
+    assert told.configuration.get_paths("identityfile") == (home / ".ssh/127.0.0.2.ops",)
 
 
 async def test_a_host_name_in_the_configuration_comes_before_the_address_of_the_node(
@@ -154,7 +154,7 @@ async def test_what_is_no_host_name_is_given_to_no_program(
 async def test_a_command_of_the_configuration_that_hangs_is_ended_and_told(
     found: Found, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(plugins.ssh.openssh, "DEADLINE_S", 0.5)
+    monkeypatch.setattr(plugins.ssh.openssh, "COMMAND_TIMEOUT_S", 0.5)
     with pytest.raises(ValueError, match=r"did not finish within 0.5 s; check `Match exec` commands"):
         await found(f'Match exec "echo $$ > {home}/pid; exec sleep 60"\n Port 1\n')
     command = int((home / "pid").read_text())

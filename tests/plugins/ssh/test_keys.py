@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from console.cluster.text import clean
-from plugins.ssh.keys import Keys
+from plugins.ssh.keys import KeySources
 from plugins.ssh.library import asyncssh
 from tests.plugins.support.ssh_agent import Agent, running
 from tests.plugins.support.ssh_server import Network, refusal, write_key
@@ -33,8 +33,8 @@ def encrypt(path: Path) -> None:
     subprocess.run(["ssh-keygen", "-q", "-p", "-f", str(path), "-P", "", "-N", "secret"], check=True)
 
 
-async def offered(keys: Keys) -> list[bytes]:
-    async with keys.offered() as offer:
+async def offered(keys: KeySources) -> list[bytes]:
+    async with keys.load() as offer:
         return [pair.key_public_data for pair in offer.pairs]
 
 
@@ -44,15 +44,15 @@ async def test_keys_are_offered_in_the_order_of_openssh(tmp_path: Path, agent: A
     agent.add(tmp_path / "agent")
     agent.add(tmp_path / "both")
     files = [tmp_path / "file", tmp_path / "both", tmp_path / "missing"]
-    keys = Keys(paths=files, agent=agent.socket)
+    keys = KeySources(paths=files, agent_socket=agent.socket)
     assert await offered(keys) == [key.public_data for key in (in_both, only_agent, only_file)]
-    restricted = Keys(paths=files, agent=agent.socket, only_files=True)
+    restricted = KeySources(paths=files, agent_socket=agent.socket, identities_only=True)
     assert await offered(restricted) == [key.public_data for key in (in_both, only_file)]
 
 
 async def test_an_agent_that_is_gone_has_no_keys(tmp_path: Path) -> None:
     key = made(tmp_path / "key")
-    assert await offered(Keys(paths=[tmp_path / "key"], agent=str(tmp_path / "gone"))) == [key.public_data]
+    assert await offered(KeySources(paths=[tmp_path / "key"], agent_socket=str(tmp_path / "gone"))) == [key.public_data]
 
 
 async def test_an_encrypted_key_is_used_from_the_agent_and_reported_without_one(network: Network, agent: Agent) -> None:

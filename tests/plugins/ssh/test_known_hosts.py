@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from plugins.ssh.known_hosts import Known, read
+from plugins.ssh.known_hosts import KnownKeys, read
 from plugins.ssh.library import asyncssh
 from tests.plugins.support.ssh_server import Network, refusal
 
@@ -16,7 +16,7 @@ KEY, OTHER = (asyncssh.generate_private_key("ssh-ed25519") for _ in range(2))
 PUBLIC = KEY.export_public_key().decode().strip()
 
 
-def known(tmp_path: Path, text: str, host: str = "db1.example", port: int = 22, alias: str = "") -> Known:
+def known(tmp_path: Path, text: str, host: str = "db1.example", port: int = 22, alias: str = "") -> KnownKeys:
     path = tmp_path / "known_hosts"
     path.write_text(text)
     return read([path], host, port, alias)
@@ -49,7 +49,7 @@ def test_a_host_is_found_under_its_name_port_or_alias(
 def test_a_key_without_the_port_is_accepted_and_another_one_is_not_called_a_changed_key(tmp_path: Path) -> None:
     told = known(tmp_path, f"db1.example {PUBLIC}\n", port=2222)
     assert (told.name, told.keys) == ("[db1.example]:2222", ())
-    assert told.trusted[0] == (KEY.convert_to_public(),)
+    assert told.key_lists[0] == (KEY.convert_to_public(),)
 
 
 @pytest.mark.skipif(shutil.which("ssh-keygen") is None, reason="ssh-keygen is not installed")

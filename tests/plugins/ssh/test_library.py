@@ -9,7 +9,7 @@ import pytest
 from console.ports.system.imports import import_quietly
 
 
-@pytest.mark.parametrize("module", ["plugins.ssh.hosts", "console.lab.shell"])
+@pytest.mark.parametrize("module", ["plugins.ssh.hosts", "console.lab.ssh_server"])
 def test_importing_it_prints_nothing(module: str) -> None:
     done = subprocess.run(
         [sys.executable, "-W", "default::UserWarning", "-c", f"import {module}"],

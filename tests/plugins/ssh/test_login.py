@@ -79,9 +79,9 @@ async def test_a_way_whose_jump_host_was_lost_is_made_anew_from_its_beginning(ne
 async def test_each_failure_in_a_row_makes_the_wait_longer_up_to_a_limit(
     network: Network, monkeypatch: pytest.MonkeyPatch, unused_port: int
 ) -> None:
-    monkeypatch.setattr(plugins.ssh.connection, "BACK_OFF_LIMIT_S", 8.0)
+    monkeypatch.setattr(plugins.ssh.connection, "MAX_BACKOFF_S", 8.0)
     network.alias("db1", unused_port)
-    host = (await network.shells()._hosts()).host("db1")
+    host = (await network.shells()._get_hosts()).get_host("db1")
     monkeypatch.setattr(plugins.ssh.connection, "time", SimpleNamespace(monotonic=lambda: 0.0))
     waits_s = []
     for _ in range(6):

@@ -7,8 +7,8 @@ from collections.abc import AsyncIterator
 import psutil
 import pytest
 
-from console.ports.connections import Row, connection_test
-from console.ports.plugins import Plugins, bundled
+from console.ports.connections import ConnectionRow, run_connection_test
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from tests.plugins.support.ssh_server import Network, SSHServer, refusal
 
 
@@ -40,15 +40,15 @@ def proxy(network: Network, server: SSHServer) -> str:
     return f"ProxyCommand {sys.executable} '{program}' %h {server.port}"
 
 
-async def connections(network: Network) -> dict[str, Row]:
+async def connections(network: Network) -> dict[str, ConnectionRow]:
     """The rows of the connection test for db1, by topic."""
     file = network.folder / "cluster.toml"
     file.write_text(
         f'name = "c"\n[shell]\nplugin = "ssh"\nagent = false\nconfig = "{network.folder / "config"}"\n'
         '[[nodes]]\nname = "db1"\naddress = "127.0.0.1"\n'
     )
-    rows = connection_test(file, Plugins((bundled("plugins"),)), network.folder / "state")
-    return {row.what: row async for row in rows if row.subject == "db1"}
+    rows = run_connection_test(file, PluginLoader((find_bundled_dir("plugins"),)), network.folder / "state")
+    return {row.test: row async for row in rows if row.subject == "db1"}
 
 
 async def test_the_connection_of_a_proxy_command_is_used_and_its_complaints_are_not(
@@ -74,7 +74,7 @@ async def test_the_connection_test_passes_a_host_that_only_a_proxy_command_reach
     network.know(server)
     network.alias("db1", unused_port, f"HostKeyAlias [127.0.0.1]:{server.port}", proxy(network, server))
     rows = await connections(network)
-    assert [rows[what].verdict for what in ("port", "host key", "login")] == ["skipped", "ok", "ok"]
+    assert [rows[what].status for what in ("port", "host key", "login")] == ["skipped", "ok", "ok"]
 
 
 async def test_the_connection_test_names_the_fix_of_a_refused_login(network: Network) -> None:
@@ -83,5 +83,5 @@ async def test_the_connection_test_names_the_fix_of_a_refused_login(network: Net
     network.alias("db1", server.port)
     (network.folder / "client_key").chmod(0o644)
     login = (await connections(network))["login"]
-    assert login.says.endswith("is not used because other users can read it")
-    assert login.mend == f"run: chmod 600 {network.folder}/client_key"
+    assert login.message.endswith("is not used because other users can read it")
+    assert login.fix == f"run: chmod 600 {network.folder}/client_key"

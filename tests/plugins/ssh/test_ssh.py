@@ -8,7 +8,7 @@ import pytest
 
 import plugins.ssh.connection
 from console.ports.protocols import Shell, ShellError, Shells
-from plugins._shared.host.output import TRUNCATED
+from plugins._shared.host.output import TRUNCATION_MARK
 from tests.plugins.support.ssh_server import Network, refusal
 
 
@@ -58,7 +58,7 @@ async def test_output_is_cut_and_what_is_not_text_is_replaced(db1: Shell) -> Non
     done = await db1.run(["sh", "-c", r"printf '\377'; head -c 1000000 /dev/zero | tr '\0' x"])
     assert done.stdout.startswith("�x")
     assert len(done.stdout.encode("utf-8", "replace")) <= 256 * 1024 + 2
-    assert TRUNCATED in done.stdout
+    assert TRUNCATION_MARK in done.stdout
     assert done.status == 0
 
 
@@ -70,7 +70,7 @@ async def test_the_host_ends_a_command_whose_time_is_up(db1: Shell) -> None:
 async def test_a_host_that_says_nothing_holds_us_no_longer_than_the_deadline(
     network: Network, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(plugins.ssh.connection, "GRACE_S", 0.1)
+    monkeypatch.setattr(plugins.ssh.connection, "TIMEOUT_MARGIN_S", 0.1)
     server = await network.server(deaf=True)
     network.know(server)
     network.alias("db1", server.port)
@@ -182,7 +182,7 @@ async def test_a_lost_connection_is_made_anew(network: Network) -> None:
 async def test_a_host_that_failed_is_left_alone_for_a_while_and_then_tried_again(
     network: Network, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(plugins.ssh.connection, "BACK_OFF_S", 0.2)
+    monkeypatch.setattr(plugins.ssh.connection, "MIN_BACKOFF_S", 0.2)
     server = await network.server()
     network.alias("db1", server.port)
     shell = network.shells().on("db1")

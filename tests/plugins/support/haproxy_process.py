@@ -32,7 +32,7 @@ async def running_haproxy(backends: str) -> AsyncIterator[HAProxy]:
         stack.callback(shutil.rmtree, folder)
         config = folder / "haproxy.cfg"
         config.write_text(HEAD.format(folder=folder) + backends)
-        process = await asyncio.create_subprocess_exec(programs.haproxy(), "-db", "-f", config, stderr=DEVNULL)
+        process = await asyncio.create_subprocess_exec(programs.find_haproxy(), "-db", "-f", config, stderr=DEVNULL)
         stack.push_async_callback(process.wait)
         stack.callback(process.kill)
         until_s = time.monotonic() + 20

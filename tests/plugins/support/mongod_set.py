@@ -53,7 +53,7 @@ class MongodSet:
 @cache
 def mongod_version() -> str:
     """The program of the tests, such as `mongod 8.0.23`."""
-    lines = subprocess.run([programs.mongod(), "--version"], capture_output=True, text=True, check=True).stdout
+    lines = subprocess.run([programs.find_mongod(), "--version"], capture_output=True, text=True, check=True).stdout
     return lines.splitlines()[0].replace("db version v", "mongod ")
 
 
@@ -127,7 +127,7 @@ def _mongod(home: Path, port: int, more: Sequence[str]) -> "Iterator[subprocess.
     data.mkdir()
     words = ("--dbpath", data, "--port", port, "--bind_ip", HOST, "--logpath", home / f"{port}.log", "--replSet", "rs0")
     small = ("--wiredTigerCacheSizeGB", "0.25", "--oplogSize", "64", "--nounixsocket", "--quiet")
-    process = subprocess.Popen([programs.mongod(), *map(str, words), *small, *more], stdout=subprocess.DEVNULL)
+    process = subprocess.Popen([programs.find_mongod(), *map(str, words), *small, *more], stdout=subprocess.DEVNULL)
     try:
         yield process
     finally:

@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 from console.cluster.snapshot import Health, Snapshot
 from console.lab import programs
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.contract.nginx_process import nginx_process
 from tests.plugins.support.ssh_daemon import sshd
@@ -98,7 +98,7 @@ class WebTier:
             + "".join(f" server {name} 127.0.0.1:{port}\n" for name, port in self.ports.items())
         )
         before = self.read_worker()
-        command = [programs.haproxy(), "-db", "-f", str(self.config), *options]
+        command = [programs.find_haproxy(), "-db", "-f", str(self.config), *options]
         process = subprocess.Popen(command, stderr=subprocess.DEVNULL, start_new_session=True)  # noqa: ASYNC220
         self._stack.callback(kill_group, process)
         await wait_until(lambda: self.read_worker() not in (0, before))
@@ -151,7 +151,7 @@ class WebTier:
             text += '[nodes.service]\nplugin = "command"\n'
             for verb in ("state", "start", "stop", "logs"):
                 text += f"{verb} = {json.dumps(self._make_command(verb, name))}\n"
-        file = ClusterFile.decode(text, self.folder / "cluster.toml", Plugins((bundled("plugins"),)))
+        file = ClusterFile.decode(text, self.folder / "cluster.toml", PluginLoader((find_bundled_dir("plugins"),)))
         async with Session.open(file, self.folder / "state") as session:
             await wait_until(lambda: _is_up(session.snapshot))
             yield session

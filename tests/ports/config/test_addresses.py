@@ -4,12 +4,12 @@ from typing import Any
 
 import pytest
 
-from console.ports.config.addresses import mistakes
+from console.ports.config.addresses import find_address_errors
 from console.ports.config.clusterfile import ClusterTable, NodeTable
 
 
 def told(address: str, port: int | None = None) -> list[str]:
-    return list(mistakes(ClusterTable(name="c", nodes=[NodeTable(name="n", address=address, port=port)])))
+    return list(find_address_errors(ClusterTable(name="c", nodes=[NodeTable(name="n", address=address, port=port)])))
 
 
 @pytest.mark.parametrize("address", ["10.0.1.11", "2001:db8::11", "fe80::1%eth0", "app1", "App1.Example.com", "app_1"])
@@ -66,4 +66,4 @@ def test_two_servers_with_one_address_and_port_are_named(
     nodes = [NodeTable(name=name, **{**usual, **its}) for name, its in (("app1", first), ("app2", second))]
     table = ClusterTable(name="c", nodes=nodes, health={"plugin": "http", "port": 80})
     expected = [f"$.nodes[0].address: {SAME.format('app2')}", f"$.nodes[1].address: {SAME.format('app1')}"]
-    assert list(mistakes(table)) == (expected if same else [])
+    assert list(find_address_errors(table)) == (expected if same else [])

@@ -7,7 +7,7 @@ import pytest
 
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
+from console.ports.plugins import PluginLoader, find_bundled_dir
 from tests.ports.large_cluster import make_cluster_text
 
 PLUGIN = """
@@ -52,28 +52,28 @@ roles = ["app"]
 
 
 @pytest.fixture
-def plugins(tmp_path: Path) -> Plugins:
+def plugins(tmp_path: Path) -> PluginLoader:
     folder = tmp_path / "plugins"
     folder.mkdir()
     (folder / "shop.py").write_text(PLUGIN)
-    return Plugins((folder,))
+    return PluginLoader((folder,))
 
 
-def decode(text: str, plugins: Plugins) -> PluginInstances:
-    return PluginInstances.of(ClusterFile.decode(text, Path("prod.toml"), plugins))
+def decode(text: str, plugins: PluginLoader) -> PluginInstances:
+    return PluginInstances.from_file(ClusterFile.decode(text, Path("prod.toml"), plugins))
 
 
-def test_a_valid_file_gives_layout_and_ports(plugins: Plugins) -> None:
+def test_a_valid_file_gives_layout_and_ports(plugins: PluginLoader) -> None:
     file = ClusterFile.decode(RIGHT, Path("prod.toml"), plugins)
     assert file.layout.cluster == "prod"
     assert [node.name for node in file.layout.role("app")] == ["app1"]
-    reach = PluginInstances.of(file)
+    reach = PluginInstances.from_file(file)
     assert list(reach.balancers) == ["lb1"]
     assert reach.replica_set is not None
     assert reach.health is None
 
 
-def test_a_cluster_without_a_name_is_called_like_its_file(plugins: Plugins) -> None:
+def test_a_cluster_without_a_name_is_called_like_its_file(plugins: PluginLoader) -> None:
     file = ClusterFile.decode(RIGHT.replace('name = "prod"', 'name = " "', 1), Path("shop.toml"), plugins)
     assert file.layout.cluster == "shop"
 
@@ -130,7 +130,7 @@ def test_a_cluster_without_a_name_is_called_like_its_file(plugins: Plugins) -> N
         ),
     ],
 )
-def test_a_mistake_is_one_sentence_with_its_path_and_the_fix(plugins: Plugins, wrong: str, sentence: str) -> None:
+def test_a_mistake_is_one_sentence_with_its_path_and_the_fix(plugins: PluginLoader, wrong: str, sentence: str) -> None:
     with pytest.raises(ClusterFileError) as mistake:
         decode(wrong, plugins)
     assert sentence in str(mistake.value)
@@ -140,30 +140,30 @@ def test_a_mistake_is_one_sentence_with_its_path_and_the_fix(plugins: Plugins, w
 
 
 def test_the_secrets_of_every_plugin_are_known_so_that_the_journal_can_hide_them(
-    tmp_path: Path, plugins: Plugins
+    tmp_path: Path, plugins: PluginLoader
 ) -> None:
     password = tmp_path / "password"
     password.write_text("hunter2")
     password.chmod(0o600)
     text = RIGHT.replace('uri = "a,b,c"', f'uri = "a"\npassword = {{ file = "{password}" }}')
     file = ClusterFile.decode(text, Path("c.toml"), plugins)
-    PluginInstances.of(file)
+    PluginInstances.from_file(file)
     assert [secret.reveal() for secret in file.secrets] == ["hunter2"]
 
 
-def test_a_missing_file_is_an_error_message(tmp_path: Path, plugins: Plugins) -> None:
+def test_a_missing_file_is_an_error_message(tmp_path: Path, plugins: PluginLoader) -> None:
     with pytest.raises(ClusterFileError, match=r"cannot be read: No such file"):
         ClusterFile.read(tmp_path / "none.toml", plugins)
 
 
-def test_a_huge_file_is_refused_before_it_is_read(tmp_path: Path, plugins: Plugins) -> None:
+def test_a_huge_file_is_refused_before_it_is_read(tmp_path: Path, plugins: PluginLoader) -> None:
     path = tmp_path / "huge.toml"
     path.write_bytes(b"#" * (4 * 2**20 + 1))
     with pytest.raises(ClusterFileError, match="larger than"):
         ClusterFile.read(path, plugins)
 
 
-def test_a_binary_file_is_an_error_message(tmp_path: Path, plugins: Plugins) -> None:
+def test_a_binary_file_is_an_error_message(tmp_path: Path, plugins: PluginLoader) -> None:
     path = tmp_path / "bytes.toml"
     path.write_bytes(b"name = '\xff'")
     with pytest.raises(ClusterFileError, match="line 1: not UTF-8"):
@@ -172,7 +172,9 @@ def test_a_binary_file_is_an_error_message(tmp_path: Path, plugins: Plugins) -> 
 
 def make_instances(folder: Path, text: str) -> PluginInstances:
     (folder / "cluster.toml").write_text(text)
-    return PluginInstances.of(ClusterFile.read(folder / "cluster.toml", Plugins((bundled("plugins"),))))
+    return PluginInstances.from_file(
+        ClusterFile.read(folder / "cluster.toml", PluginLoader((find_bundled_dir("plugins"),)))
+    )
 
 
 def test_the_work_grows_linearly_and_5000_nodes_fit(tmp_path: Path) -> None:

@@ -3,7 +3,7 @@
 import tomllib
 from typing import Any
 
-from console.ports.config.init_template import InitTemplate, text_of
+from console.ports.config.init_template import InitTemplate, render_template
 from console.ports.protocols.written import WrittenBalancer, WrittenCheck, WrittenServer, WrittenSet
 
 
@@ -13,7 +13,7 @@ def test_an_operator_user_is_only_required_with_access_control() -> None:
     template = InitTemplate(name="prod", environment="", balancers=(), replica_set=("mongodb", found))
     [note] = [note for note in template.notes if "[replica_set.operator]" in note]
     assert note.startswith("a replica set that requires a login ")
-    [line] = [line for line in text_of(template).splitlines() if "[replica_set.operator]" in line]
+    [line] = [line for line in render_template(template).splitlines() if "[replica_set.operator]" in line]
     assert line.endswith("# needed to change a set that requires a login")
 
 
@@ -26,7 +26,7 @@ def health(*checks: WrittenCheck, path: str = "", balancers_path: str = "") -> l
     balancer = WrittenBalancer(settings={}, servers=servers, health_path=balancers_path)
     balancers = [("lb1", "haproxy", balancer)]
     begun = InitTemplate(name="a", environment="", balancers=balancers, replica_set=None, health_path=path)
-    table = tomllib.loads(text_of(begun))
+    table = tomllib.loads(render_template(begun))
     return [table["health"], *(node.get("health") for node in table["nodes"])]
 
 

@@ -45,7 +45,7 @@ def test_the_same_installer_is_used(
 
     monkeypatch.setattr(installation, "distribution", lambda name: Installed())
     monkeypatch.setattr(sys, "prefix", str(tmp_path))
-    assert installation.command_for("lab") == command.format(prefix=tmp_path)
+    assert installation.make_install_command("lab") == command.format(prefix=tmp_path)
 
 
 def test_a_copy_that_is_not_installed_names_the_package(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -53,4 +53,4 @@ def test_a_copy_that_is_not_installed_names_the_package(monkeypatch: pytest.Monk
         raise PackageNotFoundError(name)
 
     monkeypatch.setattr(installation, "distribution", missing)
-    assert installation.command_for("web").endswith(" 'watchkeeper[web]'")
+    assert installation.make_install_command("web").endswith(" 'watchkeeper[web]'")

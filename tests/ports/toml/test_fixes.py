@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from console.ports.toml.textfile import TextError, parsed
+from console.ports.toml.textfile import TextError, parse_toml
 
 LINES = """\
 name = "prod"
@@ -52,23 +52,23 @@ QUOTES = 'put the text in quotes, as in key = "text"'
 )
 def test_a_mistake_is_named_with_its_line_and_fix(right: str, wrong: str, line: int, fix: str) -> None:
     with pytest.raises(TextError) as mistake:
-        parsed(LINES.replace(right, wrong, 1))
+        parse_toml(LINES.replace(right, wrong, 1))
     assert re.search(rf"line {line}\b", str(mistake.value))
     assert fix in str(mistake.value)
 
 
 def test_a_line_without_its_second_apostrophe_is_found() -> None:
     with pytest.raises(TextError, match="line 1: use the same quote before and after the text"):
-        parsed(LINES.replace('"prod"', "'prod\""))
+        parse_toml(LINES.replace('"prod"', "'prod\""))
 
 
 @pytest.mark.parametrize("text", ["{", "=" * 5000, "a = {" * 99, "\n\n]", "a = 'b\n" * 50])
 def test_without_a_certain_fix_there_is_only_the_error(text: str) -> None:
     with pytest.raises(TextError, match="not valid TOML"):
-        parsed(text)
+        parse_toml(text)
 
 
 def test_the_value_is_not_repeated_because_it_may_be_secret() -> None:
     with pytest.raises(TextError) as mistake:
-        parsed("password = hunter2")
+        parse_toml("password = hunter2")
     assert "hunter2" not in str(mistake.value)

@@ -10,14 +10,14 @@ import pytest
 from console.change.runbook import Runbook
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.config.files import LocalFiles
-from console.ports.plugins import Plugins, bundled
-from console.ports.secrets import resolve
-from console.ports.toml.textfile import TextError, decode_text, parsed
-from console.tui.keymap import FILE, Keymap
+from console.ports.plugins import PluginLoader, find_bundled_dir
+from console.ports.secrets import resolve_secret
+from console.ports.toml.textfile import TextError, decode_text, parse_toml
+from console.tui.keymap import KEYMAP_FILE, Keymap
 from console.tui.themes import read_theme
-from plugins.haproxy.discovery import WrittenConfig as HAProxyConfig
+from plugins.haproxy.discovery import ConfigReader as HAProxyConfig
 from plugins.memory import cluster_file
-from plugins.nginx.discovery import WrittenConfig as NginxConfig
+from plugins.nginx.discovery import ConfigReader as NginxConfig
 
 TEXT = 'name = "zürich"\n# a comment\nport = 8080\n'
 SAVED = {
@@ -35,11 +35,11 @@ SAVED = {
 @pytest.mark.parametrize("content", SAVED.values(), ids=SAVED)
 def test_every_common_encoding_is_read(content: bytes) -> None:
     assert decode_text(content).strip() == TEXT.strip()
-    assert parsed(decode_text(content)) == {"name": "zürich", "port": 8080}
+    assert parse_toml(decode_text(content)) == {"name": "zürich", "port": 8080}
 
 
 def test_a_comment_may_be_in_an_older_encoding() -> None:
-    assert parsed(decode_text('name = "a#b"  # Zürich\nport = 1'.encode("latin-1"))) == {"name": "a#b", "port": 1}
+    assert parse_toml(decode_text('name = "a#b"  # Zürich\nport = 1'.encode("latin-1"))) == {"name": "a#b", "port": 1}
 
 
 @pytest.mark.parametrize(
@@ -67,12 +67,12 @@ def test_what_has_no_certain_meaning_is_refused_with_its_line(content: bytes, sa
 )
 def test_characters_of_a_word_processor_are_named(text: str, says: str) -> None:
     with pytest.raises(TextError, match=re.escape(says)):
-        parsed(text)
+        parse_toml(text)
 
 
 def test_no_break_spaces_are_spaces() -> None:
-    assert parsed('a\u00a0=\u202f1\n\u00a0b = "all\u00a0is well"') == {"a": 1, "b": "all is well"}
-    assert parsed('a = "\\u00a0"') == {"a": "\u00a0"}
+    assert parse_toml('a\u00a0=\u202f1\n\u00a0b = "all\u00a0is well"') == {"a": 1, "b": "all is well"}
+    assert parse_toml('a = "\\u00a0"') == {"a": "\u00a0"}
 
 
 def haproxy(path: Path) -> object:
@@ -88,16 +88,16 @@ KINDS: dict[str, tuple[str, str, Callable[[Path], object]]] = {
     "cluster file": (
         "shop.toml",
         "# Zürich\n" + cluster_file("shop"),
-        lambda path: ClusterFile.read(path, Plugins((bundled("plugins"),))).table,
+        lambda path: ClusterFile.read(path, PluginLoader((find_bundled_dir("plugins"),))).table,
     ),
-    "keys": (FILE, '# Zürich\n"dashboard.run" = "R"\n', lambda path: vars(Keymap.read(path.parent))),
+    "keys": (KEYMAP_FILE, '# Zürich\n"dashboard.run" = "R"\n', lambda path: vars(Keymap.read(path.parent))),
     "theme": ("mine.toml", '# Zürich\nname = "mine"\nprimary = "#ff0000"\n', lambda path: repr(read_theme(path))),
     "runbook": (
         "look.toml",
         f'# Zürich\ntitle = "Look"\npurpose = "See."\n{STAGE}',
         lambda path: Runbook.read(path).table,
     ),
-    "secret": ("password", "s3cret\n", lambda path: resolve({"file": str(path)}).reveal()),
+    "secret": ("password", "s3cret\n", lambda path: resolve_secret({"file": str(path)}).reveal()),
     "haproxy.cfg": (
         "haproxy.cfg",
         "# Zürich\nglobal\n    stats socket /run/lb.sock level admin\nbackend shop\n    server app1 10.0.1.11:8080\n",
@@ -150,23 +150,23 @@ def test_a_cluster_file_in_an_older_encoding_is_refused_with_its_line(tmp_path: 
     path = tmp_path / "cluster.toml"
     path.write_bytes(cluster_file("zürich").encode("latin-1"))
     with pytest.raises(ClusterFileError, match=r"cluster\.toml: line 1: not UTF-8; save the file as UTF-8"):
-        ClusterFile.read(path, Plugins((bundled("plugins"),)))
+        ClusterFile.read(path, PluginLoader((find_bundled_dir("plugins"),)))
 
 
 @pytest.mark.parametrize("part", [".a", ' . "a"', ".'#'", r'."\""', r".'\'", '.""'])
 def test_a_key_with_too_many_parts_is_refused_with_its_line(part: str) -> None:
     before = 'text = """\n""""  # it\'s\n'
-    assert "key" in parsed(f"{before}key{part * 19} = 1")
+    assert "key" in parse_toml(f"{before}key{part * 19} = 1")
     with pytest.raises(TextError, match="line 3: tables and lists are nested more than 20 deep"):
-        parsed(f"{before}key{part * 20} = 1")
+        parse_toml(f"{before}key{part * 20} = 1")
 
 
 @pytest.mark.parametrize("value", ['"%s"', "'%s'", '"""\n%s"""', "'''\n%s'''", r'"\"%s"', "1 # %s"])
 def test_dots_in_strings_and_comments_are_not_limited(value: str) -> None:
-    assert "key" in parsed("key = " + value % ("a." * 100_001))
+    assert "key" in parse_toml("key = " + value % ("a." * 100_001))
 
 
 def test_the_number_of_tables_and_lists_is_limited() -> None:
-    assert len(parsed(f"key = [{'{},' * 99_999}]")["key"]) == 99_999
+    assert len(parse_toml(f"key = [{'{},' * 99_999}]")["key"]) == 99_999
     with pytest.raises(TextError, match="more than 100,000 opening brackets and dots"):
-        parsed(f"key = [{'{},' * 100_000}]")
+        parse_toml(f"key = [{'{},' * 100_000}]")

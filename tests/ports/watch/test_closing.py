@@ -42,8 +42,8 @@ async def test_a_member_that_does_not_answer_does_not_delay_the_end(monkeypatch:
 
     monkeypatch.setattr(AsyncMongoClient, "close", never)
     began_s = time.monotonic()
-    await client.direct_client("127.0.0.1:1", {}, None, 1.0).close()
-    assert time.monotonic() - began_s >= client.CLOSE_WITHIN_S
+    await client.make_client("127.0.0.1:1", {}, None, 1.0).close()
+    assert time.monotonic() - began_s >= client.CLOSE_TIMEOUT_S
 
 
 async def test_a_client_is_closed_also_if_its_sessions_cannot_be_ended(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -56,5 +56,5 @@ async def test_a_client_is_closed_also_if_its_sessions_cannot_be_ended(monkeypat
             await asyncio.Event().wait()
 
     monkeypatch.setattr(AsyncMongoClient, "close", hangs_once)
-    await client.direct_client("127.0.0.1:1", {}, None, 1.0).close()
+    await client.make_client("127.0.0.1:1", {}, None, 1.0).close()
     assert attempts == ["hangs", "closed"]

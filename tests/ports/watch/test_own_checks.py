@@ -8,10 +8,10 @@ import pytest
 
 from console.cluster.snapshot import Health
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
-from console.ports.inspection.raw import read as read_raw
+from console.ports.inspection.raw import read_raw_output as read_raw
 from console.ports.instances import PluginInstances
-from console.ports.plugins import Plugins, bundled
-from console.ports.watch.source import sources
+from console.ports.plugins import PluginLoader, find_bundled_dir
+from console.ports.watch.source import make_sources
 
 CLUSTER = """
 name = "shop"
@@ -49,15 +49,15 @@ async def port() -> AsyncIterator[int]:
 
 def clusterfile(own: str, port: int) -> ClusterFile:
     text = CLUSTER.format(port=port, own=own.format(port=port))
-    return ClusterFile.decode(text, Path("shop.toml"), Plugins((bundled("plugins"),)))
+    return ClusterFile.decode(text, Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),)))
 
 
 @pytest.mark.parametrize("own", ['{{ path = "/ping", port = {port} }}', '{{ plugin = "tcp", port = {port} }}'])
 async def test_a_server_is_asked_as_its_own_table_says(port: int, own: str) -> None:
     file = clusterfile(own, port)
-    reach = PluginInstances.of(file)
+    reach = PluginInstances.from_file(file)
     try:
-        views = [await source._look() for source in sources(reach, file.layout, file.table.watch)]
+        views = [await source._read() for source in make_sources(reach, file.layout, file.table.watch)]
     finally:
         await reach.close()
     assert [(view.server, view.health) for view in views] == [("app1", Health.DOWN), ("app2", Health.UP)]
@@ -65,7 +65,7 @@ async def test_a_server_is_asked_as_its_own_table_says(port: int, own: str) -> N
 
 async def test_its_raw_answer_is_that_of_its_own_check(port: int) -> None:
     file = clusterfile('{{ path = "/ping", port = {port} }}', port)
-    reach = PluginInstances.of(file)
+    reach = PluginInstances.from_file(file)
     try:
         [document] = (await read_raw(reach, file.layout, "app2", tier="app")).documents
     finally:
@@ -75,4 +75,4 @@ async def test_its_raw_answer_is_that_of_its_own_check(port: int) -> None:
 
 def test_a_mistake_in_it_is_named_with_its_path() -> None:
     with pytest.raises(ClusterFileError, match=r"\$\.nodes\[1\]\.health\.hosts: unknown key; did you mean 'host'\?"):
-        PluginInstances.of(clusterfile('{{ hosts = "x" }}', 80))
+        PluginInstances.from_file(clusterfile('{{ hosts = "x" }}', 80))

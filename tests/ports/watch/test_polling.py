@@ -10,19 +10,19 @@ from typing import cast
 
 import pytest
 
-from console.cluster.base.freshness import NOT_LOOKED_AT
+from console.cluster.base.freshness import NOT_READ_YET
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
-from console.cluster.observed import INTERVALS
+from console.cluster.observed import STALE_AFTER_INTERVALS
 from console.cluster.snapshot import Admin, Health, PoolMember
 from console.cluster.views import BalancerView, HealthView, View
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.watch import polling as watching
-from console.ports.watch.attention import RESTS_AFTER_S, BalancerChecks
+from console.ports.watch.attention import IDLE_AFTER_S, BalancerChecks
 from console.ports.watch.pace import Pace, strip_measurements
-from console.ports.watch.polling import Watch
-from console.ports.watch.source import CHECKED_TIMES, Source
+from console.ports.watch.polling import Poller
+from console.ports.watch.source import HEALTH_BACKOFF_FACTOR, Source
 from tests.cluster.pictures import calm, with_member
 
 LAYOUT = Layout(
@@ -81,17 +81,19 @@ class Check:
 
 async def test_a_state_is_published_at_once_and_numbers_later() -> None:
     balancer = Balancer()
-    async with Watch(PluginInstances(balancers={"lb1": balancer}, hosts={}), ObservationStore(LAYOUT), RARELY) as watch:
-        await watch.look()
+    async with Poller(
+        PluginInstances(balancers={"lb1": balancer}, hosts={}), ObservationStore(LAYOUT), RARELY
+    ) as watch:
+        await watch.refresh()
         snapshots = watch.follow()
         await anext(snapshots)
         following = asyncio.ensure_future(anext(snapshots))
         balancer.entry = entry(sessions=7)
-        assert (await watch.look()).app_servers[0].sessions == 7
+        assert (await watch.refresh()).app_servers[0].sessions == 7
         balancer.entry = entry(Health.DOWN, sessions=8)
-        await watch.look()
-        snapshot = await asyncio.wait_for(following, watching.NUMBERS_EVERY_S / 2)
-        assert snapshot.app_servers[0].pools[0].sessions == 8
+        await watch.refresh()
+        snapshot = await asyncio.wait_for(following, watching.METRICS_INTERVAL_S / 2)
+        assert snapshot.app_servers[0].entries[0].sessions == 8
         await snapshots.aclose()
 
 
@@ -99,8 +101,8 @@ async def test_a_changed_check_of_a_load_balancer_repeats_the_health_check_of_th
     balancer, check = Balancer(), Check()
     plugins = PluginInstances(balancers={"lb1": balancer}, hosts={}, health=check)
     paces = WatchTable(health_s=1000.0, balancers_s=0.05)
-    async with Watch(plugins, ObservationStore(LAYOUT), paces) as watch:
-        await watch.look()
+    async with Poller(plugins, ObservationStore(LAYOUT), paces) as watch:
+        await watch.refresh()
         snapshots = watch.follow()
         await anext(snapshots)
         check.servers.clear()
@@ -114,16 +116,16 @@ async def test_a_changed_check_of_a_load_balancer_repeats_the_health_check_of_th
 
 async def test_old_data_is_read_again_as_soon_as_a_change_is_planned(monkeypatch: pytest.MonkeyPatch) -> None:
     check = Check()
-    async with Watch(PluginInstances(balancers={}, hosts={}, health=check), ObservationStore(LAYOUT), RARELY) as watch:
-        await watch.look()
+    async with Poller(PluginInstances(balancers={}, hosts={}, health=check), ObservationStore(LAYOUT), RARELY) as watch:
+        await watch.refresh()
         check.servers.clear()
         check.asked.clear()
-        watch.attend("app1")
+        watch.note_plan("app1")
         await asyncio.sleep(0.05)
         assert check.servers == []  # it is fresh
         now_s = watching.time.monotonic
         monkeypatch.setattr(watching.time, "monotonic", lambda: now_s() + 1500.0)
-        watch.attend("app1")
+        watch.note_plan("app1")
         await check.asked.wait()
 
 
@@ -138,15 +140,15 @@ async def test_old_data_is_read_again_as_soon_as_a_change_is_planned(monkeypatch
     ],
 )
 def test_only_a_passed_check_of_a_load_balancer_replaces_health_checks(checks: Sequence[Health], suffice: bool) -> None:
-    snapshot = ObservationStore(LAYOUT).snapshot(0.0, watching.datetime.now(watching.UTC))
+    snapshot = ObservationStore(LAYOUT).make_snapshot(0.0, watching.datetime.now(watching.UTC))
     [server] = snapshot.app_servers
     known = BalancerChecks()
-    changed = known.changed(
-        replace(snapshot, app_servers=(replace(server, pools=tuple(entry(check) for check in checks)),))
+    changed = known.update(
+        replace(snapshot, app_servers=(replace(server, entries=tuple(entry(check) for check in checks)),))
     )
     assert list(changed) == []
-    assert known.suffice("app1") is suffice
-    assert known.suffice("app2")  # a spare without clients
+    assert known.is_covered("app1") is suffice
+    assert known.is_covered("app2")  # a spare without clients
 
 
 def test_a_source_is_read_less_often_while_nothing_changes(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -156,7 +158,7 @@ def test_a_source_is_read_less_often_while_nothing_changes(monkeypatch: pytest.M
     assert pace.interval_s == 1.0
     now_s[0] = 60.0
     assert pace.interval_s == 2.0
-    pace.hasten()
+    pace.note_change()
     assert pace.interval_s == 1.0
 
 
@@ -177,13 +179,13 @@ async def test_a_shorter_interval_also_shortens_a_wait_that_has_begun() -> None:
         return HealthView(server="app1", health=Health.UP)
 
     source = Source(look, lambda why: HealthView(server="app1", health=Health.UNKNOWN, reason=why), Pace(1.0, 1.0))
-    async with aclosing(source.views(lambda _: interval_s)) as views:
+    async with aclosing(source.poll(lambda _: interval_s)) as views:
         await anext(views)
         second = asyncio.ensure_future(anext(views))
         await asyncio.sleep(0.05)
         assert reads == 1
         interval_s = 0.0
-        source.reconsider()
+        source.reschedule()
         await asyncio.wait_for(second, 30)
     assert reads == 2
 
@@ -192,13 +194,13 @@ async def test_a_shorter_interval_also_shortens_a_wait_that_has_begun() -> None:
 async def test_the_service_of_a_member_that_fails_is_read_at_once(
     monkeypatch: pytest.MonkeyPatch, down_at_the_start: bool
 ) -> None:
-    unread = with_member(calm(), "db1", health=Health.UNKNOWN, reason=NOT_LOOKED_AT)
+    unread = with_member(calm(), "db1", health=Health.UNKNOWN, reason=NOT_READ_YET)
     failed = with_member(calm(), "db2", health=Health.DOWN)
     snapshots = [failed] if down_at_the_start else [unread, calm(), failed]
-    watch = Watch(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
+    watch = Poller(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
     reads: list[str] = []
     watch._sources = [  # services of two nodes
-        cast("Source", SimpleNamespace(node=name, server="", ask=partial(reads.append, name)))
+        cast("Source", SimpleNamespace(node=name, server="", request_read=partial(reads.append, name)))
         for name in ("db1", "db2")
     ]
     monkeypatch.setattr(watch, "snapshot", iter(snapshots).__next__)
@@ -212,46 +214,48 @@ async def test_the_service_of_a_member_that_fails_is_read_at_once(
 def test_less_is_read_while_nothing_needs_attention(monkeypatch: pytest.MonkeyPatch) -> None:
     now_s = [1000.0]
     monkeypatch.setattr("console.ports.watch.attention.time.monotonic", lambda: now_s[0])
-    watch = Watch(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
+    watch = Poller(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
     source = cast("Source", SimpleNamespace(node="", server="", background=False, pace=Pace(2.0, 2.0)))
-    now_s[0] += RESTS_AFTER_S - 1
-    assert (watch.numbers_every_s, watch._interval_s(source)) == (1.0, 2.0)
+    now_s[0] += IDLE_AFTER_S - 1
+    assert (watch.metrics_interval_s, watch._get_interval_s(source)) == (1.0, 2.0)
     now_s[0] += 1
-    assert (watch.numbers_every_s, watch._interval_s(source)) == (5.0, 3.0)
-    watch.use()
-    assert (watch.numbers_every_s, watch._interval_s(source)) == (1.0, 2.0)
+    assert (watch.metrics_interval_s, watch._get_interval_s(source)) == (5.0, 3.0)
+    watch.note_user_activity()
+    assert (watch.metrics_interval_s, watch._get_interval_s(source)) == (1.0, 2.0)
 
 
 def test_a_late_answer_is_not_too_old_while_nothing_needs_attention() -> None:
     paces, jitter, deadline_s = WatchTable(), 1.1, 2.0
-    calm_s = paces.health_s * CHECKED_TIMES
-    oldest_s = calm_s * watching.RESTING_TIMES * jitter + deadline_s
-    assert oldest_s < max(paces.stale_after_s, INTERVALS * calm_s)
+    calm_s = paces.health_s * HEALTH_BACKOFF_FACTOR
+    oldest_s = calm_s * watching.IDLE_INTERVAL_FACTOR * jitter + deadline_s
+    assert oldest_s < max(paces.stale_after_s, STALE_AFTER_INTERVALS * calm_s)
 
 
 async def test_a_change_needs_attention(monkeypatch: pytest.MonkeyPatch) -> None:
     now_s = [1000.0]
     monkeypatch.setattr("console.ports.watch.attention.time.monotonic", lambda: now_s[0])
-    watch = Watch(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
+    watch = Poller(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
     await watch._put(HealthView(server="app1", health=Health.UP), 1.0)
-    now_s[0] += RESTS_AFTER_S
+    now_s[0] += IDLE_AFTER_S
     await watch._put(HealthView(server="app1", health=Health.UP), 2.0)
-    assert watch.numbers_every_s == 5.0
+    assert watch.metrics_interval_s == 5.0
     await watch._put(HealthView(server="app1", health=Health.DOWN, reason="refused"), 3.0)
-    assert watch.numbers_every_s == 1.0
+    assert watch.metrics_interval_s == 1.0
 
 
 async def test_a_critical_finding_needs_attention() -> None:
     balancer = Balancer()
     balancer.entry = entry(Health.DOWN)  # no server is in service
-    async with Watch(PluginInstances(balancers={"lb1": balancer}, hosts={}), ObservationStore(LAYOUT), RARELY) as watch:
-        await watch.look()
-        watch._attention._woken_s = float("-inf")
-        assert watch._attention.resting
+    async with Poller(
+        PluginInstances(balancers={"lb1": balancer}, hosts={}), ObservationStore(LAYOUT), RARELY
+    ) as watch:
+        await watch.refresh()
+        watch._activity._last_activity_s = float("-inf")
+        assert watch._activity.is_idle
         snapshots = watch.follow()
         await anext(snapshots)
         following = asyncio.ensure_future(anext(snapshots))
         async with asyncio.timeout(30):
-            while watch._attention.resting:  # noqa: ASYNC110 - it sets no event
+            while watch._activity.is_idle:  # noqa: ASYNC110 - it sets no event
                 await asyncio.sleep(0.01)
         following.cancel()

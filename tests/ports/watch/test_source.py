@@ -18,10 +18,10 @@ async def test_a_source_that_may_begin_late_is_read_at_once_on_request() -> None
     source = Source(
         look, lambda why: HostView(node="db1", health=Health.UNKNOWN, reason=why), Pace(9, 9), background=True
     )
-    first = asyncio.ensure_future(anext(source.views(lambda _: 9.0)))
+    first = asyncio.ensure_future(anext(source.poll(lambda _: 9.0)))
     for _ in range(5):
         await asyncio.sleep(0)
     assert not reads
-    source.ask()
+    source.request_read()
     view, _ = await first
     assert view == HostView(node="db1", health=Health.UP)

@@ -4,11 +4,11 @@ import subprocess
 import sys
 import time
 
-from console.ports.watch.starvation import SUSPENDED_S, TICK_S
+from console.ports.watch.starvation import MIN_SUSPENSION_S, TICK_INTERVAL_S
 
 PROGRAM = """
-from console.ports.watch.starvation import Pulse
-pulse = Pulse()
+from console.ports.watch.starvation import StallDetector
+pulse = StallDetector()
 print(pulse.tick().suspended_s, flush=True)
 input()
 print(pulse.tick().suspended_s)
@@ -20,6 +20,6 @@ def test_a_stopped_process_knows_that_it_was_suspended() -> None:
         assert process.stdout
         assert float(process.stdout.readline()) == 0
         os.kill(process.pid, signal.SIGSTOP)
-        time.sleep(SUSPENDED_S + 1.5 * TICK_S)
+        time.sleep(MIN_SUSPENSION_S + 1.5 * TICK_INTERVAL_S)
         os.kill(process.pid, signal.SIGCONT)
-        assert float(process.communicate(b"\n")[0]) >= SUSPENDED_S
+        assert float(process.communicate(b"\n")[0]) >= MIN_SUSPENSION_S

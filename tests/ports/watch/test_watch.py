@@ -11,7 +11,7 @@ from console.cluster.snapshot import Health, Member, MemberState
 from console.cluster.views import MemberConfig, MemberView
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
-from console.ports.watch.polling import Watch
+from console.ports.watch.polling import Poller
 
 
 def view(**known: object) -> MemberView:
@@ -43,8 +43,8 @@ class HeardWhileLooking:
 
 async def test_a_complete_read_counts_even_if_a_short_observation_came_meanwhile() -> None:
     plugins = PluginInstances(balancers={}, hosts={}, replica_set=HeardWhileLooking())
-    async with Watch(plugins, ObservationStore(Layout(cluster="small")), WatchTable()) as watch:
-        assert (await watch.look()).replica_set.name == "rs0"
+    async with Poller(plugins, ObservationStore(Layout(cluster="small")), WatchTable()) as watch:
+        assert (await watch.refresh()).replica_set.name == "rs0"
 
 
 class Silent:
@@ -73,8 +73,8 @@ def unseen() -> MemberView:
 async def test_a_missed_deadline_is_ignored_if_this_machine_was_too_busy(
     starved: bool, health: Health, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("console.ports.watch.starvation.Pulse.misses_deadlines", lambda _: starved)
+    monkeypatch.setattr("console.ports.watch.starvation.StallDetector.is_overloaded", lambda _: starved)
     plugins = PluginInstances(balancers={}, hosts={}, replica_set=Silent())
-    async with Watch(plugins, ObservationStore(Layout(cluster="small")), WatchTable()) as watch:
-        assert (await watch.look()).replica_set.members[0].health is Health.UP
-        assert (await watch.look()).replica_set.members[0].health is health
+    async with Poller(plugins, ObservationStore(Layout(cluster="small")), WatchTable()) as watch:
+        assert (await watch.refresh()).replica_set.members[0].health is Health.UP
+        assert (await watch.refresh()).replica_set.members[0].health is health

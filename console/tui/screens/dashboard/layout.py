@@ -3,93 +3,93 @@
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-FRAME = 2
-"""The lines that a frame takes."""
-GRAPHS = 4
-"""The lines that the smallest graphs take."""
-SHRINKS_AFTER_S = 10.0
+FRAME_HEIGHT = 2
+MIN_GRAPH_HEIGHT = 4
+SHRINK_DELAY_S = 10.0
 """A part that needs fewer lines keeps its height for this time: each new height costs a new layout of the screen."""
 
 
-class SteadyHeights:
+class HeightStabilizer:
     """The lines that parts need, or needed a short time ago."""
 
     def __init__(self) -> None:
-        self._kept: dict[str, tuple[int, float]] = {}
+        self._heights: dict[str, tuple[int, float]] = {}
         """The lines, and when so many were last needed."""
 
-    def of(self, name: str, needed: int, now_s: float) -> int:
+    def get_height(self, name: str, needed: int, now_s: float) -> int:
         """The lines for a part, at a second of the monotonic clock."""
-        lines, needed_s = self._kept.get(name, (0, now_s))
-        if needed < lines and now_s - needed_s < SHRINKS_AFTER_S:
+        lines, needed_s = self._heights.get(name, (0, now_s))
+        if needed < lines and now_s - needed_s < SHRINK_DELAY_S:
             return lines
-        self._kept[name] = needed, now_s
+        self._heights[name] = needed, now_s
         return needed
 
 
-class Part(NamedTuple):
-    """One part of the screen; a part without room for `least` lines is hidden."""
+class PartSize(NamedTuple):
+    """One part of the screen; a part without room for `min_height` lines is hidden."""
 
     name: str
-    least: int
-    wish: int
-    grows: bool = False
+    min_height: int
+    preferred_height: int
+    expands: bool = False
     """Whether it takes the lines that no other part needs."""
 
 
-def wide(room: int, lines: Mapping[str, int], findings: int, grid: int) -> dict[str, int]:
+def compute_wide_layout(room: int, lines: Mapping[str, int], findings: int, grid: int) -> dict[str, int]:
     """The parts in frames: the tiers side by side, then what is wrong, trends, and nodes beside events.
 
     `findings` and `grid` are the numbers of their lines; 0: there are none.
     """
     tiers = max(lines[tier] for tier in ("balancer", "app", "replica_set"))
-    found = heights(
+    heights = allocate_heights(
         room,
         [
-            Part("tiers", min(tiers, 7), min(tiers, max(7, room // 2))),
-            *([Part("findings", min(findings, 3) + FRAME, findings + FRAME)] if findings else []),
-            *([Part("grid", min(grid, 5) + FRAME, min(grid + FRAME, room // 3))] if grid else []),
-            Part("below", 7, max(9, min(lines["node"], room // 3))),
-            Part("trends", 7, 9, grows=True),
-            Part("domains", 3 + FRAME, 3 + FRAME),
+            PartSize("tiers", min(tiers, 7), min(tiers, max(7, room // 2))),
+            *([PartSize("findings", min(findings, 3) + FRAME_HEIGHT, findings + FRAME_HEIGHT)] if findings else []),
+            *([PartSize("grid", min(grid, 5) + FRAME_HEIGHT, min(grid + FRAME_HEIGHT, room // 3))] if grid else []),
+            PartSize("below", 7, max(9, min(lines["node"], room // 3))),
+            PartSize("trends", 7, 9, expands=True),
+            PartSize("domains", 3 + FRAME_HEIGHT, 3 + FRAME_HEIGHT),
         ],
     )
-    return {"findings": 0, "grid": 0} | found | dict.fromkeys(("balancer", "app", "replica_set"), found["tiers"])
+    return {"findings": 0, "grid": 0} | heights | dict.fromkeys(("balancer", "app", "replica_set"), heights["tiers"])
 
 
-def narrow(room: int, lines: Mapping[str, int], findings: int, grid: int, focused: str = "") -> dict[str, int]:
+def compute_narrow_layout(
+    room: int, lines: Mapping[str, int], findings: int, grid: int, focused: str = ""
+) -> dict[str, int]:
     """The parts one below the other, without frames; the table with the focus is hidden last, as keys act on it."""
     tiers = ("balancer", "app", "replica_set")
     parts = [
-        Part("replica_set", lines["replica_set"], lines["replica_set"]),
-        *([Part("findings", 2, max(2, 1 + min(findings, room // 4)))] if findings else []),
-        Part("balancer", lines["balancer"], lines["balancer"]),
-        Part("app", min(lines["app"], 5), lines["app"]),
-        *([Part("grid", min(grid, 5), min(grid, room // 4))] if grid else []),
-        Part("below", 1, 3, grows=True),
-        Part("trends", 1, GRAPHS),
+        PartSize("replica_set", lines["replica_set"], lines["replica_set"]),
+        *([PartSize("findings", 2, max(2, 1 + min(findings, room // 4)))] if findings else []),
+        PartSize("balancer", lines["balancer"], lines["balancer"]),
+        PartSize("app", min(lines["app"], 5), lines["app"]),
+        *([PartSize("grid", min(grid, 5), min(grid, room // 4))] if grid else []),
+        PartSize("below", 1, 3, expands=True),
+        PartSize("trends", 1, MIN_GRAPH_HEIGHT),
     ]
-    found = heights(room, sorted(parts, key=lambda part: part.name != focused))
-    if 1 < found["trends"] < GRAPHS:  # one line, as there is no room for graphs
-        found["below"] += found["trends"] - 1
-        found["trends"] = 1
-    return {"findings": 0, "grid": 0, "domains": 0} | found | {"tiers": sum(found[tier] for tier in tiers)}
+    heights = allocate_heights(room, sorted(parts, key=lambda part: part.name != focused))
+    if 1 < heights["trends"] < MIN_GRAPH_HEIGHT:  # one line, as there is no room for graphs
+        heights["below"] += heights["trends"] - 1
+        heights["trends"] = 1
+    return {"findings": 0, "grid": 0, "domains": 0} | heights | {"tiers": sum(heights[tier] for tier in tiers)}
 
 
-def heights(room: int, parts: Sequence[Part]) -> dict[str, int]:
-    """The height of every part: first what each needs at least, in this order, then what it wishes."""
-    found = dict.fromkeys((part.name for part in parts), 0)
+def allocate_heights(room: int, parts: Sequence[PartSize]) -> dict[str, int]:
+    """Give each part its minimum height, in this order, then its preferred height."""
+    heights = dict.fromkeys((part.name for part in parts), 0)
     for part in parts:
-        if part.least <= room:
-            found[part.name] = part.least
-            room -= part.least
+        if part.min_height <= room:
+            heights[part.name] = part.min_height
+            room -= part.min_height
     for part in parts:
-        if found[part.name]:
-            more = min(room, max(0, part.wish - part.least))
-            found[part.name] += more
-            room -= more
-    shown = [part for part in parts if found[part.name]]
-    growing = [part for part in shown if part.grows] or shown[-1:]
+        if heights[part.name]:
+            extra = min(room, max(0, part.preferred_height - part.min_height))
+            heights[part.name] += extra
+            room -= extra
+    shown = [part for part in parts if heights[part.name]]
+    growing = [part for part in shown if part.expands] or shown[-1:]
     for part in growing[:1]:
-        found[part.name] += room
-    return found
+        heights[part.name] += room
+    return heights

@@ -12,27 +12,27 @@ from textual.content import Content
 from textual.worker import WorkType
 
 from console.ports.system.error import OperatorError
-from console.tui.commands import bindings
+from console.tui.commands import make_bindings
 from console.tui.feed import Feed
-from console.tui.last_state import LastState, lines
+from console.tui.last_state import LastState, draw_last_state
 from console.tui.nodes_view import NodesView
 from console.tui.runbook_driver import RunbookDriver
-from console.tui.screens.dashboard.layout import SteadyHeights
+from console.tui.screens.dashboard.layout import HeightStabilizer
 from console.tui.terminal.internals import get_time
 from console.tui.widgets.common import KeyBar, Prompt, TextBlock
 from console.tui.widgets.panel import Panel
-from console.tui.widgets.styled_text import CHANGING, KEY, QUIET, Cell, line, paragraph
+from console.tui.widgets.styled_text import CHANGING, KEY_STYLE, MUTED, Cell, line, paragraph
 from console.tui.widgets.table import Table
 
 if TYPE_CHECKING:
     from console.cluster.snapshot import Snapshot
 
-WIDE = 120
+WIDE_LAYOUT_MIN_WIDTH = 120
 """From this width the tiers are side by side, in frames."""
-WAIT_EVERY_S = 1.0
-LONG_S = 3.0
+WAIT_TICK_INTERVAL_S = 1.0
+SHOW_WAIT_AFTER_S = 3.0
 """From this time the status line shows how long the first snapshot has taken."""
-BEFORE = (
+LOADING_MESSAGE = (
     "Loading the cluster file and its plugins, then reading the state of every node. Nodes that do not answer are "
     "shown as unknown, with the reason. Press 0 then to test every connection."
 )
@@ -44,58 +44,59 @@ TIERS = ("balancer", "app", "replica_set")
 class Dashboard(NodesView):
     """The whole cluster on one screen."""
 
-    BINDINGS = bindings("dashboard", "view")
+    BINDINGS = make_bindings("dashboard", "view")
     AUTO_FOCUS = "#app"
-    where: ClassVar[str] = "dashboard"
+    key_scope: ClassVar[str] = "dashboard"
 
-    def __init__(self, feed: Feed, guide: RunbookDriver, cluster: str, last: LastState | None = None) -> None:
+    def __init__(self, feed: Feed, driver: RunbookDriver, cluster: str, state: LastState | None = None) -> None:
         super().__init__()
         self._feed = feed
-        self._guide = guide
+        self._driver = driver
         self._cluster = cluster
-        self._last = last
-        self._complete = False
+        self._last_state = state
+        self._is_built = False
         self._waited_s = 0.0
-        self._steady = SteadyHeights()
-        self._changing = ""
+        self._stabilizer = HeightStabilizer()
+        self._lease_run = ""
         """The run that holds the lease."""
 
     def compose(self) -> ComposeResult:
         """Header, status line and keys; the rest follows with the first snapshot."""
-        yield TextBlock(self._header, id="header", fixed=True)
-        yield TextBlock(self._standing, id="standing", fixed=True)
-        yield TextBlock(self._before, id="before")
+        yield TextBlock(self._draw_header, id="header", fixed=True)
+        yield TextBlock(self._draw_status, id="standing", fixed=True)
+        yield TextBlock(self._draw_placeholder, id="before")
         yield KeyBar("dashboard", "view")
 
     def on_mount(self) -> None:
-        """Follow the cluster."""
-        self._waits = self.set_interval(WAIT_EVERY_S, self._wait_on)
-        self._feed.changed.subscribe(self, self._show)
-        self._guide.changed.subscribe(self, lambda _: self.query_one("#header", TextBlock).show(self._header))
+        self._wait_timer = self.set_interval(WAIT_TICK_INTERVAL_S, self._update_wait_time)
+        self._feed.change_signal.subscribe(self, self._show)
+        self._driver.change_signal.subscribe(
+            self, lambda _: self.query_one("#header", TextBlock).show(self._draw_header)
+        )
 
     def on_resize(self) -> None:
-        """Arrange the parts for the new size."""
-        self._steady = SteadyHeights()
-        self.set_class(self.size.width >= WIDE, "wide")  # before the parts exist: otherwise each is styled twice
+        self._stabilizer = HeightStabilizer()
+        self.set_class(
+            self.size.width >= WIDE_LAYOUT_MIN_WIDTH, "wide"
+        )  # before the parts exist: otherwise each is styled twice
         self._arrange()
 
     def on_key_bar_height_changed(self) -> None:
-        """Arrange the parts for the lines that are left."""
         self._arrange()
 
     def on_screen_resume(self) -> None:
         """Arrange the parts for the current snapshot; another screen may have ended or left a change."""
         self._arrange()
-        if self._complete:
+        if self._is_built:
             self._update_interrupted()
 
     def on_screen_suspend(self) -> None:
         """End a pause: other screens show live data."""
-        self._feed.pause(False)
+        self._feed.set_paused(False)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Before the first snapshot allow only help and quit; `progress` and `way_back` need a run."""
-        if not self._complete:
+        if not self._is_built:
             return action in ("help", "leave")
         if action == "progress":
             return self._feed.session.run is not None
@@ -104,47 +105,51 @@ class Dashboard(NodesView):
         return super().check_action(action, parameters)
 
     async def _show(self, snapshot: "Snapshot") -> None:
-        from console.tui.screens.dashboard.tables import SHEETS
+        from console.tui.screens.dashboard.tables import TABLE_BUILDERS
 
         with self.app.batch_update():  # one frame, also when the parts have just been created
-            if not self._complete:
-                await self._complete_it()
-            for tier, sheet in SHEETS.items():
-                self.query_one(f"#{tier}", Table).show(sheet(snapshot))
-            self.query_one("#header", TextBlock).show(self._header)
-            self.query_one("#standing", TextBlock).show(self._standing)
+            if not self._is_built:
+                await self._mount_parts()
+            for tier, make_sheet in TABLE_BUILDERS.items():
+                self.query_one(f"#{tier}", Table).show(make_sheet(snapshot))
+            self.query_one("#header", TextBlock).show(self._draw_header)
+            self.query_one("#standing", TextBlock).show(self._draw_status)
             self.query_one(KeyBar).redraw()
             self._arrange()
-        changing = snapshot.lease.run if snapshot.lease else ""
-        if changing != self._changing:  # the former run has ended, or was interrupted
-            self._changing = changing
+        lease_run = snapshot.lease.run if snapshot.lease else ""
+        if lease_run != self._lease_run:  # the former run has ended, or was interrupted
+            self._lease_run = lease_run
             self._update_interrupted()
 
-    def _wait_on(self) -> None:
-        self._waited_s += WAIT_EVERY_S
-        self.query_one("#standing", TextBlock).show(self._standing)
-        self.query_one("#before", TextBlock).show(self._before)
+    def _update_wait_time(self) -> None:
+        self._waited_s += WAIT_TICK_INTERVAL_S
+        self.query_one("#standing", TextBlock).show(self._draw_status)
+        self.query_one("#before", TextBlock).show(self._draw_placeholder)
 
-    def _before(self, width: int) -> list[Content]:
+    def _draw_placeholder(self, width: int) -> list[Content]:
         """Until the first snapshot: the last known state with its age, or an explanation."""
-        return lines(self._last, width) if self._last else [paragraph((Cell(" "),), BEFORE, width, QUIET)]
+        return (
+            draw_last_state(self._last_state, width)
+            if self._last_state
+            else [paragraph((Cell(" "),), LOADING_MESSAGE, width, MUTED)]
+        )
 
-    async def _complete_it(self) -> None:
-        self._waits.stop()
+    async def _mount_parts(self) -> None:
+        self._wait_timer.stop()
         await self.query_one("#before").remove()
         await self.mount(
-            Container(*(Table(tier, tells_changes=True) for tier in TIERS), id="tiers"),
+            Container(*(Table(tier, mark_changes=True) for tier in TIERS), id="tiers"),
             Panel(id="grid"),
             Panel(id="findings"),
             Panel(id="trends"),
             Container(
-                Table("node", tells_changes=True), Container(Panel(id="now"), Panel(id="events"), id="side"), id="below"
+                Table("node", mark_changes=True), Container(Panel(id="now"), Panel(id="events"), id="side"), id="below"
             ),
             Panel(id="domains"),
-            Prompt(self._names),
+            Prompt(self._list_completions),
             before=self.query_one(KeyBar),
         )
-        self._complete = True
+        self._is_built = True
         self.query_one("#app").focus()
 
     def _update_interrupted(self) -> None:
@@ -153,51 +158,53 @@ class Dashboard(NodesView):
         self.run_worker(work, exclusive=True, group="interrupted")
 
     async def _read_interrupted(self) -> None:
-        from console.tui.leaving import interrupted
+        from console.tui.unfinished_work import describe_interrupted_runs
 
         with suppress(OperatorError):  # the console has shown the problem when it started
-            self._feed.interrupted = await interrupted(self._feed)
+            self._feed.interrupted_notices = await describe_interrupted_runs(self._feed)
 
     def _arrange(self) -> None:
         """Set the height of every part, and fill the panels."""
         snapshot = self._feed.snapshot
-        if not self._complete or snapshot is None:
+        if not self._is_built or snapshot is None:
             return
-        from console.tui.screens.dashboard.layout import narrow, wide
-        from console.tui.screens.dashboard.panels import fill, grid_height
+        from console.tui.screens.dashboard.layout import compute_narrow_layout, compute_wide_layout
+        from console.tui.screens.dashboard.panels import fill_panels, measure_grid_height
         from console.tui.screens.dashboard.text import FindingsText
 
         now_s = get_time()
-        tables = {tier: self.query_one(f"#{tier}", Table).lines for tier in (*TIERS, "node")}
-        lines = {tier: self._steady.of(tier, needed, now_s) for tier, needed in tables.items()}
-        room = self.size.height - 2 - self.query_one(KeyBar).rows
+        tables = {tier: self.query_one(f"#{tier}", Table).full_height for tier in (*TIERS, "node")}
+        lines = {tier: self._stabilizer.get_height(tier, needed, now_s) for tier, needed in tables.items()}
+        room = self.size.height - 2 - self.query_one(KeyBar).line_count
         text = FindingsText(snapshot, self.size.width - 2)
-        findings = self._steady.of("findings", len(text.part(room)[1]) if snapshot.findings else 0, now_s)
-        grid = grid_height(snapshot, self.size.width - 2)
+        findings = self._stabilizer.get_height(
+            "findings", len(text.draw_panel(room)[1]) if snapshot.findings else 0, now_s
+        )
+        grid = measure_grid_height(snapshot, self.size.width - 2)
         if self.has_class("wide"):
-            found = wide(room, lines, findings, grid)
+            heights = compute_wide_layout(room, lines, findings, grid)
         else:
-            focused = self.focused if isinstance(self.focused, Table) else self._filtered
-            found = narrow(room, lines, findings, grid, (focused and focused.id) or "")
-        for name, height in found.items():
+            focused = self.focused if isinstance(self.focused, Table) else self._prompt_table
+            heights = compute_narrow_layout(room, lines, findings, grid, (focused and focused.id) or "")
+        for name, height in heights.items():
             part = self.query_one(f"#{name}")
             part.display = height > 0
             part.styles.height = height
-        fill(self, self._feed, self._guide, found, text)
+        fill_panels(self, self._feed, self._driver, heights, text)
 
-    def _header(self, width: int) -> list[Content]:
+    def _draw_header(self, width: int) -> list[Content]:
         if self._feed.snapshot is None:
-            return [line(Cell(" Watchkeeper  ", KEY), Cell(self._cluster, "bold"))]
+            return [line(Cell(" Watchkeeper  ", KEY_STYLE), Cell(self._cluster, "bold"))]
         from console.tui.screens.dashboard import text as dashboard_text
 
         session = self._feed.session
-        why = (session.journal_problem or "read-only") if session.read_only else ""
-        return [dashboard_text.header(self._feed, width, why, self._guide)]
+        reason = (session.journal_problem or "read-only") if session.read_only else ""
+        return [dashboard_text.draw_header(self._feed, width, reason, self._driver)]
 
-    def _standing(self, width: int) -> list[Content]:
+    def _draw_status(self, width: int) -> list[Content]:
         if self._feed.snapshot is None:
-            waited = f" for {self._waited_s:.0f} s" if self._waited_s >= LONG_S else ""
+            waited = f" for {self._waited_s:.0f} s" if self._waited_s >= SHOW_WAIT_AFTER_S else ""
             return [line(Cell(f" connecting…{waited}", CHANGING))]
-        from console.tui.screens.verdict import verdict_line
+        from console.tui.screens.verdict import draw_verdict
 
-        return [verdict_line(self._feed, width)]
+        return [draw_verdict(self._feed, width)]

@@ -7,55 +7,60 @@ from textual.content import Content
 
 from console.cluster.base.times import format_clock, format_date
 from console.cluster.text import clean
-from console.ports.inspection.logs import LINES_LIMIT, Log, described
+from console.ports.inspection.logs import MAX_LINES, LogTail, format_record
 from console.ports.protocols import Level, LogRecord
-from console.tui.widgets.common import Draw
-from console.tui.widgets.pager import LINE, Line, logged
-from console.tui.widgets.styled_text import DOWN, QUIET, WARN, Cell, paragraph
+from console.tui.widgets.common import DrawFunction
+from console.tui.widgets.pager import MAX_LINE_LENGTH, Line, parse_log_line
+from console.tui.widgets.styled_text import DOWN, MUTED, WARN, Cell, paragraph
 
-LEVELS: Mapping[Level, tuple[str, str]] = {
+LEVEL_LABELS: Mapping[Level, tuple[str, str]] = {
     "fatal": ("fatal", DOWN),
     "error": ("error", DOWN),
     "warning": ("warn", WARN),
     "info": ("info", ""),
-    "debug": ("debug", QUIET),
+    "debug": ("debug", MUTED),
 }
 """The word beside a record, and its style."""
 
 
-def log_lines(log: Log, *, faults: bool = False) -> Iterator[tuple[int, Line]]:
+def format_log(log: LogTail, *, problems_only: bool = False) -> Iterator[tuple[int, Line]]:
     """The lines to show, each with its index in the log; -1 for a line with the date of the records after it."""
     records = log.records or (None,) * len(log.lines)
     date = ""
-    for number, (text, record) in list(enumerate(zip(log.lines, records, strict=True)))[-LINES_LIMIT:]:
-        line = _record_line(record) if record else logged(text)
-        if faults and line.word not in ("fatal", "error", "warn"):
+    for index, (text, record) in list(enumerate(zip(log.lines, records, strict=True)))[-MAX_LINES:]:
+        line = _format_record(record) if record else parse_log_line(text)
+        if problems_only and line.severity not in ("fatal", "error", "warn"):
             continue
         if record and (day := f"{format_date(record.at)} UTC") != date:
             date = day
-            yield -1, Line(f"── {day}", QUIET)
-        yield number, line
+            yield -1, Line(f"── {day}", MUTED)
+        yield index, line
 
 
-def record_page(text: str) -> Draw:
+def make_record_page(text: str) -> DrawFunction:
     """A complete line of a log; JSON is indented."""
-    rows = _formatted(text).splitlines()
+    rows = _indent_json(text).splitlines()
 
     def draw(width: int) -> list[Content]:
         return [
-            paragraph((Cell(" " * (1 + len(row) - len(row.lstrip()))),), clean(row.strip(), LINE), width - 1)
+            paragraph((Cell(" " * (1 + len(row) - len(row.lstrip()))),), clean(row.strip(), MAX_LINE_LENGTH), width - 1)
             for row in rows
         ]
 
     return draw
 
 
-def _record_line(record: LogRecord) -> Line:
-    word, style = LEVELS[record.level]
-    return Line(clean(f"{format_clock(record.at, zone=False)} {described(record)}", LINE), style, word, cut=True)
+def _format_record(record: LogRecord) -> Line:
+    label, style = LEVEL_LABELS[record.level]
+    return Line(
+        clean(f"{format_clock(record.at, zone=False)} {format_record(record)}", MAX_LINE_LENGTH),
+        style,
+        label,
+        truncate=True,
+    )
 
 
-def _formatted(text: str) -> str:
+def _indent_json(text: str) -> str:
     """What is before a JSON document, and the document over several lines; any other text as it is."""
     before, brace, rest = text.partition("{")
     try:

@@ -10,54 +10,51 @@ from textual.timer import Timer
 from textual.widgets import Input
 
 from console.cluster.base.times import format_with_age
-from console.cluster.text import clean, count
+from console.cluster.text import clean, pluralize
 from console.ports.inspection import logs, raw
-from console.ports.inspection.logs import FOLLOW_EVERY_S, Log
-from console.ports.inspection.raw import Raw
+from console.ports.inspection.logs import FOLLOW_INTERVAL_S, LogTail
+from console.ports.inspection.raw import RawOutput
 from console.ports.system.error import OperatorError
-from console.tui.commands import bindings
+from console.tui.commands import make_bindings
 from console.tui.feed import Feed
-from console.tui.screens.head import compose_head
-from console.tui.screens.node.log_text import log_lines, record_page
+from console.tui.screens.node.log_text import format_log, make_record_page
 from console.tui.screens.text import TextScreen
+from console.tui.screens.title import compose_head
 from console.tui.screens.verdict import LiveLine
 from console.tui.view import View
 from console.tui.widgets.common import Prompt, TextBlock
 from console.tui.widgets.log_pager import LogPager
-from console.tui.widgets.pager import LINE, Line, Pager
-from console.tui.widgets.styled_text import CHANGING, QUIET, STRONG, UNKNOWN, WARN, Cell, line, paragraph
+from console.tui.widgets.pager import MAX_LINE_LENGTH, Line, Pager
+from console.tui.widgets.styled_text import BOLD, CHANGING, MUTED, UNKNOWN, WARN, Cell, line, paragraph
 
 
 class NodeOutputScreen(View[None]):
     """A page of text that can be read again and searched."""
 
-    pager: ClassVar[type[Pager]] = Pager
-    """Shows the text."""
-    subject: ClassVar[str]
-    patience_s: ClassVar[float]
-    """The timeout in seconds."""
+    pager_class: ClassVar[type[Pager]] = Pager
+    page_title: ClassVar[str]
+    timeout_s: ClassVar[float]
 
     def __init__(self, feed: Feed, tier: str, name: str) -> None:
         super().__init__()
         self._feed = feed
         self._tier = tier
-        self._about = name
-        self._asked = self._now
-        self._at: datetime | None = None
+        self._node_name = name
+        self._requested_at = self._now
+        self._read_at: datetime | None = None
         """The time of the last successful read."""
-        self._says = ""
+        self._search_status = ""
         """The result of the last search."""
 
     def compose(self) -> ComposeResult:
         """Title, status line, text and keys."""
-        yield from compose_head(self._feed, f"{self._about}: {self.subject}")
-        yield LiveLine(self._feed, self._standing, "standing")
-        yield TextBlock(self._problem, id="problem")
-        yield self.pager()
-        yield from self.foot()
+        yield from compose_head(self._feed, f"{self._node_name}: {self.page_title}")
+        yield LiveLine(self._feed, self._draw_status, "standing")
+        yield TextBlock(self._draw_problem, id="problem")
+        yield self.pager_class()
+        yield from self.compose_footer()
 
     def on_mount(self) -> None:
-        """Read the text."""
         self.query_one(Pager).focus()
         self.action_again()
 
@@ -68,22 +65,21 @@ class NodeOutputScreen(View[None]):
     def action_search(self) -> None:
         """Ask for the search text."""
         prompt = self.query_one(Prompt)
-        prompt.ask("/", self.query_one(Pager).sought)
+        prompt.open("/", self.query_one(Pager).search_text)
         prompt.placeholder = "text to find"
 
     def action_seek(self, step: int) -> None:
         """Go to the next or previous match."""
         pager = self.query_one(Pager)
-        which, all_found = pager.seek(step)
-        if not pager.sought:
-            self._says = "no search text: press /"
+        position, total = pager.go_to_match(step)
+        if not pager.search_text:
+            self._search_status = "no search text: press /"
         else:
-            self._says = f"{which} of {all_found}" if all_found else f"no match for '{pager.sought}'"
+            self._search_status = f"{position} of {total}" if total else f"no match for '{pager.search_text}'"
         self._show_status()
 
     def action_wrap(self) -> None:
-        """Switch line wrapping on or off."""
-        self.query_one(Pager).turn_wrap()
+        self.query_one(Pager).toggle_wrap()
         self._show_status()
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
@@ -96,187 +92,194 @@ class NodeOutputScreen(View[None]):
             super().on_input_submitted(event)
             return
         pager = self.query_one(Pager)
-        pager.sought = event.value
-        pager.forget()
-        self._leave_prompt()
+        pager.search_text = event.value
+        pager.reset_search()
+        self._close_prompt()
         self.action_seek(1)
 
-    def _leave_prompt(self) -> None:
+    def _close_prompt(self) -> None:
         self.query_one(Prompt).close()
         self.query_one(Pager).focus()
 
     def _show_status(self) -> None:
-        self.query_one("#standing", TextBlock).draw_again()
+        self.query_one("#standing", TextBlock).redraw_text()
         problem = self.query_one("#problem", TextBlock)
-        problem.display = bool(self._problem(80))
-        problem.show(self._problem)
+        problem.display = bool(self._draw_problem(80))
+        problem.show(self._draw_problem)
 
     async def _read(self) -> None:
         raise NotImplementedError
 
-    def _problem(self, width: int) -> list[Content]:
+    def _draw_problem(self, width: int) -> list[Content]:
         return []
 
-    def _standing(self, width: int) -> Content:
-        if self._at is None:
-            asked = f" requested {format_with_age(self._asked, self._now)}, "
-            return line(Cell(asked, CHANGING), Cell(f"timeout {self.patience_s:g} s", QUIET))
-        more = self._more()
-        if self._says:
-            found = Cell(f"   {clean(self._says)}", "$warning bold")
-            more = [found, *more] if width >= 80 else [found]
-        return line(Cell(f" read {format_with_age(self._at, self._now)}", QUIET), *more)
+    def _draw_status(self, width: int) -> Content:
+        if self._read_at is None:
+            requested = f" requested {format_with_age(self._requested_at, self._now)}, "
+            return line(Cell(requested, CHANGING), Cell(f"timeout {self.timeout_s:g} s", MUTED))
+        details = self._list_details()
+        if self._search_status:
+            search = Cell(f"   {clean(self._search_status)}", "$warning bold")
+            details = [search, *details] if width >= 80 else [search]
+        return line(Cell(f" read {format_with_age(self._read_at, self._now)}", MUTED), *details)
 
     @property
     def _now(self) -> datetime:
         return self._feed.snapshot.at if self._feed.snapshot else datetime.now(UTC)
 
-    def _more(self) -> list[Cell]:
+    def _list_details(self) -> list[Cell]:
         return []
 
 
 class RawScreen(NodeOutputScreen):
     """The raw output of HAProxy, nginx, MongoDB or another source for one row."""
 
-    BINDINGS = bindings("raw", "view")
-    where = "raw"
-    subject = "raw output"
-    patience_s = raw.DEADLINE_S
-    _found: Raw | None = None
+    BINDINGS = make_bindings("raw", "view")
+    key_scope = "raw"
+    page_title = "raw output"
+    timeout_s = raw.READ_TIMEOUT_S
+    _output: RawOutput | None = None
 
     @property
-    def copied(self) -> str:
+    def clipboard_text(self) -> str:
         """All documents."""
-        found = self._found.documents if self._found else ()
-        return "\n\n".join(f"{one.title}\n{one.text or one.problem}" for one in found)
+        documents = self._output.documents if self._output else ()
+        return "\n\n".join(f"{doc.title}\n{doc.text or doc.problem}" for doc in documents)
 
     async def _read(self) -> None:
         try:
-            found = await self._feed.session.raw(self._about, self._tier)
+            output = await self._feed.session.read_raw(self._node_name, self._tier)
         except OperatorError as error:
-            self.query_one(Pager).show([Line(clean(str(error), LINE), UNKNOWN)])
-            self._at = self._now
+            self.query_one(Pager).show([Line(clean(str(error), MAX_LINE_LENGTH), UNKNOWN)])
+            self._read_at = self._now
         else:
-            self._found, self._at = found, found.at
-            self.query_one(Pager).show(_documents(found))
+            self._output, self._read_at = output, output.read_at
+            self.query_one(Pager).show(_format_documents(output))
         self._show_status()
 
-    def _more(self) -> list[Cell]:
-        found = self._found.documents if self._found else ()
-        missing = sum(not one.text for one in found)
-        cells = [Cell(f"   {count(len(found), 'document')}", QUIET)]
+    def _list_details(self) -> list[Cell]:
+        documents = self._output.documents if self._output else ()
+        missing = sum(not doc.text for doc in documents)
+        cells = [Cell(f"   {pluralize(len(documents), 'document')}", MUTED)]
         return [*cells, Cell(f", {missing} not read", UNKNOWN)] if missing else cells
 
 
 class LogScreen(NodeOutputScreen):
     """The last lines of the service log of a node."""
 
-    BINDINGS = bindings("logs", "view")
-    where = "logs"
-    subject = "service log"
-    patience_s = logs.DEADLINE_S
-    pager = LogPager
-    _found: Log | None = None
-    _shown: tuple[int, ...] = ()
+    BINDINGS = make_bindings("logs", "view")
+    key_scope = "logs"
+    page_title = "service log"
+    timeout_s = logs.READ_TIMEOUT_S
+    pager_class = LogPager
+    _output: LogTail | None = None
+    _line_indexes: tuple[int, ...] = ()
     """For each line on the screen, the index of its line in the log; -1 for a date."""
-    _faults = False
+    _problems_only = False
     """Show only errors and warnings."""
-    _wanted = logs.LINES
+    _line_count = logs.DEFAULT_LINES
     """The number of lines to read."""
     _following = False
-    _next: Timer | None = None
+    _read_timer: Timer | None = None
     """Starts the next read; there is only one timer, also after manual reads."""
 
     @property
-    def copied(self) -> str:
+    def clipboard_text(self) -> str:
         """All lines."""
-        return "\n".join(self._found.lines) if self._found else ""
+        return "\n".join(self._output.lines) if self._output else ""
 
     def action_follow(self) -> None:
         """Start or stop following the log."""
         self._following = not self._following
         if self._following:
-            self.query_one(LogPager).action_move(len(self._shown))
+            self.query_one(LogPager).action_move(len(self._line_indexes))
             self.action_again()
-        elif self._next is not None:
-            self._next.stop()
+        elif self._read_timer is not None:
+            self._read_timer.stop()
         self._show_status()
 
     def action_faults(self) -> None:
         """Show only errors and warnings, of as many lines as possible, or all lines again."""
-        self._faults = not self._faults
-        if self._faults and self.check_action("more", ()):
+        self._problems_only = not self._problems_only
+        if self._problems_only and self.check_action("more", ()):
             self.action_more()
         self._show_lines(end=False)
         self._show_status()
 
     def action_more(self) -> None:
         """Read as many lines as possible."""
-        self._wanted = logs.LINES_LIMIT
+        self._line_count = logs.MAX_LINES
         self.action_again()
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Offer more lines only if there may be some."""
         if action == "more":
-            return self._wanted == logs.LINES and self._found is not None and len(self._found.lines) >= logs.LINES
+            return (
+                self._line_count == logs.DEFAULT_LINES
+                and self._output is not None
+                and len(self._output.lines) >= logs.DEFAULT_LINES
+            )
         return super().check_action(action, parameters)
 
     def action_record(self) -> None:
         """Show the complete record of the selected line."""
-        here = self.query_one(LogPager).cursor
-        number = self._shown[here] if here < len(self._shown) else -1
-        if self._found is not None and number >= 0:
-            text = self._found.lines[number]
-            self.app.push_screen(TextScreen(f"{self._about}: log record", record_page(text), self._feed, text))
+        cursor = self.query_one(LogPager).cursor
+        index = self._line_indexes[cursor] if cursor < len(self._line_indexes) else -1
+        if self._output is not None and index >= 0:
+            text = self._output.lines[index]
+            self.app.push_screen(TextScreen(f"{self._node_name}: log record", make_record_page(text), self._feed, text))
 
     def on_log_pager_opened(self) -> None:
         """Open the record on a second click."""
         self.action_record()
 
     def _show_lines(self, *, end: bool) -> None:
-        lines = list(log_lines(self._found, faults=self._faults)) if self._found else []
-        self._shown = tuple(number for number, _ in lines)
+        lines = list(format_log(self._output, problems_only=self._problems_only)) if self._output else []
+        self._line_indexes = tuple(index for index, _ in lines)
         self.query_one(LogPager).show([shown for _, shown in lines], end=end)
 
     async def _read(self) -> None:
-        end = self._at is None or self.query_one(LogPager).at_end
-        found = await self._feed.session.log(self._about, self._wanted)
-        if found.problem and self._found and self._found.lines:  # keep the previous lines and their age
-            self._found = replace(found, lines=self._found.lines, records=self._found.records)
+        end = self._read_at is None or self.query_one(LogPager).at_end
+        log = await self._feed.session.read_log(self._node_name, self._line_count)
+        if log.problem and self._output and self._output.lines:  # keep the previous lines and their age
+            self._output = replace(log, lines=self._output.lines, records=self._output.records)
         else:
-            self._found, self._at = found, found.at
+            self._output, self._read_at = log, log.read_at
             self._show_lines(end=end)
         self._show_status()
-        if self._next is not None:
-            self._next.stop()
-        self._next = self.set_timer(FOLLOW_EVERY_S, self.action_again) if self._following else None
+        if self._read_timer is not None:
+            self._read_timer.stop()
+        self._read_timer = self.set_timer(FOLLOW_INTERVAL_S, self.action_again) if self._following else None
 
-    def _more(self) -> list[Cell]:
-        lines = self._found.lines if self._found else ()
+    def _list_details(self) -> list[Cell]:
+        lines = self._output.lines if self._output else ()
         following = [Cell("   following", CHANGING)] if self._following else []
-        none = "" if self._shown else ": none in these lines"
-        faults = [Cell(f"   ! errors and warnings{none}", WARN)] if self._faults else []
-        more = ": m reads more" if len(lines) == self._wanted == logs.LINES else ""
-        return [Cell(f"   {count(len(lines), 'line')}{more}", QUIET), *faults, *following]
+        none = "" if self._line_indexes else ": none in these lines"
+        filter_note = [Cell(f"   ! errors and warnings{none}", WARN)] if self._problems_only else []
+        hint = ": m reads more" if len(lines) == self._line_count == logs.DEFAULT_LINES else ""
+        return [Cell(f"   {pluralize(len(lines), 'line')}{hint}", MUTED), *filter_note, *following]
 
-    def _problem(self, width: int) -> list[Content]:
-        if self._found is None:
+    def _draw_problem(self, width: int) -> list[Content]:
+        if self._output is None:
             return []
-        if self._found.problem:
-            return [paragraph((Cell(" ? not read  ", UNKNOWN),), self._found.problem, width)]
-        if not self._found.lines:
-            return [line(Cell(" the log is empty", QUIET))]
+        if self._output.problem:
+            return [paragraph((Cell(" ? not read  ", UNKNOWN),), self._output.problem, width)]
+        if not self._output.lines:
+            return [line(Cell(" the log is empty", MUTED))]
         return []
 
 
-def _documents(found: Raw) -> list[Line]:
+def _format_documents(output: RawOutput) -> list[Line]:
     lines: list[Line] = []
-    for one in found.documents:
-        lines.append(Line(clean(f"── {one.title}", LINE), STRONG))
-        if one.problem:
+    for doc in output.documents:
+        lines.append(Line(clean(f"── {doc.title}", MAX_LINE_LENGTH), BOLD))
+        if doc.problem:
             lines.append(
-                Line(clean(f"? not read: {one.problem}" if not one.text else f"▲ {one.problem}", LINE), UNKNOWN)
+                Line(
+                    clean(f"? not read: {doc.problem}" if not doc.text else f"▲ {doc.problem}", MAX_LINE_LENGTH),
+                    UNKNOWN,
+                )
             )
-        lines += [Line(clean(text.expandtabs(4), LINE)) for text in one.text.splitlines()]
+        lines += [Line(clean(text.expandtabs(4), MAX_LINE_LENGTH)) for text in doc.text.splitlines()]
         lines.append(Line(""))
     return lines

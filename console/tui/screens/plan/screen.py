@@ -15,36 +15,36 @@ from textual.widgets import Button, Input
 from console.change.engine.run import Confirmation, Run
 from console.change.model.action import Value
 from console.change.model.plan import PlanError
-from console.change.planning.registry import action_named
+from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Snapshot
-from console.tui import shell_command as equivalent
-from console.tui.commands import bindings
+from console.tui import shell_command as shell
+from console.tui.commands import make_bindings
 from console.tui.feed import Feed
-from console.tui.form import CONFIRM, Form, why
-from console.tui.screens.head import titled
-from console.tui.screens.plan.override import missing_lease, override
-from console.tui.screens.plan.parameters import ParameterFields, field
-from console.tui.screens.plan.text import confirm_line, plan_lines
-from console.tui.screens.text import fits
+from console.tui.form import CONFIRM_FIELD, Form, draw_reason_hint
+from console.tui.screens.plan.override import find_lease_problem, find_override
+from console.tui.screens.plan.parameters import ParameterFields, compose_field
+from console.tui.screens.plan.text import draw_confirm_hint, draw_plan_page
+from console.tui.screens.text import is_large_enough
+from console.tui.screens.title import draw_title
 from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.common import KeyBar, TextBlock
-from console.tui.widgets.styled_text import DOWN, LOUD, STRONG, WARN, Cell, line, paragraph
+from console.tui.widgets.styled_text import ALERT, BOLD, DOWN, WARN, Cell, line, paragraph
 from console.tui.widgets.text_field import TextField
 
-EXPIRES_S = 120.0
+PLAN_EXPIRY_S = 120.0
 """A plan older than this must be read again before it can be confirmed."""
-DELIBERATE_S = 0.3
+CONFIRM_DELAY_S = 0.3
 """Enter is ignored for this time after the button or the confirmation field gets the focus."""
-AGAIN = "Press Enter again: "
+PRESS_AGAIN_PREFIX = "Press Enter again: "
 
 
-def _deliberate(focused_s: float) -> bool:
+def _can_confirm(focused_s: float) -> bool:
     """Whether Enter may confirm, by the time since the focus was received.
 
     A terminal without bracketed paste sends pasted text as keys: a tab and a newline in it must not confirm.
     """
-    return time.monotonic() - focused_s >= DELIBERATE_S
+    return time.monotonic() - focused_s >= CONFIRM_DELAY_S
 
 
 class ConfirmInput(TextField):
@@ -57,8 +57,7 @@ class ConfirmInput(TextField):
         super()._on_focus(event)
 
     async def action_submit(self) -> None:
-        """Enter."""
-        if _deliberate(self._focused_s):
+        if _can_confirm(self._focused_s):
             await super().action_submit()
         else:
             self.notify("Enter ignored: the field was only just selected. Press Enter again.", markup=False, timeout=4)
@@ -70,10 +69,9 @@ class ConfirmInput(TextField):
 
 
 class ConfirmButton(Button):
-    """A button that ignores Enter until it has had the focus for `DELIBERATE_S`, and then asks for it again."""
+    """A button that ignores Enter until it has had the focus for `CONFIRM_DELAY_S`, and then asks for it again."""
 
-    asks_again: reactive[bool] = reactive(False, layout=True)
-    """Whether Enter was ignored."""
+    enter_ignored: reactive[bool] = reactive(False, layout=True)
     _focused_s = float("inf")
 
     def _on_focus(self, event: events.Focus) -> None:
@@ -82,12 +80,11 @@ class ConfirmButton(Button):
 
     def on_blur(self) -> None:
         """Show only the label."""
-        self.asks_again = False
+        self.enter_ignored = False
 
     def action_press(self) -> None:
-        """Enter."""
-        self.asks_again = not _deliberate(self._focused_s)
-        if not self.asks_again:
+        self.enter_ignored = not _can_confirm(self._focused_s)
+        if not self.enter_ignored:
             super().action_press()
 
     def watch_label(self) -> None:
@@ -101,207 +98,212 @@ class ConfirmButton(Button):
     def render(self) -> Content:
         """The label, after the request to press Enter again."""
         label = Content.from_text(self.label, markup=False)
-        return Content.assemble(AGAIN, label) if self.asks_again else label
+        return Content.assemble(PRESS_AGAIN_PREFIX, label) if self.enter_ignored else label
 
 
 class PlanScreen(Form[Run | None]):
     """One plan; returns the run that it started, or None."""
 
-    BINDINGS = bindings("plan")
+    BINDINGS = make_bindings("plan")
     AUTO_FOCUS = "#cancel"  # of a plan that cannot be started; else the first field to fill in
-    where: ClassVar[str] = "plan"
+    key_scope: ClassVar[str] = "plan"
 
-    def __init__(self, feed: Feed, action: str, target: str, given: Mapping[str, Value]) -> None:
+    def __init__(self, feed: Feed, action: str, target: str, values: Mapping[str, Value]) -> None:
         super().__init__()
         self._feed = feed
-        self._parameters = ParameterFields(feed.session, action, target, given)
-        self._mistake = ""
+        self._parameters = ParameterFields(feed.session, action, target, values)
+        self._error = ""
         self._expired = False
-        self._possible = False
+        self._can_start = False
         """Whether the plan could be confirmed when it was last shown."""
-        self._startable = False
+        self._was_startable = False
         """Whether the plan could be started at any time since this screen was opened."""
-        self._begun = False
-        self._read = self._now = self._parameters.plan()
-        self._overruled = override(feed.session, self._read)
+        self._started = False
+        self._reviewed = self._latest = self._parameters.make_plan()
+        self._override = find_override(feed.session, self._reviewed)
 
     def compose(self) -> ComposeResult:
         """The plan, its parameters, the reason, the confirmation."""
-        yield TextBlock(self._title, id="title", fixed=True)
+        yield TextBlock(self._draw_title, id="title", fixed=True)
         yield VerdictLine(self._feed)
         with VerticalScroll(id="page", can_focus=True):
-            yield TextBlock(self._page, id="text")
+            yield TextBlock(self._draw_page, id="text")
         with Vertical(id="form"):
-            yield TextBlock(self._state, id="state")
+            yield TextBlock(self._draw_status, id="state")
             yield self._parameters
-            yield from field("reason", TextField(name="reason", compact=True), ("saved in the journal",))
-            yield from field("confirm", ConfirmInput(name=CONFIRM, compact=True), ())
-            yield TextBlock(self.same, id="same", fixed=True)
+            yield from compose_field("reason", TextField(name="reason", compact=True), ("saved in the journal",))
+            yield from compose_field("confirm", ConfirmInput(name=CONFIRM_FIELD, compact=True), ())
+            yield TextBlock(self.draw_shell_command, id="same", fixed=True)
             with Horizontal(id="buttons"):
                 yield Button("Cancel", id="cancel", compact=True)
-                yield ConfirmButton(Content(self._read.title), id="go", compact=True)
+                yield ConfirmButton(Content(self._reviewed.title), id="go", compact=True)
         yield KeyBar("plan")
 
     def on_mount(self) -> None:
         """Follow the cluster and start the timer; older notices would take lines from the plan."""
         self.app.clear_notifications()
-        self._feed.changed.subscribe(self, self._look_again)
-        self._age = self.set_timer(EXPIRES_S, self._expire)
-        self._feed.session.settle(self._read)
+        self._feed.change_signal.subscribe(self, self._recheck_plan)
+        self._expiry_timer = self.set_timer(PLAN_EXPIRY_S, self._expire)
+        self._feed.session.forget_lost_drain(self._reviewed)
         self._show()
-        if not self._feed.session.read_only and not self._parameters.enter() and not self._obstacle:
-            self.set_focus(self._field("reason"))
+        if not self._feed.session.read_only and not self._parameters.focus_first_setting() and not self._blocker:
+            self.set_focus(self._get_field("reason"))
 
     def on_input_changed(self, event: Input.Changed) -> None:
         """Make a new plan when a parameter changes; while somebody types, the plan does not expire."""
-        self._age.reset()
+        self._expiry_timer.reset()
         name = str(event.input.name)
         if name == "reason":
-            self.query_one("#says-reason", TextBlock).show(why)
-        if self._parameters.give(name, event.value):
-            self._make()
+            self.query_one("#says-reason", TextBlock).show(draw_reason_hint)
+        if self._parameters.set_value(name, event.value):
+            self._make_plan()
         self._show()
 
     def action_again(self) -> None:
         """Make the plan again from the current state of the cluster."""
-        self._make()
+        self._make_plan()
         self._expired = False
-        self._age.stop()
-        self._age = self.set_timer(EXPIRES_S, self._expire)
+        self._expiry_timer.stop()
+        self._expiry_timer = self.set_timer(PLAN_EXPIRY_S, self._expire)
         self.query_one(ConfirmInput).value = ""
         self.query_one("#page").scroll_home(animate=False)
         self._show()
 
     @property
-    def copied(self) -> str:
+    def clipboard_text(self) -> str:
         """The command that runs this plan."""
-        return equivalent.change(self._now, self._reason, self._overruled.words, self._overruled.options)
+        return shell.format_run(self._latest, self._reason, self._override.confirm_text, self._override.cli_options)
 
     @property
     def _reason(self) -> str:
-        return self._field("reason").value if self.is_mounted else ""
+        return self._get_field("reason").value if self.is_mounted else ""
 
     @property
-    def missing(self) -> list[Input]:
+    def incomplete_fields(self) -> list[Input]:
         """The fields that must be filled in before the plan can start."""
-        if self._obstacle:
-            return self._parameters.settings if self._obstacle == self._parameters.incomplete else []
-        reason, confirm = self._field("reason"), self._field("confirm")
+        if self._blocker:
+            return self._parameters.setting_inputs if self._blocker == self._parameters.missing_value_hint else []
+        reason, confirm = self._get_field("reason"), self._get_field("confirm")
         missing = [] if reason.value.strip() else [reason]
-        if self.query_one("#field-confirm").display and confirm.value != self._overruled.words:
+        if self.query_one("#field-confirm").display and confirm.value != self._override.confirm_text:
             missing.append(confirm)
         return missing
 
     @property
-    def _obstacle(self) -> str:
+    def _blocker(self) -> str:
         """Why this plan cannot be confirmed; empty when it can."""
-        if why := self._mistake or self._refused:
-            return why
-        return "" if self._now.steps else self._parameters.incomplete or "No change needed"
+        if reason := self._error or self._refusal:
+            return reason
+        return "" if self._latest.steps else self._parameters.missing_value_hint or "No change needed"
 
     @property
-    def _refused(self) -> str:
+    def _refusal(self) -> str:
         session = self._feed.session
         if session.read_only:
             return f"No changes possible: {session.journal_problem or 'this session is read-only'}"
-        failed = len(self._now.refusals)
-        if not failed and (reason := missing_lease(session)) and action_named(self._now.action).needs_lease:
+        failed = len(self._latest.refusals)
+        if not failed and (reason := find_lease_problem(session)) and find_action(self._latest.action).needs_lease:
             return f"Not possible without the lease: {reason}"
-        return f"Refused: {failed} of {len(self._now.checks)} checks failed" if failed else ""
+        return f"Refused: {failed} of {len(self._latest.checks)} checks failed" if failed else ""
 
     @property
-    def _outdated(self) -> str:
+    def _stale_reason(self) -> str:
         """Why the plan must be read again; empty when it is still current."""
-        if self._now.hash != self._read.hash:
-            return f"The cluster has changed: {self._read.difference(self._now)}."
-        if self._now.confirm_words != self._read.confirm_words:
-            return f"The impact has changed to {self._now.impact.grade}: {self._now.impact.says}."
-        return f"This plan is more than {EXPIRES_S:g} s old." if self._expired else ""
+        if self._latest.hash != self._reviewed.hash:
+            return f"The cluster has changed: {self._reviewed.describe_difference(self._latest)}."
+        if self._latest.confirm_text != self._reviewed.confirm_text:
+            return f"The impact has changed to {self._latest.impact.grade}: {self._latest.impact.summary}."
+        return f"This plan is more than {PLAN_EXPIRY_S:g} s old." if self._expired else ""
 
-    def _look_again(self, _: Snapshot) -> None:
-        if not self._mistake:
+    def _recheck_plan(self, _: Snapshot) -> None:
+        if not self._error:
             try:
-                self._now = self._parameters.plan()
-                safer = self._now.hash == self._read.hash and self._now.impact.grade is Grade.SAFE
-                if self._read.refusals or safer:  # what was read was refused, or a warning that is no longer true
-                    self._read = self._now
+                self._latest = self._parameters.make_plan()
+                safer = self._latest.hash == self._reviewed.hash and self._latest.impact.grade is Grade.SAFE
+                if self._reviewed.refusals or safer:  # what was read was refused, or a warning that is no longer true
+                    self._reviewed = self._latest
             except PlanError as error:
-                self._mistake = str(error)
+                self._error = str(error)
         self._show()
 
-    def _make(self) -> None:
+    def _make_plan(self) -> None:
         try:
-            self._read = self._now = self._parameters.plan()
-            self._mistake = ""
+            self._reviewed = self._latest = self._parameters.make_plan()
+            self._error = ""
         except PlanError as error:  # a form has fields, not options
-            self._mistake = f"{error.parameter}: {error.problem}" if error.parameter else error.problem
+            self._error = f"{error.parameter}: {error.problem}" if error.parameter else error.problem
 
     def _expire(self) -> None:
         self._expired = True
         self._show()
 
-    def _go(self) -> None:
-        if self._begun or self._obstacle or self._outdated or not fits(self.app.size):
+    def _submit(self) -> None:
+        if self._started or self._blocker or self._stale_reason or not is_large_enough(self.app.size):
             self._show()  # it says what prevents the start
             return
         if not self._reason.strip():
-            self.want_reason()
+            self.ask_for_reason()
             return
-        typed, overruled = self.query_one(ConfirmInput), override(self._feed.session, self._read)
-        if overruled.words is not None and typed.value != overruled.words:
-            typed.focus()
+        field, override = self.query_one(ConfirmInput), find_override(self._feed.session, self._reviewed)
+        if override.confirm_text is not None and field.value != override.confirm_text:
+            field.focus()
             return
-        self._begun = True  # a second Enter may already be queued
+        self._started = True  # a second Enter may already be queued
         confirmation = Confirmation(
             reason=self._reason.strip(),
-            words=overruled.words,
-            plan_hash=self._read.hash,
-            without_lease=overruled.without_lease,
-            again=overruled.again,
+            typed_name=override.confirm_text,
+            plan_hash=self._reviewed.hash,
+            without_lease=override.without_lease,
+            skip_cooldown=override.ignore_cooldown,
             interactive=True,
         )
-        self.dismiss(self._feed.session.start(self._read, confirmation))
+        self.dismiss(self._feed.session.start(self._reviewed, confirmation))
 
     def _show(self) -> None:
-        self._overruled = override(self._feed.session, self._read)
-        words = self._overruled.words
-        possible = not self._obstacle and not self._outdated
+        self._override = find_override(self._feed.session, self._reviewed)
+        confirm_text = self._override.confirm_text
+        can_start = not self._blocker and not self._stale_reason
         # A field must not appear or vanish while someone types: text would go to another one.
-        self._startable |= self._obstacle in ("", self._mistake, self._parameters.incomplete)
-        self.query_one("#field-reason").display = self._startable
-        self.query_one("#field-confirm").display = self._startable and words is not None
-        self.query_one("#go", Button).display = possible
-        self.query_one("#go", Button).label = Content(self._read.title)
-        self._parameters.show(self._now)
-        self.query_one("#same").display = not self._obstacle
+        self._was_startable |= self._blocker in ("", self._error, self._parameters.missing_value_hint)
+        self.query_one("#field-reason").display = self._was_startable
+        self.query_one("#field-confirm").display = self._was_startable and confirm_text is not None
+        self.query_one("#go", Button).display = can_start
+        self.query_one("#go", Button).label = Content(self._reviewed.title)
+        self._parameters.show(self._latest)
+        self.query_one("#same").display = not self._blocker
         self.query_one("#says-confirm", TextBlock).show(
-            lambda _: [line(Cell(f"type {words} to confirm", WARN))] if words is not None else []
+            lambda _: [line(Cell(f"type {confirm_text} to confirm", WARN))] if confirm_text is not None else []
         )
-        self.query_one("#title", TextBlock).show(self._title)
-        self.query_one("#text", TextBlock).show(self._page)
-        self.query_one("#state", TextBlock).show(self._state)
-        self.query_one("#same", TextBlock).show(self.same)
-        if possible and not self._possible and (self.focused is None or self.focused.id == "cancel"):
-            self.set_focus(next(iter(self.missing), self.query_one("#go")))
-        self._possible = possible
+        self.query_one("#title", TextBlock).show(self._draw_title)
+        self.query_one("#text", TextBlock).show(self._draw_page)
+        self.query_one("#state", TextBlock).show(self._draw_status)
+        self.query_one("#same", TextBlock).show(self.draw_shell_command)
+        if can_start and not self._can_start and (self.focused is None or self.focused.id == "cancel"):
+            self.set_focus(next(iter(self.incomplete_fields), self.query_one("#go")))
+        self._can_start = can_start
 
-    def _page(self, width: int) -> list[Content]:
-        return plan_lines(self._now, width, self.copied, incomplete=bool(self._parameters.incomplete))
+    def _draw_page(self, width: int) -> list[Content]:
+        return draw_plan_page(
+            self._latest, width, self.clipboard_text, incomplete=bool(self._parameters.missing_value_hint)
+        )
 
-    def _title(self, width: int) -> list[Content]:
-        plan = self._read
-        title = plan.title if plan.steps or not self._parameters.incomplete else f"{plan.action} {plan.target}"
-        return [titled(title, self._feed, width)]
+    def _draw_title(self, width: int) -> list[Content]:
+        plan = self._reviewed
+        title = plan.title if plan.steps or not self._parameters.missing_value_hint else f"{plan.action} {plan.target}"
+        return [draw_title(title, self._feed, width)]
 
-    def _state(self, width: int) -> list[Content]:
-        if self._obstacle and self._obstacle == self._parameters.incomplete:
-            return [paragraph((Cell(" ► ", STRONG),), self._obstacle, width, STRONG)]
-        if self._obstacle:
-            return [paragraph((Cell(" ■ ", DOWN),), self._obstacle, width, DOWN)]
-        if self._outdated:
+    def _draw_status(self, width: int) -> list[Content]:
+        if self._blocker and self._blocker == self._parameters.missing_value_hint:
+            return [paragraph((Cell(" ► ", BOLD),), self._blocker, width, BOLD)]
+        if self._blocker:
+            return [paragraph((Cell(" ■ ", DOWN),), self._blocker, width, DOWN)]
+        if self._stale_reason:
             return [
                 paragraph(
-                    (Cell(" ! ", LOUD), Cell(" ")), f"{self._outdated} Press Ctrl+R to update the plan.", width, WARN
+                    (Cell(" ! ", ALERT), Cell(" ")),
+                    f"{self._stale_reason} Press Ctrl+R to update the plan.",
+                    width,
+                    WARN,
                 )
             ]
-        return [confirm_line(self._read, self._overruled, width)]
+        return [draw_confirm_hint(self._reviewed, self._override, width)]

@@ -4,59 +4,62 @@ from collections.abc import Sequence
 
 from textual.content import Content
 
-from console.change.runbook.dry_run import DryStage
+from console.change.runbook.dry_run import DryRunStage
 from console.cluster.base.immutable import Immutable
 from console.presentation.runbooks import format_stage_number
 from console.tui.widgets.styled_text import WARN, Cell, paragraph
 
-NAMED_MOST = 4
-"""The number of changes that are listed by name."""
+MAX_LISTED_CHANGES = 4
 
 
 class EarlyStop(Immutable):
     """The first refused stage, and the stages before it."""
 
-    refused: DryStage
-    before: tuple[DryStage, ...]
+    refused_stage: DryRunStage
+    earlier_stages: tuple[DryRunStage, ...]
 
     @classmethod
-    def of(cls, dry: Sequence[DryStage]) -> "EarlyStop | None":
+    def from_dry_run(cls, stages: Sequence[DryRunStage]) -> "EarlyStop | None":
         """None if no stage would be refused."""
-        first = next((number for number, stage in enumerate(dry) if stage.word == "refused"), None)
-        return None if first is None else cls(dry[first], tuple(dry[:first]))
+        first = next((number for number, stage in enumerate(stages) if stage.status == "refused"), None)
+        return None if first is None else cls(stages[first], tuple(stages[:first]))
 
     @property
-    def at_once(self) -> bool:
+    def cannot_start(self) -> bool:
         """The first stage has no plan, for example because a value is missing: there is nothing to start."""
-        return not self.before and self.refused.plan is None and self.refused.check is None
+        return not self.earlier_stages and self.refused_stage.plan is None and self.refused_stage.check is None
 
-    def button(self, verb: str) -> str:
+    def format_button_label(self, verb: str) -> str:
         """The label of the button: `Start, up to stage 3`."""
-        if not self.before:
-            return f"{verb}, stops at stage {format_stage_number(self.refused.key)}"
-        last = self.before[-1].key
+        if not self.earlier_stages:
+            return f"{verb}, stops at stage {format_stage_number(self.refused_stage.key)}"
+        last = self.earlier_stages[-1].key
         target = f" for {last.split('/')[1]}" if "/" in last else ""
         return f"{verb}, up to stage {format_stage_number(last)}{target}"
 
-    def lines(self, width: int) -> list[Content]:
+    def draw_warning(self, width: int) -> list[Content]:
         """Where it stops and why, what it changes before that, and what stays changed."""
-        stage = self.refused
-        if self.at_once:
-            return [paragraph((Cell(" ▲ ", WARN),), f"Cannot start: {stage.says}", width, WARN)]
-        why = f"Would stop at stage {format_stage_number(stage.key)}, {stage.title}: {stage.says}"
-        done = [one.plan.title for one in self.before if one.word == "ok" and one.plan is not None]
+        stage = self.refused_stage
+        if self.cannot_start:
+            return [paragraph((Cell(" ▲ ", WARN),), f"Cannot start: {stage.message}", width, WARN)]
+        reason = f"Would stop at stage {format_stage_number(stage.key)}, {stage.title}: {stage.message}"
+        done = [prior.plan.title for prior in self.earlier_stages if prior.status == "ok" and prior.plan is not None]
         changes = "Nothing is changed before that."
-        if done and list(stage.stays) == done:
-            changes = f"Done before that, and stays changed: {_named(done)}."
+        if done and list(stage.remaining_changes) == done:
+            changes = f"Done before that, and stays changed: {_join_titles(done)}."
         elif done:
-            stays = f"Stays changed: {_named(stage.stays)}." if stage.stays else "Nothing stays changed."
-            changes = f"Done before that: {_named(done)}. {stays}"
+            remaining = (
+                f"Stays changed: {_join_titles(stage.remaining_changes)}."
+                if stage.remaining_changes
+                else "Nothing stays changed."
+            )
+            changes = f"Done before that: {_join_titles(done)}. {remaining}"
         return [
-            paragraph((Cell(" ▲ ", WARN),), why, width, WARN),
+            paragraph((Cell(" ▲ ", WARN),), reason, width, WARN),
             paragraph((Cell("   "),), changes, width, WARN),
         ]
 
 
-def _named(titles: Sequence[str]) -> str:
-    more = len(titles) - NAMED_MOST
-    return ", ".join(titles[:NAMED_MOST]) + (f" and {more} more" if more > 0 else "")
+def _join_titles(titles: Sequence[str]) -> str:
+    more = len(titles) - MAX_LISTED_CHANGES
+    return ", ".join(titles[:MAX_LISTED_CHANGES]) + (f" and {more} more" if more > 0 else "")

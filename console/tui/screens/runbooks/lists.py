@@ -10,87 +10,90 @@ from console.cluster.base.times import format_time
 from console.cluster.snapshot import Approval
 from console.presentation.rows import Row, Section
 from console.presentation.runbooks import present_purpose, present_stages
-from console.tui.widgets.sheet import Column
-from console.tui.widgets.styled_text import DOWN, QUIET, WARN, Cell, span
+from console.tui.widgets.styled_text import DOWN, MUTED, WARN, Cell, format_duration
+from console.tui.widgets.table_data import Column
 
-COLUMNS = (
+RUNBOOK_COLUMNS = (
     Column("name", 8, 20),
-    Column("stages", right=True, weight=5),
-    Column("takes", 6, right=True, weight=6),
-    Column("description", 24, rest=True),
+    Column("stages", align_right=True, priority=5),
+    Column("takes", 6, align_right=True, priority=6),
+    Column("description", 24, expands=True),
 )
 RUN_COLUMNS = (
     Column("run", 8, 8),
     Column("runbook", 8, 20),
-    Column("who", 3, 14, weight=4),
-    Column("started UTC", 16, 16, weight=5),
-    Column("status", 12, rest=True),
+    Column("who", 3, 14, priority=4),
+    Column("started UTC", 16, 16, priority=5),
+    Column("status", 12, expands=True),
 )
 
 APPROVAL_COLUMNS = (
     Column("run", 8, 8),
     Column("requested by", 8, 24),
-    Column("since UTC", 16, 16, weight=5),
-    Column("change", 12, rest=True),
+    Column("since UTC", 16, 16, priority=5),
+    Column("change", 12, expands=True),
 )
 
 
-class Unusable(Immutable):
+class InvalidRunbook(Immutable):
     """A runbook file with an error."""
 
     path: Path
-    mistake: str
+    error: str
 
 
-def opened(path: Path) -> Runbook | Unusable:
+def read_runbook(path: Path) -> Runbook | InvalidRunbook:
     """The runbook in a file, or its error."""
     try:
         return Runbook.read(path)
     except RunbookError as error:
-        return Unusable(path, str(error))
+        return InvalidRunbook(path, str(error))
 
 
-def duration(one: Estimate) -> str:
+def format_estimate(estimate: Estimate) -> str:
     """The expected duration as text; `-` if it is unknown."""
-    if not one.known:
+    if not estimate.known_stage_count:
         return "-"
-    return f"{'over ' if one.known < len(one.stages) else ''}{span(one.median_s)}"
+    return f"{'over ' if estimate.known_stage_count < len(estimate.stages) else ''}{format_duration(estimate.median_s)}"
 
 
-def runbook_cells(name: str, one: Runbook | Unusable, takes: str) -> tuple[Cell, ...]:
-    """The row of a runbook."""
-    if isinstance(one, Unusable):
-        return Cell(name), Cell("-", QUIET), Cell("-", QUIET), Cell("■ invalid", DOWN)
-    return Cell(name, "bold"), Cell(str(len(one.table.stages))), Cell(takes), Cell(one.table.title)
+def make_runbook_cells(name: str, runbook: Runbook | InvalidRunbook, duration: str) -> tuple[Cell, ...]:
+    if isinstance(runbook, InvalidRunbook):
+        return Cell(name), Cell("-", MUTED), Cell("-", MUTED), Cell("■ invalid", DOWN)
+    return Cell(name, "bold"), Cell(str(len(runbook.table.stages))), Cell(duration), Cell(runbook.table.title)
 
 
-def approval_cells(one: Approval) -> tuple[Cell, ...]:
-    """The row of a request for approval."""
-    return Cell(one.run), Cell(one.owner, "bold"), Cell(format_time(one.since, "minutes", zone=False)), Cell(one.says)
-
-
-def run_cells(one: Progress) -> tuple[Cell, ...]:
-    """The row of an unfinished run."""
-    state = f"{one.outcome or 'interrupted'} at stage {one.reached or '1'}"
-    if one.elsewhere:
-        state = f"running in another console, stage {one.reached or '1'}"
+def make_approval_cells(request: Approval) -> tuple[Cell, ...]:
     return (
-        Cell(one.id),
-        Cell(one.runbook.name, "bold"),
-        Cell(one.who),
-        Cell(format_time(one.began, "minutes", zone=False)),
+        Cell(request.run),
+        Cell(request.owner, "bold"),
+        Cell(format_time(request.since, "minutes", zone=False)),
+        Cell(request.says),
+    )
+
+
+def make_run_cells(run: Progress) -> tuple[Cell, ...]:
+    """The row of an unfinished run."""
+    state = f"{run.outcome or 'interrupted'} at stage {run.current_stage or '1'}"
+    if run.is_running_elsewhere:
+        state = f"running in another console, stage {run.current_stage or '1'}"
+    return (
+        Cell(run.id),
+        Cell(run.runbook.name, "bold"),
+        Cell(run.operator),
+        Cell(format_time(run.started_at, "minutes", zone=False)),
         Cell(state, WARN),
     )
 
 
-def present_choice(choice: Runbook | Unusable | Progress | Approval) -> list[Section]:
+def present_selection(choice: Runbook | InvalidRunbook | Progress | Approval) -> list[Section]:
     """The description of the selected row."""
-    if isinstance(choice, Unusable):
-        return [Section("Invalid runbook", [Row("", choice.mistake)])]
+    if isinstance(choice, InvalidRunbook):
+        return [Section("Invalid runbook", [Row("", choice.error)])]
     if isinstance(choice, Runbook):
         stages = [row._replace(details=()) for row in present_stages(choice.table.stages, {}, {})]
         return [Section("Purpose", present_purpose(choice)), Section("Stages", stages)]
     reason = Row("reason", choice.reason or "no reason given")
     if isinstance(choice, Approval):
         return [Section("Approval requested", [Row("", f"{choice.says}, requested by {choice.owner}"), reason])]
-    return [Section("Run to resume", [Row("", choice.says), reason])]
+    return [Section("Run to resume", [Row("", choice.summary), reason])]

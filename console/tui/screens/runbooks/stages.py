@@ -7,109 +7,121 @@ from textual.content import Content
 from console.change.runbook.format import StageTable
 from console.change.runbook.progress import Progress
 from console.cluster.base.immutable import Immutable
-from console.tui.widgets.styled_text import CHANGING, DOWN, OFF, QUIET, STRONG, UP, Cell, line
+from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, INACTIVE, MUTED, UP, Cell, line
 
-WAITING = Cell("· waiting", QUIET)
-ENDED = {
+WAITING_CELL = Cell("· waiting", MUTED)
+STAGE_OUTCOME_CELLS = {
     "done": Cell("● done", UP),
-    "skipped": Cell("○ skipped", OFF),
-    "left out": Cell("○ omitted", OFF),
+    "skipped": Cell("○ skipped", INACTIVE),
+    "left out": Cell("○ omitted", INACTIVE),
 }
 """By the outcome of a stage; any other outcome is a failure."""
-ROLLBACK = "back/"
+ROLLBACK_KEY_PREFIX = "back/"
 """The prefix of the key of a stage that rolls back another one."""
-WORD = 15
-NUMBER = 4
+STATUS_WIDTH = 15
+NUMBER_WIDTH = 4
 
 
-class Now(Immutable):
+class ActiveStage(Immutable):
     """The current stage of a run, its state, and the duration of each stage."""
 
     key: str
-    word: Cell
-    spent: Callable[[str], str]
-    waits: bool
+    status: Cell
+    format_duration: Callable[[str], str]
+    is_waiting: bool
     """Whether the run waits for the operator: the duration is not shown then."""
 
 
-def progress_lines(progress: Progress, now: Now | None, width: int) -> tuple[list[Content], int]:
-    """Every stage with its state, other targets than the current one on one line; and the current line."""
+def draw_progress(progress: Progress, active: ActiveStage | None, width: int) -> tuple[list[Content], int]:
+    """The lines of all stages, and the index of the current line; each target except the current one has one line."""
     lines: list[Content] = []
-    here = 0
-    for text, word, current in (*_rows(progress, now), *_rollback_rows(progress, now)):
-        here = len(lines) if current else here
-        lead = (Cell(" "), word, Cell(" " * max(1, WORD + 1 - len(word.text))))
-        room = max(10, width - WORD - 2)
+    current_line = 0
+    for text, status, is_active in (*_list_rows(progress, active), *_list_rollback_rows(progress, active)):
+        current_line = len(lines) if is_active else current_line
+        prefix = (Cell(" "), status, Cell(" " * max(1, STATUS_WIDTH + 1 - len(status.text))))
+        room = max(10, width - STATUS_WIDTH - 2)
         lines.append(
-            line(*lead, Cell(text if len(text) <= room else text[: room - 1] + "…", STRONG if current else ""))
+            line(*prefix, Cell(text if len(text) <= room else text[: room - 1] + "…", BOLD if is_active else ""))
         )
-    return lines, here
+    return lines, current_line
 
 
-def _rows(progress: Progress, now: Now | None) -> Iterator[tuple[str, Cell, bool]]:
+def _list_rows(progress: Progress, active: ActiveStage | None) -> Iterator[tuple[str, Cell, bool]]:
     for number, stage in enumerate(progress.runbook.table.stages, 1):
         key = str(number)
         if not stage.each:
-            yield f"{key:<{NUMBER}}{stage.name}", _word(key, progress, now), _is(key, now)
+            yield f"{key:<{NUMBER_WIDTH}}{stage.name}", _get_status(key, progress, active), _is_active(key, active)
             continue
         targets = progress.targets.get(key)
-        yield f"{key:<{NUMBER}}{stage.name}", _of_all(stage, key, targets, progress, now), False
+        yield f"{key:<{NUMBER_WIDTH}}{stage.name}", _summarize_loop(stage, key, targets, progress, active), False
         for target in targets or ():
-            yield from _rows_for(stage, f"{key}/{target}", target, progress, now)
+            yield from _list_target_rows(stage, f"{key}/{target}", target, progress, active)
 
 
-def _rollback_rows(progress: Progress, now: Now | None) -> Iterator[tuple[str, Cell, bool]]:
+def _list_rollback_rows(progress: Progress, active: ActiveStage | None) -> Iterator[tuple[str, Cell, bool]]:
     """The stages of the rollback in the order in which they ran."""
-    keys = [key for key in progress.ended if key.startswith(ROLLBACK)]
-    if now is not None and now.key.startswith(ROLLBACK) and now.key not in keys:
-        keys.append(now.key)
+    keys = [key for key in progress.stage_outcomes if key.startswith(ROLLBACK_KEY_PREFIX)]
+    if active is not None and active.key.startswith(ROLLBACK_KEY_PREFIX) and active.key not in keys:
+        keys.append(active.key)
     for key in keys:
-        stage, _, target = key.removeprefix(ROLLBACK).rpartition("/")
-        yield f"{'':<{NUMBER}}roll back stage {stage}: {target}", _word(key, progress, now), _is(key, now)
+        stage, _, target = key.removeprefix(ROLLBACK_KEY_PREFIX).rpartition("/")
+        yield (
+            f"{'':<{NUMBER_WIDTH}}roll back stage {stage}: {target}",
+            _get_status(key, progress, active),
+            _is_active(key, active),
+        )
 
 
-def _rows_for(
-    stage: StageTable, key: str, target: str, progress: Progress, now: Now | None
+def _list_target_rows(
+    stage: StageTable, key: str, target: str, progress: Progress, active: ActiveStage | None
 ) -> Iterator[tuple[str, Cell, bool]]:
-    inner = {f"{key}/{number}": one for number, one in enumerate(stage.stages, 1)}
-    if now is None or now.key not in inner:
-        yield f"{'':<{NUMBER}}{target}", _summary(inner, progress, now), False
+    inner = {f"{key}/{number}": child for number, child in enumerate(stage.stages, 1)}
+    if active is None or active.key not in inner:
+        yield f"{'':<{NUMBER_WIDTH}}{target}", _summarize_target(inner, progress, active), False
         return
-    for own, one in inner.items():
-        yield f"{'':<{NUMBER}}{target}: {one.name}", _word(own, progress, now), _is(own, now)
+    for subkey, child in inner.items():
+        yield (
+            f"{'':<{NUMBER_WIDTH}}{target}: {child.name}",
+            _get_status(subkey, progress, active),
+            _is_active(subkey, active),
+        )
 
 
-def _word(key: str, progress: Progress, now: Now | None) -> Cell:
-    if now is not None and now.key == key:
-        return now.word if now.waits else _with(now.word, now.spent(key))
-    outcome = progress.ended.get(key, "")
+def _get_status(key: str, progress: Progress, active: ActiveStage | None) -> Cell:
+    if active is not None and active.key == key:
+        return active.status if active.is_waiting else _with_duration(active.status, active.format_duration(key))
+    outcome = progress.stage_outcomes.get(key, "")
     if not outcome:
-        return WAITING
-    return _with(ENDED.get(outcome, Cell(f"■ {outcome}", DOWN)), now.spent(key) if now else "")
+        return WAITING_CELL
+    return _with_duration(
+        STAGE_OUTCOME_CELLS.get(outcome, Cell(f"■ {outcome}", DOWN)), active.format_duration(key) if active else ""
+    )
 
 
-def _summary(keys: Iterable[str], progress: Progress, now: Now | None) -> Cell:
+def _summarize_target(keys: Iterable[str], progress: Progress, active: ActiveStage | None) -> Cell:
     """The state of all stages of one target: the first that is not done."""
-    open_keys = (key for key in keys if progress.ended.get(key) != "done")
-    return next((_word(key, progress, now) for key in open_keys), ENDED["done"])
+    open_keys = (key for key in keys if progress.stage_outcomes.get(key) != "done")
+    return next((_get_status(key, progress, active) for key in open_keys), STAGE_OUTCOME_CELLS["done"])
 
 
-def _of_all(stage: StageTable, key: str, targets: Sequence[str] | None, progress: Progress, now: Now | None) -> Cell:
+def _summarize_loop(
+    stage: StageTable, key: str, targets: Sequence[str] | None, progress: Progress, active: ActiveStage | None
+) -> Cell:
     if targets is None:
-        return WAITING
+        return WAITING_CELL
     if not targets:
-        return ENDED["left out"]
-    over = sum(
-        all(progress.passed(f"{key}/{target}/{number}") for number in range(1, len(stage.stages) + 1))
+        return STAGE_OUTCOME_CELLS["left out"]
+    done = sum(
+        all(progress.is_completed(f"{key}/{target}/{number}") for number in range(1, len(stage.stages) + 1))
         for target in targets
     )
-    mark, style = ("●", UP) if over == len(targets) else ("►", CHANGING) if now else ("·", QUIET)
-    return Cell(f"{mark} {over} of {len(targets)}", style)
+    mark, style = ("●", UP) if done == len(targets) else ("►", CHANGING) if active else ("·", MUTED)
+    return Cell(f"{mark} {done} of {len(targets)}", style)
 
 
-def _is(key: str, now: Now | None) -> bool:
-    return now is not None and now.key == key
+def _is_active(key: str, active: ActiveStage | None) -> bool:
+    return active is not None and active.key == key
 
 
-def _with(word: Cell, spent: str) -> Cell:
-    return Cell(f"{word.text} {spent}".rstrip(), word.style)
+def _with_duration(status: Cell, duration: str) -> Cell:
+    return Cell(f"{status.text} {duration}".rstrip(), status.style)

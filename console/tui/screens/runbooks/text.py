@@ -9,46 +9,46 @@ from textual.content import Content
 from textual.screen import Screen
 
 from console.change.model.events import EventKind
-from console.change.runbook.operator import Asks, Moment
-from console.change.runbook.target import check, facts
+from console.change.runbook.operator import RunbookEvent, StageQuestion
+from console.change.runbook.target import check_condition, describe_target
 from console.cluster.base.times import format_clock
 from console.cluster.snapshot import Snapshot
 from console.presentation.plans import present_check
 from console.presentation.runbooks import describe_stage
-from console.tui import shell_command as equivalent
-from console.tui.keymap import keymap_of
+from console.tui import shell_command as shell
+from console.tui.keymap import get_keymap
 from console.tui.runbook_driver import RunbookDriver
-from console.tui.screens.plan.run import event_line, step_lines
-from console.tui.screens.plan.text import leaves, plan_page
-from console.tui.screens.runbooks.stages import ENDED, ROLLBACK, Now
-from console.tui.widgets.common import possible
+from console.tui.screens.plan.run import draw_event, draw_steps
+from console.tui.screens.plan.text import describe_impact, draw_plan
+from console.tui.screens.runbooks.stages import ROLLBACK_KEY_PREFIX, STAGE_OUTCOME_CELLS, ActiveStage
+from console.tui.widgets.common import is_command_enabled
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import (
+    ALERT,
+    BOLD,
     CHANGING,
     DOWN,
-    KEY,
-    LOUD,
-    OFF,
-    QUIET,
-    STRONG,
+    INACTIVE,
+    KEY_STYLE,
+    MUTED,
     UP,
     WARN,
     Cell,
+    format_duration,
     heading,
     line,
     paragraph,
-    span,
 )
-from console.tui.widgets.symbols import mark_status
+from console.tui.widgets.symbols import format_status
 
-NOW = Cell("► now", CHANGING)
-ASKED = Cell("► needs input", LOUD)
-PAUSED = Cell("▲ paused", WARN)
-FAILED = Cell("■ problem", DOWN)
-WORDS = {
+RUNNING_CELL = Cell("► now", CHANGING)
+NEEDS_INPUT_CELL = Cell("► needs input", ALERT)
+PAUSED_CELL = Cell("▲ paused", WARN)
+FAILED_CELL = Cell("■ problem", DOWN)
+RUNBOOK_EVENT_CELLS = {
     "stage": Cell("► started", CHANGING),
     "check": Cell("▲ again", WARN),  # without a check: an earlier stage is no longer in effect, and runs again
-    **ENDED,
+    **STAGE_OUTCOME_CELLS,
     "problem": Cell("■ problem", DOWN),
     "paused": Cell("▲ paused", WARN),
     "continued": Cell("► resumed", CHANGING),
@@ -57,187 +57,201 @@ WORDS = {
     "stopped": Cell("▲ stopped", WARN),
     "finished": Cell("● finished", UP),
 }
-"""By the kind of `Moment`."""
-EVENTS_MOST = 60
+MAX_EVENTS = 60
 
 
-def now(guide: RunbookDriver) -> Now | None:
+def get_active_stage(driver: RunbookDriver) -> ActiveStage | None:
     """The current stage, for the list of stages."""
-    run = guide.run
+    run = driver.run
     if run is None:
         return None
-    word = NOW
-    if guide.asks is not None:
-        word = FAILED if guide.asks.kind == "problem" else PAUSED if run.paused else ASKED
-    elif not guide.going:
-        word = Cell("▲ stopped", WARN)
-    elif run.paused and _waits(guide):
-        word = PAUSED
-    key = guide.task.key if guide.task is not None else ""
-    here = "" if run.progress.passed(key) else key
-    return Now(here, word, lambda key: _spent(guide, key), waits=word is not NOW)
+    status = RUNNING_CELL
+    if driver.question is not None:
+        status = FAILED_CELL if driver.question.kind == "problem" else PAUSED_CELL if run.paused else NEEDS_INPUT_CELL
+    elif not driver.is_active:
+        status = Cell("▲ stopped", WARN)
+    elif run.paused and _has_paused(driver):
+        status = PAUSED_CELL
+    key = driver.task.key if driver.task is not None else ""
+    active_key = "" if run.progress.is_completed(key) else key
+    return ActiveStage(
+        active_key, status, lambda key: _format_duration(driver, key), is_waiting=status is not RUNNING_CELL
+    )
 
 
-def stage_lines(guide: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
+def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
     """The current stage with its plan, condition or question; empty when the run has ended."""
-    task = guide.asks.task if guide.asks is not None else guide.task
-    if task is None or not guide.going:
+    task = driver.question.task if driver.question is not None else driver.task
+    if task is None or not driver.is_active:
         return []
-    undoes = task.key.startswith(ROLLBACK)
-    where = f"ROLL BACK STAGE {task.key.removeprefix(ROLLBACK).rpartition('/')[0]}" if undoes else f"STAGE {task.key}"
-    lines = [heading(where, width), paragraph((Cell("  "),), task.title, width, STRONG)]
-    if says := task.text(task.stage.says):
-        lines.append(paragraph((Cell("  "),), says, width))
-    if guide.asks is not None:
-        run = guide.run.progress.id if guide.run is not None else ""
-        same = [heading("COMMAND TO RESUME", width), equivalent.shown(equivalent.gone_on(run), width)]
-        known = facts(snapshot, task, guide.run.progress) if snapshot and guide.run else guide.asks.facts
-        return [*lines, *_asked(guide.asks, known, width), *same]
-    if not says:
-        lines.append(paragraph((Cell("  "),), task.text(describe_stage(task.stage)), width))
-    return lines + _current_work(guide, snapshot, width)
+    is_rollback = task.key.startswith(ROLLBACK_KEY_PREFIX)
+    title = (
+        f"ROLL BACK STAGE {task.key.removeprefix(ROLLBACK_KEY_PREFIX).rpartition('/')[0]}"
+        if is_rollback
+        else f"STAGE {task.key}"
+    )
+    lines = [heading(title, width), paragraph((Cell("  "),), task.title, width, BOLD)]
+    if text := task.fill_placeholders(task.stage.says):
+        lines.append(paragraph((Cell("  "),), text, width))
+    if driver.question is not None:
+        run = driver.run.progress.id if driver.run is not None else ""
+        command = [heading("COMMAND TO RESUME", width), shell.draw_wrapped(shell.format_runbook_resume(run), width)]
+        notes = (
+            describe_target(snapshot, task, driver.run.progress)
+            if snapshot and driver.run
+            else driver.question.target_facts
+        )
+        return [*lines, *_draw_question(driver.question, notes, width), *command]
+    if not text:
+        lines.append(paragraph((Cell("  "),), task.fill_placeholders(describe_stage(task.stage)), width))
+    return lines + _draw_activity(driver, snapshot, width)
 
 
-def event_lines(guide: RunbookDriver, width: int) -> list[Content]:
+def draw_runbook_events(driver: RunbookDriver, width: int) -> list[Content]:
     """The events of the run, newest first."""
     lines = [heading("EVENTS, NEWEST FIRST", width)]
-    for at, moment in islice(_current(guide.moments), EVENTS_MOST):
-        lead = Cell(f"  {format_clock(at)}  ", QUIET)
-        if drawn := _event(moment, guide, lead, width):
-            lines.append(drawn)
+    for at, entry in islice(_drop_superseded(driver.events), MAX_EVENTS):
+        prefix = Cell(f"  {format_clock(at)}  ", MUTED)
+        if content := _draw_event(entry, driver, prefix, width):
+            lines.append(content)
     return lines
 
 
-def _asked(asks: Asks, known: Iterable[str], width: int) -> list[Content]:
-    if asks.plan is not None:
-        return [Content(""), *plan_page(asks.plan, width)]
-    if asks.kind == "problem":
-        lines = [Content(""), paragraph((Cell("  ■ ", DOWN),), asks.problem, width, STRONG)]
-        return [*lines, *(paragraph((Cell("    · ", WARN),), says, width) for says in asks.differences)]
-    lead = Cell("  QUESTION" if asks.kind == "question" else "  MANUAL STEP", WARN)
-    facts = (paragraph((Cell("  · ", QUIET),), says, width) for says in known)
-    steps = (paragraph((Cell("  "),), text, width, STRONG) for text in asks.says.splitlines())
-    return [Content(""), line(lead), *steps, Content(""), *facts]
+def _draw_question(question: StageQuestion, notes: Iterable[str], width: int) -> list[Content]:
+    if question.plan is not None:
+        return [Content(""), *draw_plan(question.plan, width)]
+    if question.kind == "problem":
+        lines = [Content(""), paragraph((Cell("  ■ ", DOWN),), question.problem, width, BOLD)]
+        return [*lines, *(paragraph((Cell("    · ", WARN),), text, width) for text in question.differences)]
+    prefix = Cell("  QUESTION" if question.kind == "question" else "  MANUAL STEP", WARN)
+    facts = (paragraph((Cell("  · ", MUTED),), text, width) for text in notes)
+    steps = (paragraph((Cell("  "),), text, width, BOLD) for text in question.message.splitlines())
+    return [Content(""), line(prefix), *steps, Content(""), *facts]
 
 
-def _current_work(guide: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
-    if guide.plan is not None:
-        events = [moment.event for _, moment in _current(guide.moments) if moment.event is not None]
-        own = [event for event in reversed(events) if event.run == events[0].run]
-        return [Content(""), *step_lines(guide.plan, own, width)]
-    stage = guide.task.stage if guide.task is not None else None
-    if guide.run is None or guide.task is None or stage is None or snapshot is None or not (stage.check or stage.wait):
+def _draw_activity(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
+    if driver.plan is not None:
+        events = [entry.run_event for _, entry in _drop_superseded(driver.events) if entry.run_event is not None]
+        run_events = [event for event in reversed(events) if event.run == events[0].run]
+        return [Content(""), *draw_steps(driver.plan, run_events, width)]
+    stage = driver.task.stage if driver.task is not None else None
+    if (
+        driver.run is None
+        or driver.task is None
+        or stage is None
+        or snapshot is None
+        or not (stage.check or stage.wait)
+    ):
         return []
-    result = check(stage.check or stage.wait, snapshot, guide.task, guide.run.progress)
+    result = check_condition(stage.check or stage.wait, snapshot, driver.task, driver.run.progress)
     return [Content(""), *draw_rows([present_check(result)], width)]
 
 
-def _current(moments: Iterable[tuple[datetime, Moment]]) -> Iterator[tuple[datetime, Moment]]:
-    """The moments, newest first, without those in which a completed step was still running."""
+def _drop_superseded(entries: Iterable[tuple[datetime, RunbookEvent]]) -> Iterator[tuple[datetime, RunbookEvent]]:
+    """The events, newest first, without those in which a completed step was still running."""
     ended: set[tuple[str, int | None]] = set()
-    for at, moment in moments:
-        event = moment.event
+    for at, entry in entries:
+        event = entry.run_event
         if event is not None and event.kind is not EventKind.DOING:
             ended.add((event.run, event.step))
         elif event is not None and (event.run, event.step) in ended:
             continue
-        yield at, moment
+        yield at, entry
 
 
-def _event(moment: Moment, guide: RunbookDriver, lead: Cell, width: int) -> Content | None:
-    if moment.event is not None:
-        return event_line(moment.event, width)
-    if moment.kind == "plan" or (moment.kind == "stage" and moment.task is not None and guide.over(moment.task)):
+def _draw_event(entry: RunbookEvent, driver: RunbookDriver, prefix: Cell, width: int) -> Content | None:
+    if entry.run_event is not None:
+        return draw_event(entry.run_event, width)
+    if entry.kind == "plan" or (entry.kind == "stage" and entry.task is not None and driver.is_stage_over(entry.task)):
         return None  # the plan is shown with its question, and the end of the stage has its own event
-    word = WORDS[moment.kind]
-    says = moment.says
-    if moment.kind in ("stage", "done") and moment.task is not None:
-        says = moment.task.title
-    elif moment.check is not None:
-        word, says = mark_status(present_check(moment.check).status), f"{moment.check.says}: {moment.check.value}"
-    return paragraph((lead, Cell(f"{word.text:<10} ", word.style)), says, width)
+    status = RUNBOOK_EVENT_CELLS[entry.kind]
+    text = entry.message
+    if entry.kind in ("stage", "done") and entry.task is not None:
+        text = entry.task.title
+    elif entry.check is not None:
+        status, text = format_status(present_check(entry.check).status), f"{entry.check.name}: {entry.check.value}"
+    return paragraph((prefix, Cell(f"{status.text:<10} ", status.style)), text, width)
 
 
-def state(screen: Screen[Any], guide: RunbookDriver, outdated: str, width: int) -> list[Content]:
+def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, width: int) -> list[Content]:
     """The state of the runbook, or its question with the possible answers.
 
-    `outdated` is the reason why a plan must be made again before it can be confirmed; empty when it is current.
+    `stale_reason` is the reason why a plan must be made again before it can be confirmed; empty when it is current.
     """
-    asks, run = guide.asks, guide.run
-    if guide.problem:
-        return [paragraph((Cell(" ■ cannot continue  ", DOWN),), guide.problem, width)]
+    question, run = driver.question, driver.run
+    if driver.problem:
+        return [paragraph((Cell(" ■ cannot continue  ", DOWN),), driver.problem, width)]
     if run is None:
         return []
-    if not guide.going:
-        return _ended(guide, width)
-    if asks is None:
-        return [_runs(guide, width)]
-    paused = [_paused("You can still answer this question.", width)] if run.paused else []
-    if asks.plan is not None:
-        return [*paused, _confirm(asks, outdated, width)]
-    if asks.kind != "problem":
-        waits = line(Cell(" ► waiting for your answer  ", CHANGING), Cell("Tab to a button, then Enter", QUIET))
-        return paused or [waits]
+    if not driver.is_active:
+        return _draw_result(driver, width)
+    if question is None:
+        return [_draw_running(driver, width)]
+    paused = [_draw_paused("You can still answer this question.", width)] if run.paused else []
+    if question.plan is not None:
+        return [*paused, _draw_confirm_hint(question, stale_reason, width)]
+    if question.kind != "problem":
+        hint = line(Cell(" ► waiting for your answer  ", CHANGING), Cell("Tab to a button, then Enter", MUTED))
+        return paused or [hint]
     return [
         *paused,
-        paragraph((Cell(" INPUT NEEDED ", LOUD), Cell(" ")), asks.task.title, width, STRONG),
+        paragraph((Cell(" INPUT NEEDED ", ALERT), Cell(" ")), question.task.title, width, BOLD),
         *(
-            paragraph((Cell(f"   {keys}  ", KEY), Cell(f"{command.title:<11}", STRONG)), command.help, width)
-            for keys, command in keymap_of(screen.app).listed("guided")
-            if command.action.startswith("screen.way") and possible(screen, command)
+            paragraph((Cell(f"   {keys}  ", KEY_STYLE), Cell(f"{command.title:<11}", BOLD)), command.help, width)
+            for keys, command in get_keymap(screen.app).list_commands("guided")
+            if command.action.startswith("screen.way") and is_command_enabled(screen, command)
         ),
     ]
 
 
-def _confirm(asks: Asks, outdated: str, width: int) -> Content:
-    plan = asks.plan
-    if outdated:
-        return paragraph((Cell(" ! ", LOUD), Cell(" ")), f"{outdated} Press r to update the plan.", width, WARN)
-    if plan is None or plan.confirm_words is None:
-        says = f"Not started. To run it: Tab to [{plan.title if plan else ''}], then Enter."
-        return paragraph((Cell(" "),), says, width, QUIET)
-    says = f"{leaves(plan)} To run it, type {plan.confirm_words}."
-    return paragraph((Cell(" ▲ ", WARN),), says, width, WARN)
+def _draw_confirm_hint(question: StageQuestion, stale_reason: str, width: int) -> Content:
+    plan = question.plan
+    if stale_reason:
+        return paragraph((Cell(" ! ", ALERT), Cell(" ")), f"{stale_reason} Press r to update the plan.", width, WARN)
+    if plan is None or plan.confirm_text is None:
+        text = f"Not started. To run it: Tab to [{plan.title if plan else ''}], then Enter."
+        return paragraph((Cell(" "),), text, width, MUTED)
+    text = f"{describe_impact(plan)} To run it, type {plan.confirm_text}."
+    return paragraph((Cell(" ▲ ", WARN),), text, width, WARN)
 
 
-def _runs(guide: RunbookDriver, width: int) -> Content:
-    moment = guide.moments[0][1] if guide.moments else None
-    if guide.run_asks and moment is not None and moment.event is not None:
-        asks = moment.event.question
-        return paragraph((Cell(" INPUT NEEDED ", LOUD), Cell(" ")), f"{asks}: press R to choose", width, STRONG)
-    if moment is not None and moment.kind == "approval":
-        return paragraph((Cell(" ► ", CHANGING),), moment.says, width)
-    if guide.ending and not (guide.run and guide.run.progress.unwinding):
-        word = "stopping" if guide.ending == "stop" else "stopping, then rolling back"
-        return paragraph((Cell(f" ▲ {word}: ", WARN),), "the current step is completed first", width)
-    if guide.run is not None and guide.run.paused:
-        return _paused("" if _waits(guide) else "The current stage is completed first.", width)
-    says = "running: Esc closes this screen, r on the dashboard reopens it"
-    return paragraph((Cell(" ► ", CHANGING),), says, width, CHANGING)
+def _draw_running(driver: RunbookDriver, width: int) -> Content:
+    entry = driver.events[0][1] if driver.events else None
+    if driver.change_needs_answer and entry is not None and entry.run_event is not None:
+        question = entry.run_event.question
+        return paragraph((Cell(" INPUT NEEDED ", ALERT), Cell(" ")), f"{question}: press R to choose", width, BOLD)
+    if entry is not None and entry.kind == "approval":
+        return paragraph((Cell(" ► ", CHANGING),), entry.message, width)
+    if driver.requested_end and not (driver.run and driver.run.progress.rolling_back):
+        status = "stopping" if driver.requested_end == "stop" else "stopping, then rolling back"
+        return paragraph((Cell(f" ▲ {status}: ", WARN),), "the current step is completed first", width)
+    if driver.run is not None and driver.run.paused:
+        return _draw_paused("" if _has_paused(driver) else "The current stage is completed first.", width)
+    text = "running: Esc closes this screen, r on the dashboard reopens it"
+    return paragraph((Cell(" ► ", CHANGING),), text, width, CHANGING)
 
 
-def _paused(more: str, width: int) -> Content:
-    """That the run is paused, and how to continue it."""
-    return paragraph((Cell(" PAUSED ", LOUD), Cell(" ")), f"Press c to continue. {more}".strip(), width, STRONG)
+def _draw_paused(note: str, width: int) -> Content:
+    return paragraph((Cell(" PAUSED ", ALERT), Cell(" ")), f"Press c to continue. {note}".strip(), width, BOLD)
 
 
-def _ended(guide: RunbookDriver, width: int) -> list[Content]:
-    outcome = guide.run.progress.outcome if guide.run else ""
-    word = {
+def _draw_result(driver: RunbookDriver, width: int) -> list[Content]:
+    outcome = driver.run.progress.outcome if driver.run else ""
+    status = {
         "done": Cell("● DONE", UP),
-        "unwound": Cell("○ ROLLED BACK: its changes were reversed", OFF),
+        "unwound": Cell("○ ROLLED BACK: its changes were reversed", INACTIVE),
     }.get(outcome, Cell("▲ STOPPED: to resume, press r on the dashboard and select this run", WARN))
-    lines = [heading("RESULT", width), paragraph((Cell(" "),), word.text, width, word.style, indent=3)]
-    last = guide.moments[0][1].says if guide.moments else ""
-    report = f"watchkeeper runbook report {guide.run.progress.id} --html" if guide.run else ""
-    return [*lines, paragraph((Cell("   "),), last, width), line(Cell(f"   report: {report}", QUIET))]
+    lines = [heading("RESULT", width), paragraph((Cell(" "),), status.text, width, status.style, indent=3)]
+    last = driver.events[0][1].message if driver.events else ""
+    report = f"watchkeeper runbook report {driver.run.progress.id} --html" if driver.run else ""
+    return [*lines, paragraph((Cell("   "),), last, width), line(Cell(f"   report: {report}", MUTED))]
 
 
-def _waits(guide: RunbookDriver) -> bool:
+def _has_paused(driver: RunbookDriver) -> bool:
     """The run has reached the pause."""
-    return bool(guide.moments) and guide.moments[0][1].kind == "paused"
+    return bool(driver.events) and driver.events[0][1].kind == "paused"
 
 
-def _spent(guide: RunbookDriver, key: str) -> str:
-    spent_s = guide.spent_s(key)
-    return "" if spent_s is None else span(spent_s)
+def _format_duration(driver: RunbookDriver, key: str) -> str:
+    duration_s = driver.get_duration_s(key)
+    return "" if duration_s is None else format_duration(duration_s)

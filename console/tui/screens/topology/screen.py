@@ -4,36 +4,35 @@ from textual.app import ComposeResult
 from textual.containers import Container
 from textual.content import Content
 
-from console.cluster.assessment.topology import domains
+from console.cluster.assessment.topology import list_domains
 from console.cluster.snapshot import Snapshot
 from console.presentation.states import present_finding
 from console.presentation.topology import present_domain, present_reports
-from console.tui.commands import bindings
+from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.nodes_view import NodesView
-from console.tui.screens.head import compose_head
 from console.tui.screens.text import TextScreen
+from console.tui.screens.title import compose_head
 from console.tui.screens.topology import tables as topology_tables
 from console.tui.widgets.common import KeyBar, TextBlock
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.styled_text import QUIET, Cell, heading, paragraph
+from console.tui.widgets.styled_text import MUTED, Cell, heading, paragraph
 from console.tui.widgets.table import Table
 
-WIDE = 100
+WIDE_LAYOUT_MIN_WIDTH = 100
 """From this width the path goes from left to right, otherwise from top to bottom."""
 TIERS = ("balancer", "app", "replica_set")
-ABOUT = 3
-"""The minimum number of lines for the selected node."""
-LEAST = {"replica_set": 3, "balancer": 3, "domain": 3, "app": 5}
+MIN_DETAILS_HEIGHT = 3
+MIN_TABLE_HEIGHTS = {"replica_set": 3, "balancer": 3, "domain": 3, "app": 5}
 """The minimum height of each table; further lines are given to the tables in this order."""
 
 
 class TopologyScreen(NodesView):
     """Where requests go, whether the sources agree on the state of each node, and the failure domains."""
 
-    BINDINGS = bindings("topology", "view")
+    BINDINGS = make_bindings("topology", "view")
     AUTO_FOCUS = "#app"
-    where = "topology"
+    key_scope = "topology"
 
     def __init__(self, feed: Feed) -> None:
         super().__init__()
@@ -44,117 +43,123 @@ class TopologyScreen(NodesView):
         yield from compose_head(self._feed, "Topology")
         with Container(id="path"):
             for tier in TIERS:
-                yield Table(tier, tells_changes=True)
+                yield Table(tier, mark_changes=True)
         yield Table("domain")
-        yield TextBlock(self._about, id="about-node", fixed=True)
-        yield from self.foot()
+        yield TextBlock(self._draw_details, id="about-node", fixed=True)
+        yield from self.compose_footer()
 
     def on_mount(self) -> None:
-        """Follow the cluster."""
-        self._feed.changed.subscribe(self, self._show)
-        self._reveal(self._feed.snapshot is not None)
+        self._feed.change_signal.subscribe(self, self._show)
+        self._show_tables(self._feed.snapshot is not None)
         if self._feed.snapshot is not None:
             self._show(self._feed.snapshot)
 
     def on_resize(self) -> None:
-        """Arrange the parts for the new size."""
         self._arrange()
 
     def on_key_bar_height_changed(self) -> None:
-        """Arrange the parts for the lines that are left."""
         self._arrange()
 
     def on_table_moved(self) -> None:
         """Show the selected node."""
-        self._tell()
+        self._update_details()
 
     def on_descendant_focus(self) -> None:
         """Show the selected node of the other table."""
-        self._tell()
+        self._update_details()
 
     @property
-    def selected(self) -> tuple[str, str] | None:
+    def selected_node(self) -> tuple[str, str] | None:
         """(tier, name) of the selected node; `domain` and its name for a failure domain, or an empty row of one."""
-        found = super().selected
-        if found is not None and found[1].startswith(topology_tables.FILLS):
-            return "domain", found[1].strip(topology_tables.FILLS).rpartition(topology_tables.FILLS)[0]
-        return found
+        row = super().selected_node
+        if row is not None and row[1].startswith(topology_tables.FILLER_KEY_MARK):
+            return "domain", row[1].strip(topology_tables.FILLER_KEY_MARK).rpartition(topology_tables.FILLER_KEY_MARK)[
+                0
+            ]
+        return row
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Failure domains have no actions."""
         if action in ("actions", "mark", "wanted") and self.is_mounted:
-            return bool(self.selected and self.selected[0] != "domain")
+            return bool(self.selected_node and self.selected_node[0] != "domain")
         return super().check_action(action, parameters)
 
     def action_detail(self) -> None:
         """Open the details of a node, or the complete text about a failure domain."""
-        if self.selected and self.selected[0] == "domain":
-            self.app.push_screen(TextScreen(f"Failure domain {self.selected[1]}", self._about, self._feed))
+        if self.selected_node and self.selected_node[0] == "domain":
+            self.app.push_screen(TextScreen(f"Failure domain {self.selected_node[1]}", self._draw_details, self._feed))
         else:
             super().action_detail()
 
     def _show(self, snapshot: Snapshot) -> None:
-        self._fill(snapshot)
-        self._tell()
+        self._fill_tables(snapshot)
+        self._update_details()
         self._arrange()
 
-    def _reveal(self, known: bool) -> None:
+    def _show_tables(self, visible: bool) -> None:
         """Hide the tables until there is a snapshot."""
-        self.query_one("#path").display = self.query_one("#domain").display = known
+        self.query_one("#path").display = self.query_one("#domain").display = visible
 
-    def _fill(self, snapshot: Snapshot) -> None:
-        self._reveal(True)
-        sheets = {tier: sheet(snapshot) for tier, sheet in topology_tables.SHEETS.items()}
+    def _fill_tables(self, snapshot: Snapshot) -> None:
+        self._show_tables(True)
+        tables = {tier: data(snapshot) for tier, data in topology_tables.TABLE_BUILDERS.items()}
         if self.has_class("wide"):
-            sheets |= topology_tables.banded(snapshot)
-        for tier, sheet in sheets.items():
-            self.query_one(f"#{tier}", Table).show(sheet)
+            tables |= topology_tables.align_by_domain(snapshot)
+        for tier, data in tables.items():
+            self.query_one(f"#{tier}", Table).show(data)
 
-    def _tell(self) -> None:
-        self.query_one("#about-node", TextBlock).show(self._about)
+    def _update_details(self) -> None:
+        self.query_one("#about-node", TextBlock).show(self._draw_details)
         self.query_one(KeyBar).redraw()
 
     def _arrange(self) -> None:
         """Set the height of every part; the selected node gets the remaining lines."""
-        wide = self.size.width >= WIDE
+        wide = self.size.width >= WIDE_LAYOUT_MIN_WIDTH
         if wide != self.has_class("wide") and self._feed.snapshot is not None:
             self.set_class(wide, "wide")
-            self._fill(self._feed.snapshot)
-        wishes = {tier: self.query_one(f"#{tier}", Table).lines for tier in (*TIERS, "domain")}
-        room = self.size.height - 2 - self.query_one(KeyBar).rows - (ABOUT if self.size.height > 21 else 2)
+            self._fill_tables(self._feed.snapshot)
+        needed = {tier: self.query_one(f"#{tier}", Table).full_height for tier in (*TIERS, "domain")}
+        room = (
+            self.size.height
+            - 2
+            - self.query_one(KeyBar).line_count
+            - (MIN_DETAILS_HEIGHT if self.size.height > 21 else 2)
+        )
         if wide:
-            lost = min(wishes["domain"], room // 2)
-            path = min(max(wishes[tier] for tier in TIERS), room - lost)
-            heights = {**dict.fromkeys(TIERS, path), "domain": lost}
+            domain_height = min(needed["domain"], room // 2)
+            path = min(max(needed[tier] for tier in TIERS), room - domain_height)
+            heights = {**dict.fromkeys(TIERS, path), "domain": domain_height}
         else:
-            heights = _shared(wishes, room)
+            heights = _allocate_heights(needed, room)
             path = sum(heights[tier] for tier in TIERS)
         for tier, height in heights.items():
             self.query_one(f"#{tier}", Table).styles.height = height
         self.query_one("#path").styles.height = path
 
-    def _about(self, width: int) -> list[Content]:
+    def _draw_details(self, width: int) -> list[Content]:
         snapshot = self._feed.snapshot
         if snapshot is None:
-            return [paragraph((Cell(" "),), "Reading the state of every node for the first time…", width, QUIET)]
-        if not self.is_mounted or self.selected is None:
+            return [paragraph((Cell(" "),), "Reading the state of every node for the first time…", width, MUTED)]
+        if not self.is_mounted or self.selected_node is None:
             return []
-        tier, name = self.selected
-        parts = {"app": snapshot.app_server, "balancer": snapshot.balancer, "replica_set": snapshot.member}
+        tier, name = self.selected_node
+        finders = {"app": snapshot.app_server, "balancer": snapshot.balancer, "replica_set": snapshot.member}
         if tier == "domain":
-            found = next((one for one in domains(snapshot) if (one.name or topology_tables.NONE.text) == name), None)
-            section = present_domain(found) if found else None
+            domain = next(
+                (d for d in list_domains(snapshot) if (d.name or topology_tables.NO_DOMAIN.text) == name), None
+            )
+            section = present_domain(domain) if domain else None
         else:
-            section = present_reports(snapshot, part) if (part := parts[tier](name)) else None
+            section = present_reports(snapshot, node) if (node := finders[tier](name)) else None
         findings = [present_finding(finding) for finding in snapshot.findings if finding.subject == name]
         return [heading(section.title, width), *draw_rows([*section.rows, *findings], width)] if section else []
 
 
-def _shared(wishes: dict[str, int], room: int) -> dict[str, int]:
+def _allocate_heights(needed: dict[str, int], room: int) -> dict[str, int]:
     """The height of each table: the minimum first, then more while there is room."""
-    heights = {tier: min(wishes[tier], least) for tier, least in LEAST.items()}
-    left = room - sum(heights.values())
+    heights = {tier: min(needed[tier], minimum) for tier, minimum in MIN_TABLE_HEIGHTS.items()}
+    free = room - sum(heights.values())
     for tier, height in heights.items():
-        more = max(0, min(wishes[tier] - height, left))
-        heights[tier], left = height + more, left - more
+        extra = max(0, min(needed[tier] - height, free))
+        heights[tier], free = height + extra, free - extra
     return heights

@@ -5,194 +5,209 @@ from collections.abc import Callable, Iterator
 from msgspec.structs import replace
 
 from console.cluster.assessment.topology import (
-    Domain,
-    differing_peers,
-    domains,
-    in_domains,
-    member_contradiction,
-    sends_to,
-    server_contradiction,
-    sync_source,
+    FailureDomain,
+    count_balancer_servers,
+    describe_member_conflicts,
+    describe_server_conflicts,
+    find_disagreeing_peers,
+    get_sync_source_name,
+    list_domains,
+    sort_by_domain,
 )
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot
-from console.presentation.states import rate_member
+from console.presentation.states import classify_member
 from console.tui.screens.dashboard import tables as dashboard
 from console.tui.screens.dashboard.tables import (
-    COLUMNS_OF_BALANCERS,
+    MAX_BALANCER_COLUMNS,
     NO_VALUE,
-    balancer_state,
-    balancers_of,
-    of,
-    opinion,
+    format_balancer_state,
+    format_pool_state,
+    format_ratio,
+    list_balancer_names,
 )
-from console.tui.widgets.sheet import Column, Row, Sheet
-from console.tui.widgets.styled_text import DOWN, QUIET, STRONG, UNKNOWN, UP, WARN, Cell
-from console.tui.widgets.symbols import HEALTH, lost, mark_status
+from console.tui.widgets.styled_text import BOLD, DOWN, MUTED, UNKNOWN, UP, WARN, Cell
+from console.tui.widgets.symbols import HEALTH_CELLS, format_domain_loss, format_status
+from console.tui.widgets.table_data import Column, Row, TableData
 
-AGREE, DIFFER, NO_REPORT = Cell("● agree", UP), Cell("▲ differ", WARN + " bold"), Cell("? unknown", UNKNOWN)
-NONE = Cell("(none)", QUIET)
-WRITES = Cell("writes", UP)
-DOMAIN = Column("domain", 4, 10, weight=7)
-BANDED = 16
+REPORTS_AGREE, REPORTS_DIFFER, NO_REPORT = (
+    Cell("● agree", UP),
+    Cell("▲ differ", WARN + " bold"),
+    Cell("? unknown", UNKNOWN),
+)
+NO_DOMAIN = Cell("(none)", MUTED)
+WRITABLE_CELL = Cell("writes", UP)
+DOMAIN_COLUMN = Column("domain", 4, 10, priority=7)
+MAX_ALIGNED_ROWS = 16
 """The maximum number of rows of a tier that are aligned by failure domain."""
-FILLS = " "
+FILLER_KEY_MARK = " "
 """Marks the key of an empty row, and separates the domain from the number in it."""
-REPORTS = Column("reports", 8, 9, weight=8)
-NAMED = 6
+REPORTS_COLUMN = Column("reports", 8, 9, priority=8)
+MAX_LISTED_NODES = 6
 """The maximum number of names in the row of a failure domain."""
 
 
-def balancers(snapshot: Snapshot) -> Sheet:
+def make_balancer_table(snapshot: Snapshot) -> TableData:
     """Each load balancer, and the number of servers that it sends requests to."""
-    columns = DOMAIN, Column("name", 3, 12), Column("health", 4), Column("sends to", 6, 10, weight=6)
-    rows = tuple(Row(one.name, tuple(_balancer(snapshot, one))) for one in in_domains(snapshot.balancers))
-    return replace(dashboard.balancers(snapshot), title="BALANCERS ─►", columns=columns, rows=rows)
+    columns = DOMAIN_COLUMN, Column("name", 3, 12), Column("health", 4), Column("sends to", 6, 10, priority=6)
+    rows = tuple(
+        Row(node.name, tuple(_make_balancer_cells(snapshot, node))) for node in sort_by_domain(snapshot.balancers)
+    )
+    return replace(dashboard.make_balancer_table(snapshot), title="BALANCERS ─►", columns=columns, rows=rows)
 
 
-def app_servers(snapshot: Snapshot) -> Sheet:
+def make_server_table(snapshot: Snapshot) -> TableData:
     """Each server's own health check, its state on every balancer, and its database connection."""
-    there = snapshot.app_servers
-    names = balancers_of(there)[:COLUMNS_OF_BALANCERS]
+    servers = snapshot.app_servers
+    names = list_balancer_names(servers)[:MAX_BALANCER_COLUMNS]
     columns = (
-        DOMAIN,
+        DOMAIN_COLUMN,
         Column("name", 4, 14),
         Column("health", 4),
         *(Column(name, 4, 12) for name in names),
-        Column("database", 4, 9, weight=6),
-        REPORTS,
+        Column("database", 4, 9, priority=6),
+        REPORTS_COLUMN,
     )
-    return Sheet(
+    return TableData(
         "APP SERVERS ─►",
-        of(sum(s.serving for s in there), len(there), "serving", any(s.health is Health.UNKNOWN for s in there)),
+        format_ratio(
+            sum(s.serving for s in servers), len(servers), "serving", any(s.health is Health.UNKNOWN for s in servers)
+        ),
         columns,
-        tuple(Row(one.name, tuple(_server(snapshot, one, names))) for one in in_domains(there)),
+        tuple(Row(node.name, tuple(_make_server_cells(snapshot, node, names))) for node in sort_by_domain(servers)),
         "no application servers configured",
     )
 
 
-def members(snapshot: Snapshot) -> Sheet:
+def make_member_table(snapshot: Snapshot) -> TableData:
     """Each member with its sync source, and whether the other members report the same state."""
     replica_set = snapshot.replica_set
-    there = replica_set.members
+    members = replica_set.members
     columns = (
-        DOMAIN,
+        DOMAIN_COLUMN,
         Column("name", 3, 12),
         Column("state", 9),
-        Column("vote", right=True, weight=4),
-        Column("from", 4, 10, weight=6),
-        REPORTS,
+        Column("vote", align_right=True, priority=4),
+        Column("from", 4, 10, priority=6),
+        REPORTS_COLUMN,
     )
-    sheet = dashboard.members(snapshot)
+    data = dashboard.make_member_table(snapshot)
     votes = f"{replica_set.voters_up} of {replica_set.votes} votes"  # there is less room than on the dashboard
-    summary = sheet.summary._replace(text=votes) if there and replica_set.known else sheet.summary
-    rows = tuple(Row(one.name, tuple(_member(snapshot, one))) for one in in_domains(there))
-    return replace(sheet, summary=summary, columns=columns, rows=rows)
+    summary = data.summary._replace(text=votes) if members and replica_set.known else data.summary
+    rows = tuple(Row(node.name, tuple(_make_member_cells(snapshot, node))) for node in sort_by_domain(members))
+    return replace(data, summary=summary, columns=columns, rows=rows)
 
 
-def failure_domains(snapshot: Snapshot) -> Sheet:
+def make_domain_table(snapshot: Snapshot) -> TableData:
     """Each failure domain with its nodes, and the impact of losing all of them at once."""
-    there = domains(snapshot)
+    all_domains = list_domains(snapshot)
     columns = (
         Column("domain", 6, 14),
-        Column("contains", 8, 40, weight=5),
-        Column("impact if lost", 30, rest=True),
+        Column("contains", 8, 40, priority=5),
+        Column("impact if lost", 30, expands=True),
     )
-    declared = [domain for domain in there if domain.name]
-    outlasted = sum(domain.outlasted is True for domain in declared)
-    summary = of(outlasted, len(declared), "can be lost, one at a time", any(d.outlasted is None for d in declared))
+    declared = [domain for domain in all_domains if domain.name]
+    survivable = sum(domain.is_loss_tolerated is True for domain in declared)
+    summary = format_ratio(
+        survivable, len(declared), "can be lost, one at a time", any(d.is_loss_tolerated is None for d in declared)
+    )
     rows = tuple(
         Row(
-            domain.name or NONE.text,
+            domain.name or NO_DOMAIN.text,
             (
-                Cell(domain.name) if domain.name else NONE,
-                Cell(_there(domain)),
-                lost(domain),
+                Cell(domain.name) if domain.name else NO_DOMAIN,
+                Cell(_format_nodes(domain)),
+                format_domain_loss(domain),
             ),
         )
-        for domain in there
+        for domain in all_domains
     )
-    return Sheet("FAILURE DOMAINS", summary, columns, rows, "no failure domains configured")
+    return TableData("FAILURE DOMAINS", summary, columns, rows, "no failure domains configured")
 
 
-def banded(snapshot: Snapshot) -> dict[str, Sheet]:
+def align_by_domain(snapshot: Snapshot) -> dict[str, TableData]:
     """The same tables side by side, with the rows of one failure domain at the same height.
 
-    Tables with more than BANDED rows are not aligned.
+    Tables with more than MAX_ALIGNED_ROWS rows are not aligned.
     """
-    sheets = {tier: SHEETS[tier](snapshot) for tier in ("balancer", "app", "replica_set")}
-    if max(len(sheet.rows) for sheet in sheets.values()) > BANDED:
-        return sheets
-    bands: dict[str, list[Row]] = {tier: [] for tier in sheets}
+    tables = {tier: TABLE_BUILDERS[tier](snapshot) for tier in ("balancer", "app", "replica_set")}
+    if max(len(data.rows) for data in tables.values()) > MAX_ALIGNED_ROWS:
+        return tables
+    aligned: dict[str, list[Row]] = {tier: [] for tier in tables}
     # An empty table keeps its own message, so it gets no empty rows.
-    for domain in (domain.name or NONE.text for domain in domains(snapshot)):
-        rows = {tier: [row for row in sheet.rows if row.cells[0].text == domain] for tier, sheet in sheets.items()}
+    for domain in (domain.name or NO_DOMAIN.text for domain in list_domains(snapshot)):
+        rows = {tier: [row for row in data.rows if row.cells[0].text == domain] for tier, data in tables.items()}
         height = max(map(len, rows.values()))
-        for tier, sheet in sheets.items():
-            if not sheet.rows:
+        for tier, data in tables.items():
+            if not data.rows:
                 continue
-            empty = [Cell("")] * (len(sheet.columns) - 1)
-            fill = [Row(f"{FILLS}{domain}{FILLS}{n}", (Cell(""), *empty)) for n in range(len(rows[tier]), height)]
-            if fill and not rows[tier]:
-                fill[0] = Row(fill[0].key, (_in(domain), *empty))
-            bands[tier] += [*rows[tier], *fill]
+            empty = [Cell("")] * (len(data.columns) - 1)
+            fillers = [
+                Row(f"{FILLER_KEY_MARK}{domain}{FILLER_KEY_MARK}{n}", (Cell(""), *empty))
+                for n in range(len(rows[tier]), height)
+            ]
+            if fillers and not rows[tier]:
+                fillers[0] = Row(fillers[0].key, (_format_domain(domain), *empty))
+            aligned[tier] += [*rows[tier], *fillers]
     return {
-        tier: replace(sheet, rows=tuple(bands[tier])) if tier == "balancer" else _undomained(sheet, bands[tier])
-        for tier, sheet in sheets.items()
+        tier: replace(data, rows=tuple(aligned[tier]))
+        if tier == "balancer"
+        else _drop_domain_column(data, aligned[tier])
+        for tier, data in tables.items()
     }
 
 
-def _undomained(sheet: Sheet, rows: list[Row]) -> Sheet:
-    return replace(sheet, columns=sheet.columns[1:], rows=tuple(replace(row, cells=row.cells[1:]) for row in rows))
+def _drop_domain_column(data: TableData, rows: list[Row]) -> TableData:
+    return replace(data, columns=data.columns[1:], rows=tuple(replace(row, cells=row.cells[1:]) for row in rows))
 
 
-def _balancer(snapshot: Snapshot, balancer: Balancer) -> Iterator[Cell]:
-    yield _in(balancer.domain)
+def _make_balancer_cells(snapshot: Snapshot, balancer: Balancer) -> Iterator[Cell]:
+    yield _format_domain(balancer.domain)
     yield Cell(balancer.name)
-    yield balancer_state(balancer)
-    good, there = sends_to(snapshot, balancer)
+    yield format_balancer_state(balancer)
+    good, total = count_balancer_servers(snapshot, balancer)
     known = balancer.health is Health.UP
-    yield Cell(f"{good} of {there}", "" if good == there else WARN if good else DOWN) if known else NO_VALUE
+    yield Cell(f"{good} of {total}", "" if good == total else WARN if good else DOWN) if known else NO_VALUE
 
 
-def _server(snapshot: Snapshot, server: AppServer, names: list[str]) -> Iterator[Cell]:
-    yield _in(server.domain)
+def _make_server_cells(snapshot: Snapshot, server: AppServer, names: list[str]) -> Iterator[Cell]:
+    yield _format_domain(server.domain)
     yield Cell(server.name)
-    yield HEALTH[server.health]
+    yield HEALTH_CELLS[server.health]
     for name in names:
-        yield opinion([pool for pool in server.pools if pool.balancer == name])
-    yield NO_VALUE if server.database is None else HEALTH[server.database]
-    reported = server.health is not Health.UNKNOWN or any(pool.known for pool in server.pools)
-    yield _verdict(server_contradiction(snapshot, server), reported)
+        yield format_pool_state([pool for pool in server.entries if pool.balancer == name])
+    yield NO_VALUE if server.database_health is None else HEALTH_CELLS[server.database_health]
+    reported = server.health is not Health.UNKNOWN or any(pool.known for pool in server.entries)
+    yield _format_agreement(describe_server_conflicts(snapshot, server), reported)
 
 
-def _member(snapshot: Snapshot, member: Member) -> Iterator[Cell]:
-    yield _in(member.domain)
+def _make_member_cells(snapshot: Snapshot, member: Member) -> Iterator[Cell]:
+    yield _format_domain(member.domain)
     yield Cell(member.name)
-    yield mark_status(rate_member(member.state, member.health))
-    yield Cell(f"{member.votes}" if member.voting else "none", "" if member.voting else QUIET)
-    source = sync_source(snapshot, member)
-    yield WRITES if member.writable and member.up else Cell(source) if source else NO_VALUE
-    reported = member.health is not Health.UNKNOWN or any(differing_peers(snapshot, member))
-    yield _verdict(member_contradiction(snapshot, member), reported)
+    yield format_status(classify_member(member.state, member.health))
+    yield Cell(f"{member.votes}" if member.voting else "none", "" if member.voting else MUTED)
+    source = get_sync_source_name(snapshot, member)
+    yield WRITABLE_CELL if member.writable and member.up else Cell(source) if source else NO_VALUE
+    reported = member.health is not Health.UNKNOWN or any(find_disagreeing_peers(snapshot, member))
+    yield _format_agreement(describe_member_conflicts(snapshot, member), reported)
 
 
-def _there(domain: Domain) -> str:
+def _format_nodes(domain: FailureDomain) -> str:
     names = (*domain.balancers, *domain.app_servers, *domain.members)
-    return " ".join(names) if len(names) <= NAMED else f"{names[0]} and {len(names) - 1} more"
+    return " ".join(names) if len(names) <= MAX_LISTED_NODES else f"{names[0]} and {len(names) - 1} more"
 
 
-def _verdict(contradiction: str, reported: bool) -> Cell:
-    return DIFFER if contradiction else AGREE if reported else NO_REPORT
+def _format_agreement(contradiction: str, reported: bool) -> Cell:
+    return REPORTS_DIFFER if contradiction else REPORTS_AGREE if reported else NO_REPORT
 
 
-def _in(domain: str) -> Cell:
-    return Cell(domain, STRONG) if domain else NONE
+def _format_domain(domain: str) -> Cell:
+    return Cell(domain, BOLD) if domain else NO_DOMAIN
 
 
-SHEETS: dict[str, Callable[[Snapshot], Sheet]] = {
-    "balancer": balancers,
-    "app": app_servers,
-    "replica_set": members,
-    "domain": failure_domains,
+TABLE_BUILDERS: dict[str, Callable[[Snapshot], TableData]] = {
+    "balancer": make_balancer_table,
+    "app": make_server_table,
+    "replica_set": make_member_table,
+    "domain": make_domain_table,
 }
 """By the name of the table."""

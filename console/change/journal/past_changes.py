@@ -1,0 +1,130 @@
+"""The journal as a list of changes: one for each run, with who, what, why and the result."""
+
+from collections.abc import Iterable
+from contextlib import closing
+from datetime import datetime
+from pathlib import Path
+
+from console.change.journal.process import is_alive
+from console.change.journal.record import Record
+from console.change.journal.store import JOURNAL_FILE, Journal
+from console.change.journal.unfinished import RUNNER_RECORD_KINDS
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot.activity import Effect
+
+MAX_RECORDS = 2000
+START_KINDS = (*RUNNER_RECORD_KINDS, "runbook.began", "runbook.resumed")
+"""Records of a run that is running; without an end after them it was interrupted."""
+DEFAULT_OUTCOMES = {
+    "plan.finished": "done",
+    "plan.abandoned": "closed",
+    "refused": "refused",
+    "runbook.finished": "done",
+}
+"""Records that end a run, with the default outcome."""
+RUNBOOK_OUTCOME_LABELS = {"unwound": "rolled back", "stopped": "partial"}
+"""Runbook outcomes that have another name in the list of changes."""
+
+
+class PastChange(Immutable, kw_only=True):
+    """One change, completed, refused or interrupted; or one record outside a run."""
+
+    at: datetime
+    """Start of the run."""
+    who: str
+    action: str
+    effect: Effect = Effect.OTHER
+    target: str = ""
+    title: str = ""
+    """The title of its plan, with the new values: `Resize db2 to 3 GiB`; empty if the journal has none."""
+    why: str
+    """The operator's reason."""
+    outcome: str
+    """done, rolled back, failed, partial, unknown, refused, closed, interrupted; empty while it runs.
+
+    Of a record outside a run: recorded or CORRUPT.
+    """
+    says: str = ""
+    """How it ended."""
+    run: str
+    cluster: str = ""
+    records: tuple[Record, ...] = ()
+
+    @property
+    def reason(self) -> str:
+        """The operator's reason, or why the change was refused."""
+        return (self.says if self.outcome == "refused" else "") or self.why
+
+    @property
+    def what(self) -> str:
+        """The action and its target: `drain app2`."""
+        return f"{self.action} {self.target}".strip()
+
+
+def read_recent_changes(journal: Journal | None, folder: Path, cluster: str, target: str) -> tuple[PastChange, ...]:
+    """Changes to a node, newest first; without an open journal its file is read. Raises JournalError."""
+    return list_changes_to(read_newest_records(journal, folder, cluster), cluster, target)
+
+
+def read_newest_records(journal: Journal | None, folder: Path, cluster: str) -> list[Record]:
+    """The newest records in order; without an open journal its file is read. Raises JournalError."""
+    if journal is not None:
+        return list(journal.read_newest(MAX_RECORDS))
+    if not (folder / JOURNAL_FILE).exists():
+        return []
+    with closing(Journal.open(folder, cluster, read_only=True)) as opened:
+        return list(opened.read_newest(MAX_RECORDS))
+
+
+def list_changes_to(records: Iterable[Record], cluster: str, target: str) -> tuple[PastChange, ...]:
+    """The changes to one node, newest first, without corrupt records."""
+    own = (r for r in records if r.target == target and r.body.get("cluster", cluster) == cluster and not r.corruption)
+    return list_past_changes(own)
+
+
+def list_past_changes(records: Iterable[Record]) -> tuple[PastChange, ...]:
+    """One change for each run of an action or runbook, and for each record outside a run, newest first."""
+    runs: dict[str, list[Record]] = {}
+    for record in records:
+        runs.setdefault(_read_run_id(record) or f"record {record.seq}", []).append(record)
+    return tuple(_make_change(group) for group in reversed(runs.values()))
+
+
+def _read_run_id(record: Record) -> str:
+    return "" if record.corruption else record.run or str(record.detail.get("runbook_run") or "")
+
+
+def _make_change(records: list[Record]) -> PastChange:
+    first = records[0]
+    # A run can begin with a record about its lease, which has no action.
+    main = next((record for record in records if record.run and record.action), first)
+    start = next((record for record in reversed(records) if record.kind in START_KINDS), None)
+    # A refused attempt to resume a run does not end it.
+    ends = (r for r in reversed(records) if r.kind in DEFAULT_OUTCOMES and (start is None or r.kind != "refused"))
+    end = next((record for record in ends if start is None or record.seq > start.seq), None)
+    runbook = str(first.detail.get("runbook") or "") if first.kind.startswith("runbook.") else ""
+    return PastChange(
+        at=first.at,
+        who=first.operator,
+        action=f"runbook {runbook}" if runbook else main.action or first.kind,
+        effect=main.effect,
+        target=main.target or "",
+        title="" if runbook else next((str(r.detail["title"]) for r in records if r.detail.get("title")), ""),
+        why=next((record.reason for record in records if record.reason), ""),
+        outcome=_determine_outcome(records, start, end),
+        says=first.corruption or str((end or records[-1]).detail.get("says") or ""),
+        run=_read_run_id(first),
+        cluster=str(first.body.get("cluster", "")),
+        records=tuple(records),
+    )
+
+
+def _determine_outcome(records: list[Record], start: Record | None, end: Record | None) -> str:
+    if records[0].corruption:
+        return "CORRUPT"
+    if end is None:
+        return "recorded" if start is None else "" if is_alive(start.body) else "interrupted"
+    outcome = end.outcome or str(end.detail.get("outcome") or "") or DEFAULT_OUTCOMES[end.kind]
+    if end.kind == "plan.finished" and outcome == "done" and any(r.kind == "plan.undoing" for r in records):
+        return "rolled back"
+    return RUNBOOK_OUTCOME_LABELS.get(outcome, outcome)

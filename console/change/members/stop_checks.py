@@ -1,0 +1,108 @@
+"""The checks before a member of the replica set is stopped for some minutes."""
+
+from console.change.members import configuration as members
+from console.change.model.plan import Check
+from console.cluster.analysis.absence import is_lost, list_other_voters, list_unready_voters
+from console.cluster.analysis.candidates import without_transient_lag
+from console.cluster.analysis.reachability import describe_broken_links
+from console.cluster.analysis.redundancy import measure_quorum
+from console.cluster.analysis.whatif import can_catch_up, check_oplog_window, measure_redundancy, with_member_down
+from console.cluster.base.freshness import describe_age, is_fresh
+from console.cluster.snapshot import Health, Member, MemberState, Snapshot
+from console.cluster.text import join_names, pluralize
+
+
+def check_absence(snapshot: Snapshot, member: Member, absence_s: float) -> list[Check]:
+    """The other members are up, can accept writes without it, and keep enough oplog for it to catch up."""
+    voters, behind = list_other_voters(snapshot, member.name), list_unready_voters(snapshot, member.name)
+    after, later = measure_redundancy(with_member_down(snapshot, member.name)), without_transient_lag(snapshot)
+    return [
+        members.check_primary(snapshot.replica_set),
+        Check(
+            name=f"state of {member.name}",
+            ok=is_lost(member)
+            or (
+                member.health is Health.UP
+                and is_fresh(member.age_s)
+                and member.state in (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
+            ),
+            value=f"{member.state}, {member.health}"
+            + ("" if is_fresh(member.age_s) else f", {describe_age(member.age_s)}"),
+            limit="PRIMARY, SECONDARY or ARBITER, up, or no answer to any other member",
+        ),
+        Check(
+            name="other voting members",
+            ok=not behind and bool(voters),
+            value=f"down or behind: {', '.join(behind)}" if behind else f"{len(voters)} up and caught up",
+            limit="all up and caught up",
+            only_warns=bool(behind) and not list_unready_voters(later, member.name),
+        ),
+        Check(
+            name=f"majority writes without {member.name}",
+            ok=after.majority_met,
+            value="; ".join(
+                (_format_quorum(after.votes_up, after.data_voters_up, after.electable), *_list_obstacles(snapshot))
+            ),
+            limit=f"at least {_format_quorum(after.majority, after.write_majority, 1)}",
+            only_warns=not after.majority_met and measure_redundancy(with_member_down(later, member.name)).majority_met,
+        ),
+        *((_check_oplog(snapshot, member, absence_s),) if member.data_bearing else ()),
+    ]
+
+
+def check_data_safety(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
+    """The failed checks for stopping a member with or without a vote: backup, default write concern, index builds."""
+    member = snapshot.member(name)
+    if member is None:
+        return ()
+    if not member.configured:
+        return members.check_backup_lock(member)
+    # If recent data alone shows no majority, only the older data shows whether the default needs this member.
+    recent, known = (
+        with_member_down(state, name).replica_set for state in (members.mark_stale_unknown(snapshot), snapshot)
+    )
+    return (
+        *members.check_backup_lock(member),
+        *(members.check_writes_without(member, recent) or members.check_writes_without(member, known)),
+        *_check_index_builds(snapshot, member),
+    )
+
+
+def is_needed_for_write_concern(snapshot: Snapshot, name: str) -> bool:
+    """Whether the default write concern has no spare member without this one, even if it has no vote."""
+    before, after = (
+        measure_quorum(state.replica_set).concern_margin for state in (snapshot, with_member_down(snapshot, name))
+    )
+    return before is not None and after is not None and after < min(before, 1)
+
+
+def _check_index_builds(snapshot: Snapshot, member: Member) -> tuple[Check, ...]:
+    """By default, an index build ends only when every voting member with data has finished it."""
+    builders = snapshot.replica_set.members if member.voting and member.data_bearing else (member,)
+    collections = [collection for builder in builders for collection in builder.index_builds or ()]
+    if not collections:
+        return ()
+    value = f"running on {join_names(collections)}; a build may not finish until {member.name} is back"
+    return (Check(name="index builds", ok=False, value=value, limit="none", only_warns=True),)
+
+
+def _list_obstacles(snapshot: Snapshot) -> list[str]:
+    """Why members that are up may not count."""
+    locked = [f"{member.name} is locked for a backup" for member in snapshot.replica_set.members if member.backup_lock]
+    return [*locked, *describe_broken_links(snapshot.replica_set).values()]
+
+
+def _format_quorum(votes: int, copies: int, electable: int) -> str:
+    return f"{pluralize(votes, 'vote')}, {pluralize(copies, 'member')} with data, {electable} electable"
+
+
+def _check_oplog(snapshot: Snapshot, member: Member, absence_s: float) -> Check:
+    coverage = check_oplog_window(snapshot, member.name, absence_s)
+    suffices = can_catch_up(snapshot, member.name, absence_s)
+    return Check(
+        name="oplog window of the other members",
+        ok=coverage.ok,
+        value=coverage.value,
+        limit=coverage.limit if suffices and not coverage.ok else f"{coverage.limit}, twice the absence",
+        only_warns=suffices and not coverage.ok,
+    )

@@ -1,0 +1,93 @@
+"""What an operator has left changed: servers out of service, stopped nodes, frozen members and interrupted changes."""
+
+from collections.abc import Collection, Iterable, Iterator
+from datetime import datetime
+
+from console.change.engine.cluster_lock import format_owner
+from console.change.engine.run import Run
+from console.change.journal import PastChange, identify_operator
+from console.change.model.events import EventKind, Outcome
+from console.change.model.operation import Operation, Wait
+from console.change.model.plan import Plan
+from console.change.nodes.operations import ControlService
+from console.change.pools.operations import SetAdminState
+from console.cluster.base.times import format_time
+from console.cluster.snapshot import Admin, Hold, ServiceState, Snapshot
+from console.cluster.snapshot.activity import Effect
+
+RESUME_HINT = "until you resume or roll back this run: press u after the next start"
+
+
+def list_lasting_changes(
+    changes: Iterable[PastChange], snapshot: Snapshot, stopped: Collection[str] = ()
+) -> tuple[str, ...]:
+    """One line for each change of this operator that is still in effect; `changes` has the newest first.
+
+    `stopped` has the runs that were stopped between two steps and can be resumed.
+    """
+    return tuple(_iter_lasting_changes(changes, snapshot, stopped))
+
+
+def describe_leftovers(run: Run) -> str:
+    """What a run leaves if it is stopped during its current step, or was; empty if nothing, or if it completes."""
+    if run.outcome is Outcome.UNKNOWN:
+        return f"{run.plan.title}: the result is unknown; press u after the next start"
+    rolls_back = any(event.kind is EventKind.UNDOING for event in run.events)
+    if run.outcome not in (None, Outcome.PARTIAL) or rolls_back:
+        return ""
+    sent = [step.op for step in run.plan.steps[: run.step] if not isinstance(step.op, Wait)]
+    if not sent or (run.step == len(run.plan.steps) and sent[-1] is run.plan.steps[-1].op):
+        return ""
+    state = _predict_state(run.plan, sent)
+    return f"{run.plan.target} stays {state} {RESUME_HINT}" if state else f"{run.plan.title}: incomplete {RESUME_HINT}"
+
+
+def _predict_state(plan: Plan, sent: Iterable[Operation]) -> str:
+    """The state of the target after these operations; empty if it is in service or another property was changed."""
+    service, admin = "", ""
+    for op in sent:
+        if isinstance(op, ControlService) and op.node == plan.target:
+            service = Effect(op.verb).lasting_state
+        elif isinstance(op, SetAdminState):
+            admin = Effect(op.states[-1][1]).lasting_state
+    return service or admin
+
+
+def _iter_lasting_changes(changes: Iterable[PastChange], snapshot: Snapshot, stopped: Collection[str]) -> Iterator[str]:
+    seen: set[str] = set()
+    for change in changes:
+        if change.cluster != snapshot.cluster:
+            continue
+        since = format_time(change.at, "minutes", snapshot.at)
+        unfinished = change.outcome in ("interrupted", "unknown") or change.run in stopped
+        if unfinished and change.who == identify_operator():
+            yield f"{change.what} of {since} is not finished ({change.outcome})"
+        state, ends_state = change.effect.lasting_state, change.effect.puts_back or change.effect is Effect.UNFREEZE
+        if change.outcome != "done" or not (state or ends_state) or change.target in seen:
+            continue
+        seen.add(change.target)
+        hold = next((hold for hold in snapshot.holds if hold.target == change.target), None)
+        is_own = change.who == identify_operator() and (hold is None or hold.owner == format_owner())
+        if is_own and state and _is_in_effect(change, snapshot):
+            until = _find_expiry(change, hold, snapshot)
+            ends = f", until {format_time(until, 'minutes', snapshot.at)}" if until else ""
+            yield f"{change.target} stays {state} since {since}{ends}"
+
+
+def _is_in_effect(change: PastChange, snapshot: Snapshot) -> bool:
+    """Whether the change is still seen; if the state is unknown, it counts as changed."""
+    if change.effect is Effect.FREEZE:
+        return _find_expiry(change, None, snapshot) is not None
+    if change.effect is Effect.STOP:
+        node = snapshot.node(change.target)
+        return node is not None and node.service is not ServiceState.RUNNING
+    server = snapshot.app_server(change.target)
+    return server is not None and bool(server.admin_states - {Admin.READY})
+
+
+def _find_expiry(change: PastChange, hold: Hold | None, snapshot: Snapshot) -> datetime | None:
+    if change.effect is not Effect.FREEZE:
+        return hold.until if hold else None
+    member = snapshot.member(change.target)
+    ends = (bar.until for bar in snapshot.election_bars if member and bar.address == member.address)
+    return next((until for until in ends if until > snapshot.at), None)

@@ -1,0 +1,102 @@
+"""The state of the cluster at one moment of a runbook, as plain values, and comparison of two states."""
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Any
+
+import msgspec
+
+from console.cluster.base.freshness import is_fresh
+from console.cluster.snapshot import AppServer, Balancer, Health, Member, MemberState, PoolMember, Snapshot
+
+SERVING_STATE, ANSWERING_STATE = "serves", "answers"
+HEALTHY_STATES = (
+    SERVING_STATE,
+    ANSWERING_STATE,
+    MemberState.PRIMARY.value,
+    MemberState.SECONDARY.value,
+    MemberState.ARBITER.value,
+)
+"""A change to any other state is reported."""
+MISSING_STATE = "missing"
+TIER_KEYS = ("servers", "members", "balancers")
+MAX_STATE_BYTES = 32 * 1024
+"""Limit for a stored state; a larger one is stored without the parts that only the report needs."""
+
+
+def capture_state(snapshot: Snapshot) -> dict[str, Any]:
+    """State of every server, member and load balancer, the Primary, and the request counters.
+
+    Stored in the journal at the start and end of every stage, and with every problem.
+    """
+    pools = [pool for server in snapshot.app_servers for pool in server.entries]
+    core = {
+        "servers": {server.name: _describe_server(server) for server in snapshot.app_servers},
+        "members": {member.name: _describe_member(member) for member in snapshot.replica_set.members},
+        "balancers": {balancer.name: _describe_balancer(balancer) for balancer in snapshot.balancers},
+        "primary": snapshot.replica_set.primary.name if snapshot.replica_set.primary else "",
+        "requests": _sum([pool.requests for pool in pools]),
+        "errors": _sum([pool.errors for pool in pools]),
+        "term": snapshot.replica_set.term,
+        "gap_s": snapshot.replica_set.primary_gap_s,
+    }
+    full = core | {
+        "pools": {server.name: _describe_pools(server) for server in snapshot.app_servers},
+        "lag_s": {member.name: member.lag_s for member in snapshot.replica_set.members},
+        "counters": {balancer.name: _read_counters(balancer, pools) for balancer in snapshot.balancers},
+    }
+    return full if len(msgspec.json.encode(full)) <= MAX_STATE_BYTES else core
+
+
+def list_regressions(before: Mapping[str, Any], now: Mapping[str, Any], changed: Collection[str]) -> tuple[str, ...]:
+    """What has become worse, except for the nodes in `changed`, which the runbook itself has changed."""
+    return tuple(_find_regressions(before, now, changed))
+
+
+def _find_regressions(before: Mapping[str, Any], now: Mapping[str, Any], changed: Collection[str]) -> Iterator[str]:
+    for kind in TIER_KEYS:
+        for name, old in before.get(kind, {}).items():
+            new = now[kind].get(name, MISSING_STATE)
+            if name not in changed and new not in (old, *HEALTHY_STATES):
+                yield f"{name} was {old}, is {new}"
+
+
+def _describe_server(server: AppServer) -> str:
+    if server.serving and is_fresh(server.age_s):
+        return SERVING_STATE
+    if not server.entries:
+        return f"in no pool, {server.health}"
+    weight = "" if any(pool.weight for pool in server.entries) else ", weight 0"
+    return f"{'/'.join(sorted(server.admin_states))}, {server.health}{weight}"
+
+
+def _describe_member(member: Member) -> str:
+    if member.health is Health.UP and is_fresh(member.age_s):
+        return str(member.state.value)
+    same = member.state.value.lower() == member.health
+    return member.state.value if same else f"{member.state.value}, {member.health}"
+
+
+def _describe_balancer(balancer: Balancer) -> str:
+    return ANSWERING_STATE if balancer.health is Health.UP and is_fresh(balancer.age_s) else str(balancer.health)
+
+
+def _describe_pools(server: AppServer) -> dict[str, str]:
+    """The state of the server on each load balancer."""
+    by_balancer: dict[str, set[str]] = {}
+    for pool in server.entries:
+        by_balancer.setdefault(pool.balancer, set()).add(f"{pool.admin} {pool.check}" if pool.known else "not seen")
+    return {balancer: " / ".join(sorted(states)) for balancer, states in by_balancer.items()}
+
+
+def _read_counters(balancer: Balancer, pools: Iterable[PoolMember]) -> dict[str, Any]:
+    """Counters of one load balancer by server; None if it does not answer."""
+    own = [pool for pool in pools if pool.balancer == balancer.name]
+    entries = {f"{pool.backend}/{pool.server}": [pool.requests, pool.errors] for pool in own}
+    return {
+        "process": balancer.process_id,
+        "entries": entries if _describe_balancer(balancer) == ANSWERING_STATE else None,
+    }
+
+
+def _sum(counts: list[int | None]) -> int | None:
+    return None if None in counts else sum(count or 0 for count in counts)

@@ -1,0 +1,236 @@
+"""Reads the report of a runbook run from the journal alone; the same records give the same report."""
+
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import pairwise
+from typing import Any
+
+from console.change.journal import Record
+from console.change.model.plan import Check, PlanError
+from console.change.runbook import Runbook, RunbookError
+from console.change.runbook.measurements import count_requests, find_primary_change, read_state
+from console.change.runbook.progress import (
+    APPROVAL_ASKED,
+    CHANGE_STARTED,
+    PROBLEM_ANSWERED,
+    ROLLBACK_STARTED,
+    RUN_BEGAN,
+    RUN_CONTINUED,
+    RUN_FINISHED,
+    RUN_PAUSED,
+    RUN_RESUMED,
+    STAGE_APPROVED,
+    STAGE_ENDED,
+    STAGE_PROBLEM,
+    STAGE_REACHED,
+    decode_runbook,
+    get_runbook_run,
+)
+from console.change.runbook.report_model import ChangeReport, ReportFigure, ReportLine, RunReport, StageReport
+from console.change.runbook.stage_keys import get_stage_title
+from console.cluster.text import clean
+from console.ports.protocols import MALFORMED
+
+MAX_TEXT_LENGTH = 1000
+EVENT_LABELS = {
+    RUN_RESUMED: "resumed by",
+    STAGE_PROBLEM: "problem",
+    PROBLEM_ANSWERED: "answer",
+    RUN_PAUSED: "paused",
+    RUN_CONTINUED: "continued",
+    APPROVAL_ASKED: "approval requested",
+    STAGE_APPROVED: "approved by",
+    ROLLBACK_STARTED: "rollback started",
+}
+"""Events besides the stages themselves."""
+VALUE_LABELS = {"go on": "continue", "again": "retry", "unwind": "roll back", "unwound": "rolled back"}
+"""Texts for stored answers and outcomes; others are shown as they are."""
+
+
+def read_report(records: Sequence[Record], id: str) -> RunReport:
+    """Read the report of a run. Raises PlanError if the journal does not have it."""
+    own = [record for record in records if record.detail.get("runbook_run") == id]
+    if not own or own[0].kind != RUN_BEGAN:
+        get_runbook_run(records, id)  # raises with the known ids
+    try:
+        return _make_report(records, own, id)
+    except MALFORMED as error:
+        message = f"{type(error).__name__}: {error}"
+        raise PlanError(f"the records of run '{id}' have unexpected values ({message}): run `journal verify`") from None
+
+
+def _make_report(records: Sequence[Record], own: Sequence[Record], id: str) -> RunReport:
+    first, last = own[0], own[-1]
+    runbook, values = _read_runbook(first), first.detail.get("values")
+    name = _clean(first.detail.get("runbook", ""))
+    end = next((r for r in reversed(own) if r.kind in (RUN_FINISHED, RUN_RESUMED)), None)
+    end = end if end and end.kind == RUN_FINISHED else None
+    between = [record for record in records if first.seq <= record.seq <= last.seq]
+    states = [state for record in own if (state := read_state(record.detail))]
+    return RunReport(
+        id=_clean(id),
+        runbook=name,
+        title=_clean(runbook.table.title) if runbook else name,
+        purpose=_clean(runbook.table.purpose) if runbook else "unknown: this version cannot read the runbook",
+        cluster=_clean(first.body.get("cluster", "")),
+        operator=_format_operator(first),
+        reason=_clean(first.reason or ""),
+        parameters=tuple((_clean(name), _clean(value)) for name, value in values.items()) if values else (),
+        started_at=first.at,
+        ended_at=end.at if end else None,
+        outcome=_format_value(end.detail.get("outcome", "")) if end else "not finished",
+        end_message=_clean(end.detail.get("says", "")) if end else "",
+        stages=tuple(_group_stages(runbook, own, between)),
+        figures=tuple(_list_figures(runbook, own)),
+        request_counts=count_requests(states),
+        primary_changes=tuple(change for pair in pairwise(states) if (change := find_primary_change(*pair))),
+        first_record=_make_line(first),
+        last_record=_make_line(last),
+        corrupt_seqs=tuple(record.seq for record in between if record.corruption),
+    )
+
+
+def _read_runbook(start: Record) -> Runbook | None:
+    """The runbook as it was run; None if this version cannot read it."""
+    try:
+        return decode_runbook(start)
+    except RunbookError:
+        return None
+
+
+def _group_stages(runbook: Runbook | None, own: Iterable[Record], between: Sequence[Record]) -> Iterator[StageReport]:
+    """Group records in order: a stage from its start to its end, or to its next start."""
+    stage: StageReport | None = None
+    for record in own:
+        if record.kind not in (STAGE_REACHED, STAGE_ENDED, *EVENT_LABELS):
+            continue
+        key = _clean(record.detail.get("stage", ""))
+        if stage and (stage.key != key or (record.kind == STAGE_REACHED and stage.start_seq)):
+            yield stage
+            stage = None
+        stage = stage or StageReport(key=key, title=_clean(_format_title(runbook, key)), started_at=record.at)
+        if record.kind == STAGE_REACHED:
+            stage.start_seq, stage.before = record.seq, read_state(record.detail)
+            continue
+        stage.after = read_state(record.detail) or stage.after
+        if stage.start_seq:
+            stage.changes = tuple(_read_changes(between, stage.start_seq, record.seq))
+        if record.kind in EVENT_LABELS:
+            stage.lines.append(_make_line(record))
+            continue
+        stage.ended_at, stage.outcome = record.at, _clean(record.detail.get("outcome", ""))
+        stage.message = _clean(record.detail.get("says", ""))
+        yield stage
+        stage = None
+    if stage:
+        yield stage
+
+
+def _format_title(runbook: Runbook | None, key: str) -> str:
+    """Title of a stage, or of its rollback."""
+    prefix, _, rest = key.partition("/")
+    if runbook is None:
+        return ""
+    return (
+        f"rollback of {get_stage_title(runbook, rest.rpartition('/')[0])}"
+        if prefix == "back"
+        else get_stage_title(runbook, key)
+    )
+
+
+def _read_changes(between: Sequence[Record], first: int, last: int) -> Iterator[ChangeReport]:
+    """Runs that a stage started or resumed, each with its records."""
+    within = [record for record in between if first <= record.seq <= last]
+    runs = dict.fromkeys(str(record.detail.get("run")) for record in within if record.kind == CHANGE_STARTED)
+    for id in runs:
+        lines = [record for record in within if record.run == id]
+        plan: Mapping[str, Any] = next(
+            (r.detail["plan"] for r in lines if isinstance(r.detail.get("plan"), Mapping)), {}
+        )
+        # The title of a resumed run is in its first records, from the interrupted stage.
+        history = [record for record in between if record.run == id]
+        start = next((record for record in history if record.action), None)
+        title = next((str(r.detail["title"]) for r in history if r.detail.get("title")), "")
+        yield ChangeReport(
+            run_id=_clean(id),
+            title=_clean(title or (f"{start.action} {start.target}" if start else "")),
+            impact=_clean(next((r.detail["impact"] for r in lines if r.detail.get("impact")), "")),
+            plan_hash=_clean(start.plan_hash or "" if start else ""),
+            checks=tuple(_read_checks(plan)),
+            lines=tuple(_make_line(record) for record in lines),
+        )
+
+
+def _read_checks(plan: Mapping[str, Any]) -> Iterator[Check]:
+    checks = plan.get("checks")
+    for check in checks if isinstance(checks, list) else ():
+        if isinstance(check, Mapping):
+            ok, warns = check.get("ok") is True, check.get("warns") is True
+            label, value, limit, fix = (_clean(check.get(name, "")) for name in ("says", "value", "limit", "fix"))
+            yield Check(name=label, value=value, limit=limit, fix=fix, ok=ok, only_warns=warns)
+
+
+def _list_figures(runbook: Runbook | None, own: Sequence[Record]) -> Iterator[ReportFigure]:
+    """The start, the end, each problem, and the end of each stage that changed something."""
+    number, changed = 0, False
+    for record in own:
+        key = str(record.detail.get("stage", ""))
+        changed = record.kind == CHANGE_STARTED or (changed and record.kind != STAGE_REACHED)
+        name, label = {
+            STAGE_REACHED: ("before", "before the first stage") if not number else ("", ""),
+            STAGE_ENDED: (f"after-{key}", "after") if changed else ("", ""),
+            STAGE_PROBLEM: (f"problem-{key}", "problem at"),
+            RUN_FINISHED: ("end", "end"),
+        }.get(record.kind, ("", ""))
+        if not name or not (state := read_state(record.detail)):
+            continue
+        number += 1
+        title = " ".join(filter(None, (label, key, _format_title(runbook, key)))) if number > 1 else label
+        message = record.detail.get("says" if record.kind == STAGE_PROBLEM else "outcome", "")
+        file = re.sub(r"[^a-zA-Z0-9]", "-", f"{record.detail.get('runbook_run')}-{number:02}-{name}")
+        yield ReportFigure(
+            file_name=f"{file[:80]}.svg",
+            title=_clean(f"{title}: {VALUE_LABELS.get(str(message), message)}" if message else title),
+            at=record.at,
+            state=state,
+            record_seq=record.seq,
+        )
+
+
+def _make_line(record: Record) -> ReportLine:
+    detail = record.detail
+    values = [detail.get(name) for name in ("does", "says", "seen", "answer", "way", "by", "reason", "title")]
+    texts = [VALUE_LABELS.get(value, value) for value in values if value and isinstance(value, str)]
+    message = ": ".join(texts if record.kind == PROBLEM_ANSWERED else texts[:1])
+    command = "; ".join(str(detail.get("command") or "").splitlines())
+    kind = EVENT_LABELS.get(record.kind, _clean(record.kind))
+    if record.kind == RUN_RESUMED:
+        kind = f"{kind} {_format_operator(record)}"
+    return ReportLine(
+        at=record.at,
+        kind=kind,
+        message=_clean(f"{message}: {command}" if command else message),
+        operator=_format_operator(record),
+        seq=record.seq,
+        hash=record.hash,
+        step=record.step,
+        stage=_clean(detail.get("stage", "")),
+    )
+
+
+def _format_operator(record: Record) -> str:
+    """User and host, and where they logged in from."""
+    body = record.body
+    host, origin, sudo = (str(body.get(name) or "") for name in ("host.name", "source.ip", "user.sudo"))
+    details = ", ".join(
+        f"{label} {value}" for label, value in (("by sudo from", sudo), ("over SSH from", origin)) if value
+    )
+    return _clean(f"{record.user}{f'@{host}' if host else ''}{f' ({details})' if details else ''}")
+
+
+def _format_value(value: object) -> str:
+    return _clean(VALUE_LABELS.get(str(value), value))
+
+
+def _clean(value: object) -> str:
+    return clean(str(value), limit=MAX_TEXT_LENGTH)

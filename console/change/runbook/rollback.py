@@ -1,0 +1,77 @@
+"""The changes of a runbook run: affected nodes, lasting effects, and how to roll each back."""
+
+from collections.abc import Iterator, Sequence
+
+from console.change.journal import Record, find_run
+from console.change.model.action import Reversal
+from console.change.model.plan import Plan
+from console.change.nodes.operations import ControlService
+from console.change.planning.registry import find_action
+from console.change.runbook.format import StageTable
+from console.change.runbook.operator import Task
+from console.change.runbook.progress import Progress
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import ServiceState, Snapshot
+
+
+class PendingRollback(Immutable, kw_only=True):
+    """One change that is still in effect."""
+
+    description: str
+    task: Task | None
+    """Reverses it; None if that is impossible."""
+    run_id: str = ""
+    """The interrupted run to roll back; empty: the task needs a new plan."""
+
+
+def list_changed_nodes(plan: Plan, target: str, snapshot: Snapshot) -> set[str]:
+    """Nodes that a plan changes: its target, and members whose configuration it changes."""
+    members = (snapshot.member(address) for step in plan.steps for address in step.op.list_reconfigured())
+    return {target, *(member.name for member in members if member)}
+
+
+def describe_lost_effect(plan: Plan, snapshot: Snapshot, since_s: float, *, rebooted: bool) -> str:
+    """Why the lasting effect of a completed plan is gone, on data read within `since_s`; empty if it is not."""
+    node, stop = snapshot.node(plan.target), ControlService(plan.target, "stop")
+    ends_stopped = bool(plan.steps) and plan.steps[-1].op == stop
+    if ends_stopped and not rebooted and node and node.service is ServiceState.RUNNING:
+        return f"the service of {plan.target} is running"
+    steps = [step for step in plan.steps if step.op != stop]  # a reboot may start a service again
+    proof = steps[-1].op.make_lasting_proof(steps[-1].proof) if steps else None
+    result = proof.evaluate(snapshot, since_s) if proof else None
+    return "" if result is None or result.holds else result.message
+
+
+def list_rollbacks(progress: Progress, records: Sequence[Record]) -> Iterator[PendingRollback]:
+    """The changes of a run and how to roll each back, newest first."""
+    first: dict[tuple[str, str], tuple[str, str, str]] = {}
+    for (key, target), id in progress.run_ids.items():
+        run = find_run(records, id)
+        if run is None or run.outcome in ("failed", "abandoned"):
+            continue  # it never started, or was rolled back or closed
+        if run.outcome == "done":
+            # A rollback restores the state before the first change of each aspect.
+            aspect = f"{find_action(run.action).tier} {run.effect.aspect or run.action}"
+            first.setdefault((target, aspect), (key, run.action, ""))
+        else:
+            first[target, f"run {id}"] = (key, run.action, id)
+    for (target, _), (key, action, id) in reversed(first.items()):
+        reversal = progress.reversals.get((key, target))
+        if id:
+            yield PendingRollback(
+                description=f"roll back run {id}",
+                task=_make_task(key, Reversal(action=action, target=target)),
+                run_id=id,
+            )
+        elif reversal is None:
+            yield PendingRollback(description=f"{action} {target} (stage {key}) cannot be rolled back", task=None)
+        else:
+            yield PendingRollback(description=str(reversal), task=_make_task(key, reversal))
+
+
+def _make_task(key: str, reversal: Reversal) -> Task:
+    parameters: dict[str, str | int | float] = dict(reversal.parameters)
+    stage = StageTable(
+        name=f"roll back: {reversal.action}", action=reversal.action, on=reversal.target, parameters=parameters
+    )
+    return Task(key=f"back/{key}/{reversal.target}", stage=stage, target=reversal.target, values={})

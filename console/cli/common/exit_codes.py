@@ -1,0 +1,49 @@
+"""The documented exit codes: each exception of a command becomes a message on stderr and a code."""
+
+import errno
+import io
+import os
+import sys
+from collections.abc import Callable
+
+import click
+
+from console.cli.common.echo import echo
+from console.ports.system.error import OperatorError
+
+EXIT_INTERRUPTED = 130
+
+
+def run_for_exit_code(command: Callable[[], int | None]) -> int:
+    """Run a command and return its exit code; exceptions are printed without a traceback."""
+    try:
+        return command() or 0
+    except click.exceptions.Exit as request:
+        return request.exit_code
+    except click.ClickException as error:
+        message = io.StringIO()
+        error.show(message)
+        echo(message.getvalue(), err=True, nl=False)
+        return error.exit_code
+    except OperatorError as failure:
+        echo(f"Error: {failure}", err=True)
+        return 2
+    except (click.Abort, KeyboardInterrupt):
+        return EXIT_INTERRUPTED
+    except BrokenPipeError:
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # stdout is closed: avoid another error at exit
+        return 0
+    except Exception as crash:  # noqa: BLE001 - Python's own report may show secrets
+        from traceback import format_exc
+
+        from console.ports.secrets import describe_error, hide_secrets
+
+        if os.environ.get("WATCHKEEPER_TRACEBACK"):
+            echo(hide_secrets(format_exc()), err=True)
+            return 1
+        if getattr(crash, "errno", None) in (errno.EMFILE, errno.ENFILE):
+            echo("Error: Too many open files. Raise the limit: `ulimit -n 1024`", err=True)
+            return 1
+        echo(f"Unexpected error: {describe_error(crash)}", err=True)
+        echo("This is a bug. Set WATCHKEEPER_TRACEBACK=1 to see the traceback", err=True)
+        return 1

@@ -1,0 +1,225 @@
+"""The snapshot after an assumed change or loss; findings are not updated."""
+
+from collections.abc import Callable, Iterable, Set
+
+from msgspec.structs import replace
+
+from console.cluster.analysis.candidates import predict_primary
+from console.cluster.analysis.redundancy import measure_tolerance
+from console.cluster.snapshot import (
+    Admin,
+    AppServer,
+    Health,
+    Member,
+    MemberState,
+    PeerView,
+    PoolMember,
+    ReplicaSet,
+    ServiceState,
+    Snapshot,
+)
+
+
+def with_server_in_maint(snapshot: Snapshot, name: str) -> Snapshot:
+    return _with_entries(snapshot, name, lambda entry: replace(entry, admin=Admin.MAINT))
+
+
+def with_server_ready(snapshot: Snapshot, name: str) -> Snapshot:
+    return _with_entries(snapshot, name, lambda entry: replace(entry, admin=Admin.READY))
+
+
+def with_weight(snapshot: Snapshot, name: str, weight: int) -> Snapshot:
+    return _with_entries(snapshot, name, lambda entry: replace(entry, weight=weight))
+
+
+def with_server_added(snapshot: Snapshot, server: AppServer) -> Snapshot:
+    """That server is in its pools and is counted."""
+    others = tuple(other for other in snapshot.app_servers if other.name != server.name)
+    spares = tuple(spare for spare in snapshot.spare_servers if spare.name != server.name)
+    return _update_tolerance(replace(snapshot, app_servers=(*others, server), spare_servers=spares))
+
+
+def with_spare_in_service(snapshot: Snapshot, name: str) -> Snapshot:
+    """A spare server is in service in every backend, configured like the other servers."""
+    spare = next((server for server in snapshot.spare_servers if server.name == name), None)
+    new = spare or AppServer(name=name, address=name)
+    neighbours: dict[tuple[str, str], PoolMember] = {}
+    for server in snapshot.app_servers:
+        for entry in server.entries:
+            if not entry.backup:
+                neighbours.setdefault((entry.balancer, entry.backend), entry)
+    entries = tuple(
+        replace(entry, server=name, address=new.address, admin=Admin.READY, check=Health.UP, sessions=0, queue=0)
+        for entry in neighbours.values()
+    )
+    return with_server_added(snapshot, replace(new, health=Health.UP, entries=entries))
+
+
+def with_server_removed(snapshot: Snapshot, name: str) -> Snapshot:
+    return _update_tolerance(replace(snapshot, app_servers=tuple(s for s in snapshot.app_servers if s.name != name)))
+
+
+def with_member_down(snapshot: Snapshot, name: str) -> Snapshot:
+    """That member is down, and the others have held an election."""
+    lost = snapshot.member(name)
+    remaining = predict_set_without(snapshot.replica_set, {lost.name} if lost else set())
+    return _update_tolerance(replace(snapshot, replica_set=remaining))
+
+
+def with_node_started(snapshot: Snapshot, name: str) -> Snapshot:
+    """The service of that node runs: a server is healthy, a member has caught up, a load balancer answers."""
+    member = snapshot.member(name)
+    nodes = (replace(n, service=ServiceState.RUNNING) if n.name == name else n for n in snapshot.nodes)
+    balancers = (replace(b, health=Health.UP, reason="") if b.name == name else b for b in snapshot.balancers)
+    servers = (_with_balancer_up(_make_healthy(s) if s.name == name else s, name) for s in snapshot.app_servers)
+    members = (_make_caught_up(m, snapshot.replica_set) if m is member else m for m in _get_members(snapshot))
+    replica_set = simulate_election(replace(snapshot.replica_set, members=tuple(members)))
+    changed = replace(snapshot, nodes=tuple(nodes), balancers=tuple(balancers), app_servers=tuple(servers))
+    return _update_tolerance(replace(changed, replica_set=replica_set))
+
+
+def with_node_stopped(snapshot: Snapshot, name: str) -> Snapshot:
+    """The service of that node is stopped, and the other members have held an election."""
+    nodes = (replace(n, service=ServiceState.STOPPED) if n.name == name else n for n in snapshot.nodes)
+    servers = (replace(s, health=Health.DOWN) if s.name == name else s for s in snapshot.app_servers)
+    return with_member_down(replace(snapshot, nodes=tuple(nodes), app_servers=tuple(servers)), name)
+
+
+def predict_set_without(replica_set: ReplicaSet, names: Set[str]) -> ReplicaSet:
+    """The replica set when these members are down and the others have held an election."""
+    members = tuple(_make_down(m) if m.name in names else m for m in replica_set.members)
+    return simulate_election(replace(replica_set, members=members))
+
+
+def with_member_removed(snapshot: Snapshot, name: str) -> Snapshot:
+    """That member is removed from the configuration, so votes and majority are counted without it."""
+    removed = snapshot.member(name)
+    return (
+        snapshot
+        if removed is None
+        else _with_members(snapshot, (m for m in _get_members(snapshot) if m is not removed))
+    )
+
+
+def with_member_added(snapshot: Snapshot, name: str, votes: int = 1) -> Snapshot:
+    """That member was added and has caught up; without a vote it has priority 0."""
+    spare = next((s for s in snapshot.spare_members if name in (s.name, s.address)), None)
+    joined = Member(
+        name=spare.name if spare else name,
+        address=spare.address if spare else name,
+        domain=spare.domain if spare else "",
+        state=MemberState.SECONDARY,
+        health=Health.UP,
+        votes=votes,
+        priority=1.0 if votes else 0.0,
+        lag_s=0.0,
+    )
+    spares = tuple(s for s in snapshot.spare_members if s is not spare)
+    return _with_members(replace(snapshot, spare_members=spares), (*_get_members(snapshot), joined))
+
+
+def with_priority(snapshot: Snapshot, name: str, priority: float) -> Snapshot:
+    """That member has this priority; a frozen one has 0."""
+    changed = snapshot.member(name)
+    return _with_members(
+        snapshot, (replace(m, priority=priority) if m is changed else m for m in _get_members(snapshot))
+    )
+
+
+def _with_entries(snapshot: Snapshot, name: str, change: Callable[[PoolMember], PoolMember]) -> Snapshot:
+    servers = tuple(
+        replace(server, entries=tuple(map(change, server.entries))) if server.name == name else server
+        for server in snapshot.app_servers
+    )
+    return _update_tolerance(replace(snapshot, app_servers=servers))
+
+
+def _with_members(snapshot: Snapshot, members: Iterable[Member]) -> Snapshot:
+    listed = tuple(members)
+    votes = sum(member.voting for member in listed)
+    replica_set = replace(snapshot.replica_set, members=listed, votes=votes, majority=votes // 2 + 1)
+    return _update_tolerance(replace(snapshot, replica_set=simulate_election(replica_set)))
+
+
+def _get_members(snapshot: Snapshot) -> tuple[Member, ...]:
+    return snapshot.replica_set.members
+
+
+def _make_healthy(server: AppServer) -> AppServer:
+    entries = tuple(replace(entry, check=Health.UP if entry.checked else entry.check) for entry in server.entries)
+    return replace(server, health=Health.UP, reason="", entries=entries)
+
+
+def _with_balancer_up(server: AppServer, balancer: str) -> AppServer:
+    """Its pool entries count again on a load balancer that answers."""
+    return replace(server, entries=tuple(replace(p, known=p.known or p.balancer == balancer) for p in server.entries))
+
+
+def _make_caught_up(member: Member, replica_set: ReplicaSet) -> Member:
+    if member.up:
+        return member
+    state = MemberState.ARBITER if member.arbiter else MemberState.SECONDARY
+    view = PeerView(address=member.address, state=state, health=Health.UP, heartbeat_age_s=0.0, lag_s=0.0)
+    return replace(
+        member,
+        state=state,
+        health=Health.UP,
+        reason="",
+        lag_s=None if member.arbiter else 0.0,
+        term=replica_set.term,
+        config_version=replica_set.config_version,
+        believes_primary=replica_set.primary.address if replica_set.primary else None,
+        seen_by=tuple((other.name, view) for other in replica_set.members if other is not member and other.up),
+    )
+
+
+def _make_down(member: Member) -> Member:
+    return replace(
+        member,
+        state=MemberState.DOWN,
+        health=Health.DOWN,
+        reason="assumed to be lost",
+        writable=False,
+        backup_lock=None,
+        lag_s=None,
+        seen_by=(),
+    )
+
+
+def _update_tolerance(snapshot: Snapshot) -> Snapshot:
+    return replace(snapshot, tolerance=measure_tolerance(snapshot), findings=())
+
+
+def with_primary(replica_set: ReplicaSet, address: str) -> ReplicaSet:
+    """The replica set in its next term, after that member was elected."""
+    term = (replica_set.term or 0) + 1
+
+    def update(member: Member) -> Member:
+        is_primary = member.address == address
+        updated = replace(member, term=term, believes_primary=address)
+        if not is_primary and member.state is not MemberState.PRIMARY:
+            return updated
+        state = MemberState.PRIMARY if is_primary else MemberState.SECONDARY
+        seen_by = tuple(
+            (name, replace(view, state=state) if view.health is Health.UP else view) for name, view in member.seen_by
+        )
+        return replace(updated, state=state, writable=is_primary, lag_s=0.0, seen_by=seen_by)
+
+    return replace(replica_set, term=term, members=tuple(map(update, replica_set.members)))
+
+
+def simulate_election(replica_set: ReplicaSet) -> ReplicaSet:
+    """The replica set after an election: one Primary with a majority, none without."""
+    has_quorum = 0 < replica_set.majority <= replica_set.voters_up
+    if has_quorum and (primary := predict_primary(replica_set)):
+        return replica_set if primary is replica_set.primary else with_primary(replica_set, primary.address)
+    remaining = (_without_primary(member) for member in replica_set.members)
+    return replace(replica_set, members=tuple(remaining))
+
+
+def _without_primary(member: Member) -> Member:
+    is_primary = member.state is MemberState.PRIMARY
+    if not is_primary and member.believes_primary is None:
+        return member
+    state = MemberState.SECONDARY if is_primary else member.state
+    return replace(member, state=state, writable=False, believes_primary=None)

@@ -1,0 +1,94 @@
+"""Findings on this console itself."""
+
+from collections.abc import Iterator
+from pathlib import Path
+
+from console.cluster.base.duration import format_span
+from console.cluster.base.freshness import is_unread
+from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, warning
+from console.cluster.service.visibility import is_console_cut_off, is_console_impaired, is_silent
+from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, Snapshot
+from console.cluster.text import join_names
+
+SECTION = "This console"
+
+
+@diagnosis("console-suspended", warning=Rank.OUTAGE, step="wait until the cluster has been read again")
+def detect_console_suspended(snapshot: Snapshot) -> Iterator[Finding]:
+    """This console did not run for some seconds: its process was stopped, or its machine slept."""
+    if gap_s := snapshot.console.suspended_s:
+        message = f"This console was suspended for {format_span(gap_s)}, and did not observe the cluster in that time."
+        yield warning(snapshot.cluster, message)
+
+
+@diagnosis("console-starved", warning=Rank.OUTAGE + 1, step="reduce the load on this machine")
+def detect_console_starved(snapshot: Snapshot) -> Iterator[Finding]:
+    """This console misses answers while it gets too little CPU time. Findings on missing answers are left out."""
+    if snapshot.console.starved and is_console_impaired(snapshot):
+        message = "This console gets too little CPU time to read the cluster: nodes shown as unknown may be working."
+        yield warning(snapshot.cluster, message)
+
+
+@diagnosis("console-cut-off", critical=Rank.OUTAGE, step="check the network of this machine", from_timeouts=True)
+def detect_console_cut_off(snapshot: Snapshot) -> Iterator[Finding]:
+    """No load balancer, application server or member answers."""
+    if is_console_cut_off(snapshot):
+        message = "This console gets no answer from any node. It may be cut off from a cluster that still works."
+        yield critical(snapshot.cluster, message)
+
+
+@diagnosis(
+    "not-read",
+    critical=Rank.OUTAGE + 70,
+    step="read again, then test the connections",
+    advice="run the command again; then `watchkeeper config test`",
+    scope=Scope.CALLER,
+)
+def detect_unread_nodes(snapshot: Snapshot) -> Iterator[Finding]:
+    """Only in `check`: a part of the cluster could not be read in time."""
+    replica_set = snapshot.replica_set
+    rows: list[AppServer | Balancer | Member] = [*snapshot.app_servers, *snapshot.balancers, *replica_set.members]
+    impaired = is_console_impaired(snapshot)
+    names = [row.name for row in rows if is_unread(row) or (impaired and is_silent(row))]
+    if not replica_set.known and any(member.health is Health.UP for member in replica_set.members):
+        names.append(snapshot.replica_set.title)
+    if not names:
+        return
+    message = f"The state of {join_names(names)} is unknown: there was no time to read it. Repeat the command."
+    yield critical(snapshot.cluster, message)
+
+
+@diagnosis(
+    "cluster-file-changed",
+    warning=Rank.CONSOLE + 20,
+    step="restart this console",
+    advice="restart the console to use the new version",
+    scope=Scope.CALLER,
+)
+def report_cluster_file_changed(cluster: str, path: Path) -> Iterator[Finding]:
+    """The cluster file was edited while this console was running."""
+    yield warning(cluster, f"{path} has changed. This console uses the former version until it is restarted.")
+
+
+@diagnosis(
+    "journal-copy-behind",
+    warning=Rank.CONSOLE + 10,
+    step="check the receiver of {subject}",
+    advice="check its receiver; it catches up by itself",
+    scope=Scope.CALLER,
+)
+def report_journal_copy_behind(copy: str, state: str) -> Iterator[Finding]:
+    """A copy of the journal lacks records."""
+    yield warning(copy, f"{state}.")
+
+
+@diagnosis(
+    "journal-forked",
+    critical=Rank.DATA + 50,
+    step="run `watchkeeper journal verify --copies`",
+    advice="`watchkeeper journal verify --copies`; investigate",
+    scope=Scope.CALLER,
+)
+def report_journal_forked(copy: str, state: str) -> Iterator[Finding]:
+    """A copy has a different record with the same number: one of the two was changed."""
+    yield critical(copy, f"{state}.")

@@ -1,0 +1,49 @@
+"""Findings on mongod processes that are not in the replica set's configuration."""
+
+from collections.abc import Iterator
+
+from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, info, warning
+from console.cluster.snapshot import Finding, Health, Severity, Snapshot
+
+SECTION = "Members"
+
+
+def _suggest_deleting_node(finding: Finding, _: Snapshot) -> NextStep | None:
+    step = NextStep(label=f"delete {finding.subject} from the cluster file, or set `spare = true`")
+    return step if finding.severity is Severity.INFO else None
+
+
+@diagnosis(
+    "member-outside",
+    critical=Rank.DATA + 20,
+    warning=Rank.DATA + 20,
+    info=Rank.NOTICE + 10,
+    step="stop mongod on {subject}",
+    preferred_steps=(_suggest_deleting_node,),
+    advice="stop it, and delete it from the cluster file. To use it again: empty its data directory, set `spare = "
+    "true` for its node in the cluster file, then `add-secondary`",
+)
+def detect_unconfigured_member(snapshot: Snapshot) -> Iterator[Finding]:
+    """It is not in the replica set's configuration, but runs (critical if it accepts writes), or is down (info)."""
+    for member in snapshot.replica_set.members:
+        if member.configured or member.health is Health.UNKNOWN or not snapshot.replica_set.known:
+            continue
+        if member.health is Health.DOWN:
+            message = (
+                f"{member.name} is down, and no longer in the replica set's configuration. Delete its [[nodes]] table, "
+                "or set `spare = true` in it to add the member again."
+            )
+            yield info(member.name, message)
+        elif member.writable:
+            message = (
+                f"{member.name} accepts writes but is not in the replica set's configuration: clients may write to two "
+                "different sets. Stop it now."
+            )
+            yield critical(member.name, message)
+        else:
+            message = (
+                f"{member.name} is running but is not in the replica set's configuration ({member.state}): its data is "
+                "out of date. Stop it, or add it again: set `spare = true` in its [[nodes]] table, empty its data "
+                f"directory, and run `add-secondary {member.name}`."
+            )
+            yield warning(member.name, message)

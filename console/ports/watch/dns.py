@@ -1,0 +1,40 @@
+"""Host names as this machine resolves them, for nodes that no other fact identifies."""
+
+import asyncio
+import socket
+from collections.abc import Iterable
+
+from console.cluster.identity import is_ip, normalize_host, split
+from console.cluster.snapshot import Snapshot
+from console.cluster.views import NamesView
+
+DNS_TIMEOUT_S = 2.0
+
+
+def list_hosts_to_resolve(snapshot: Snapshot) -> set[str]:
+    """Every host name that could identify a node; empty when each node is identified already."""
+    if not any(node.identity_problem for node in snapshot.nodes):
+        return set()
+    addresses = [
+        *(node.address for node in snapshot.nodes),
+        *(member.address for member in snapshot.replica_set.members),
+        *(entry.address for server in snapshot.app_servers for entry in server.entries),
+    ]
+    hosts = {normalize_host(split(address)[0]) for address in addresses if address}
+    return {host for host in hosts if not is_ip(host) and "/" not in host}
+
+
+async def resolve_hosts(hosts: Iterable[str]) -> NamesView:
+    """The addresses of these hosts; names that do not resolve within DNS_TIMEOUT_S are left out."""
+    names = sorted(hosts)
+    results = await asyncio.gather(*map(_resolve, names))
+    return NamesView(addresses=tuple((name, ips) for name, ips in zip(names, results, strict=True) if ips))
+
+
+async def _resolve(host: str) -> tuple[str, ...]:
+    try:
+        async with asyncio.timeout(DNS_TIMEOUT_S):
+            results = await asyncio.get_running_loop().getaddrinfo(host, None, type=socket.SOCK_STREAM)
+    except (OSError, TimeoutError, UnicodeError):
+        return ()
+    return tuple(sorted({normalize_host(str(address[0])) for *_, address in results}))

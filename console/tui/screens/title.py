@@ -1,0 +1,31 @@
+"""The first two lines of a screen: its title with cluster and environment, and the verdict."""
+
+from textual.app import ComposeResult
+from textual.content import Content
+
+from console.cluster.text import clean
+from console.tui.feed import Feed
+from console.tui.screens.verdict import LiveLine, VerdictLine
+from console.tui.widgets.styled_text import ALERT, KEY_STYLE, Cell, line
+
+
+def compose_head(feed: Feed, title: str, run: str = "") -> ComposeResult:
+    """Both lines, for a title that does not change."""
+    yield LiveLine(feed, lambda width: draw_title(title, feed, width, run), "title")
+    yield VerdictLine(feed)
+
+
+def draw_title(title: str, feed: Feed, width: int, run: str = "") -> Content:
+    """A title with cluster and environment."""
+    if not feed.connected:
+        return line(Cell(f" {title}", "bold"))
+    cluster, badge = f"   {feed.session.cluster}  ", format_environment(feed.session.environment)
+    tail = f"   run {run}" if run and width >= 100 else ""
+    room = max(10, width - len(cluster) - len(badge.text) - len(tail) - 2)
+    return line(f" {clean(title, room)}{cluster}", badge, tail)
+
+
+def format_environment(name: str) -> Cell:
+    """The environment; production is highlighted."""
+    production = name.lower().startswith(("prod", "live"))
+    return Cell(f" {name.upper()} " if production else name, ALERT if production else KEY_STYLE)

@@ -1,0 +1,129 @@
+"""The contents of a table as data: columns, rows, and their order."""
+
+import re
+from collections.abc import Callable, Sequence
+from typing import NamedTuple, overload
+
+from console.cluster.base.immutable import Immutable
+from console.tui.widgets.styled_text import CHANGING, DOWN, INACTIVE, UNKNOWN, WARN, Cell
+
+PROBLEM_STYLES = (DOWN, UNKNOWN, WARN)
+"""The styles of cells with problems, including unknown states."""
+UNUSUAL_STYLES = (*PROBLEM_STYLES, CHANGING, INACTIVE)
+"""Also those of nodes that are out of service by plan."""
+
+DIGITS_PATTERN = re.compile(r"(\d+)")
+NUMBER_PATTERN = re.compile(r"\d+(?:\.\d+)?(?= |$)")
+SECONDS_PER_UNIT = {"ms": 0.001, "s": 1.0, "min": 60.0, "h": 3600.0, "d": 86400.0}
+DURATION_PATTERN = re.compile(rf"(\d+(?:\.\d+)?) ({'|'.join(SECONDS_PER_UNIT)})\b")
+
+
+class Column(Immutable):
+    """One column; its width fits the widest cell, from `min_width` to `max_width`."""
+
+    title: str
+    min_width: int = 1
+    max_width: int = 24
+    align_right: bool = False
+    priority: int = 9
+    """When there is not enough room, the columns with the lowest priority are hidden first."""
+    expands: bool = False
+    """Whether the column takes the remaining width."""
+
+    @property
+    def highlights_changes(self) -> bool:
+        """Whether a new value means an event; numbers and ages change all the time."""
+        return not self.align_right and not self.expands
+
+
+class Row(Immutable):
+    """One row; `key` is the name of its subject."""
+
+    key: str
+    cells: tuple[Cell, ...]
+
+    @property
+    def has_problem(self) -> bool:
+        """Whether a cell is down, unknown or a warning."""
+        return any(cell.style in PROBLEM_STYLES for cell in self.cells)
+
+    @property
+    def is_unusual(self) -> bool:
+        """Whether it differs from a row in normal operation."""
+        return any(cell.style in UNUSUAL_STYLES for cell in self.cells)
+
+    @property
+    def text(self) -> str:
+        """The text of all cells, for filters."""
+        return " ".join(cell.text for cell in self.cells)
+
+
+class LazyRows(Sequence[Row]):
+    """Rows that are made when they are first needed: in a large table, most are never seen."""
+
+    def __init__(self, keys: Sequence[str], make_row: Callable[[int], Row]) -> None:
+        self.keys = keys
+        self._make_row = make_row
+        self._cache: dict[int, Row] = {}
+
+    def __len__(self) -> int:
+        return len(self.keys)
+
+    @overload
+    def __getitem__(self, index: int) -> Row: ...
+
+    @overload
+    def __getitem__(self, index: slice) -> Sequence[Row]: ...
+
+    def __getitem__(self, index: int | slice) -> Row | Sequence[Row]:
+        if isinstance(index, slice):
+            return [self[n] for n in range(len(self.keys))[index]]
+        if index not in self._cache:
+            self._cache[index] = self._make_row(range(len(self.keys))[index])
+        return self._cache[index]
+
+
+def list_row_keys(rows: Sequence[Row]) -> Sequence[str]:
+    return rows.keys if isinstance(rows, LazyRows) else [row.key for row in rows]
+
+
+class TableData(Immutable):
+    """The contents of a table."""
+
+    title: str
+    summary: Cell
+    columns: tuple[Column, ...]
+    rows: Sequence[Row]
+    empty_text: str = "none"
+    hide_normal_rows: bool = False
+    """Only rows that differ are shown until the table is filtered or sorted."""
+    unusual_keys: frozenset[str] | None = None
+    """The keys of the rows that may differ from normal operation; None: any row may."""
+
+
+class SortOrder(NamedTuple):
+    """The index of the column to sort by, and whether the highest value comes first."""
+
+    column: int
+    descending: bool
+
+
+def sort_rows(rows: Sequence[Row], order: SortOrder) -> tuple[Row, ...]:
+    """Sort rows; equal rows keep their order, and unknown values come last in both directions."""
+    known = [row for row in rows if _has_value(row, order)]
+    known.sort(key=lambda row: _make_sort_key(row.cells[order.column].text), reverse=order.descending)
+    return (*known, *(row for row in rows if not _has_value(row, order)))
+
+
+def _has_value(row: Row, order: SortOrder) -> bool:
+    return row.cells[order.column].text.strip() not in ("", "-", "none", "?")
+
+
+def _make_sort_key(text: str) -> tuple[tuple[int, float, str], ...]:
+    """The sort key of a cell: numbers and times by value; names by their digits, so that app10 follows app9."""
+    if time := DURATION_PATTERN.fullmatch(text.strip()):
+        return ((0, float(time[1]) * SECONDS_PER_UNIT[time[2]], ""),)
+    if amount := NUMBER_PATTERN.match(text):
+        return ((0, float(amount[0]), ""),)
+    parts = [part for part in DIGITS_PATTERN.split(text.lower()) if part]
+    return tuple((0, float(part), "") if part.isdigit() else (1, 0.0, part) for part in parts)

@@ -1,0 +1,149 @@
+"""Whether a server can be added to a backend at run time, and with which parameters.
+
+A server added at run time does not use `default-server`, and accepts only some parameters of a server line.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import pairwise
+
+from msgspec.structs import replace
+
+from console.api import Backend, join_names
+from plugins.haproxy.answers import SERVER_TYPE, Row
+from plugins.haproxy.facts import BackendFacts
+from plugins.haproxy.options import RuntimeOptions, parse_version, select_shared, supports_cookie, to_runtime_options
+
+DEFAULT_CHECK = ("check", "inter", "2s", "fall", "3", "rise", "2")
+"""The health check of a server if haproxy.cfg does not define one."""
+DYNAMIC_ALGORITHMS = frozenset({"roundrobin", "leastconn", "first", "random", "unknown"})
+"""Algorithms that allow changes of servers and weights at run time; HAProxy reports `random` as unknown."""
+HASH_ALGORITHMS = frozenset({"source", "uri", "url_param", "hdr", "rdp-cookie", "hash"})
+"""Algorithms that allow this only with a consistent hash."""
+
+
+def needs_experimental_mode(version: str) -> bool:
+    """Whether this version needs `experimental-mode on` for adding and deleting servers."""
+    return (2, 4, 0) <= parse_version(version) < (2, 6, 0)
+
+
+def make_backend(name: str, rows: list[Row], config: Mapping[str, BackendFacts], version: str) -> Backend:
+    """The backend of that name, with the options and restrictions for adding a server."""
+    own_rows = [row for row in rows if row["pxname"] == name]
+    backend_row = next((row for row in own_rows if row["svname"] == "BACKEND"), {})
+    servers = [row for row in own_rows if row["type"] == SERVER_TYPE]
+    names = {row["svname"] for row in servers}
+    facts, cookie = config.get(name), bool(backend_row.get("cookie"))
+    template = find_template_server(servers, facts)
+    words = facts.servers.get(template, ()) if facts else ()
+    options = _make_options(facts, words)
+    with_cookie = ("cookie", "{server}") if cookie else ()
+    refusal = _check_algorithm(backend_row.get("algo", ""), facts)
+    return Backend(
+        name=name,
+        refuses_servers=_check_version(version) or refusal or _check_options(options, version),
+        refuses_weights=refusal,
+        all_backups=facts is not None and facts.uses_all_backups,
+        agents="agent-check" in options.arguments,
+        options=" ".join([*options.arguments, *(with_cookie if supports_cookie(version) else ())]),
+        line=" ".join(
+            [
+                "server {server} {address}",
+                *(_make_line_options(template, words) if facts else ["check"]),
+                *with_cookie,
+                "weight {weight}",
+            ]
+        ),
+        notes=tuple(_list_notes(facts, words, options, version, cookie=cookie)),
+        missing=tuple(server for server in facts.servers if server not in names) if facts else (),
+    )
+
+
+def format_options(row: Row, facts: BackendFacts | None, template: str, version: str) -> str:
+    """The parameters for adding an existing server again."""
+    words: tuple[str, ...]
+    if facts is None:
+        words = DEFAULT_CHECK if row["status"].lower() != "no check" else ()
+    else:
+        configured = facts.servers.get(row["svname"], facts.servers.get(template, ()))
+        words = to_runtime_options((*facts.default_server, *configured)).arguments
+        words = _with_check(words) if "track" in configured else words
+    if row.get("cookie") and supports_cookie(version):
+        words = (*words, "cookie", row["cookie"])
+    return " ".join([*words, *(["backup"] if row.get("bck") == "1" else [])])
+
+
+def find_template_server(servers: Iterable[Row], facts: BackendFacts | None) -> str:
+    """The server to copy parameters from: the first one in haproxy.cfg that is not a backup; empty: none."""
+    configured = facts.servers if facts else {}
+    return next((row["svname"] for row in servers if row["svname"] in configured and row.get("bck") != "1"), "")
+
+
+def _make_options(facts: BackendFacts | None, template: Sequence[str]) -> RuntimeOptions:
+    """The parameters of a new server, always with a health check, so that it is tested before it gets clients."""
+    options = to_runtime_options((*(facts.default_server if facts else DEFAULT_CHECK), *template))
+    return replace(options, arguments=_with_check(options.arguments))
+
+
+def _with_check(words: tuple[str, ...]) -> tuple[str, ...]:
+    """The parameters with a separate health check: HAProxy does not support `track` for servers added at run time."""
+    return words if "check" in words else (*DEFAULT_CHECK, *words)
+
+
+def _make_line_options(template: str, words: Sequence[str]) -> tuple[str, ...]:
+    """A configuration line like that of another server; it tracks the server of the same name, or has its own check."""
+    tracked = next((value for word, value in pairwise(words) if word == "track"), "")
+    backend, _, server = tracked.rpartition("/")
+    if not tracked:
+        return select_shared(words)
+    return (
+        ("track", f"{backend}/{{server}}", *select_shared(words))
+        if backend and server == template
+        else ("check", *select_shared(words))
+    )
+
+
+def _list_notes(
+    facts: BackendFacts | None, template: Sequence[str], options: RuntimeOptions, version: str, *, cookie: bool
+) -> Iterator[str]:
+    check = " ".join(DEFAULT_CHECK)
+    if facts is None:
+        yield f"cannot read haproxy.cfg: this server gets {check}."
+    elif "track" in template:
+        yield f"the servers track the health checks of others (`track`); until the next reload this one gets {check}."
+    elif "check" not in to_runtime_options((*facts.default_server, *template)).arguments:
+        yield f"the servers have no health check; this one gets {check}."
+    if options.deferred:
+        deferred = join_names(f"`{parameter}`" for parameter in options.deferred)
+        yield f"the next reload adds {deferred}, which HAProxy accepts in haproxy.cfg only."
+    if cookie and not supports_cookie(version):
+        yield (
+            f"HAProxy {version} does not accept a cookie for a server added at run time: "
+            "clients do not stick to it until the next reload."
+        )
+
+
+def _check_options(options: RuntimeOptions, version: str) -> str:
+    if not options.unsupported:
+        return ""
+    return (
+        f"its servers need `{'`, `'.join(options.unsupported)}`, which HAProxy {version} does not accept at run time: "
+        "add the server to haproxy.cfg and reload"
+    )
+
+
+def _check_version(version: str) -> str:
+    if parse_version(version) < (2, 5, 0):
+        return f"HAProxy {version or 'of unknown version'} cannot add servers with health checks: 2.5 and newer can"
+    return ""
+
+
+def _check_algorithm(algorithm: str, facts: BackendFacts | None) -> str:
+    if algorithm in DYNAMIC_ALGORITHMS:
+        return ""
+    if algorithm in HASH_ALGORITHMS:
+        if facts is None:
+            return f"whether `balance {algorithm}` is consistent is unknown: set `config` to the path of haproxy.cfg"
+        return (
+            "" if facts.has_consistent_hash else f"`balance {algorithm}` allows this only with `hash-type consistent`"
+        )
+    return f"`balance {algorithm}` does not allow this; roundrobin, leastconn and random do" if algorithm else "unknown"

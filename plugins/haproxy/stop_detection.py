@@ -1,0 +1,125 @@
+"""Decides whether HAProxy is stopped when its socket file cannot be opened.
+
+sshd reports the same error for every cause, and HAProxy keeps serving clients without its socket file.
+"""
+
+import asyncio
+import re
+import time
+from collections.abc import Mapping
+from pathlib import PurePosixPath
+
+from console.api import Health, Reason, ReasonCode, Shell, ShellError, classify
+from plugins._shared.host.local import LocalShell
+from plugins._shared.host.processes import (
+    HostProcess,
+    ProcessListError,
+    find_option_values,
+    list_processes,
+    resolve_paths,
+)
+from plugins.haproxy.runtime import NotSentError, RuntimeApi
+from plugins.haproxy.workers import PROCESS_PATTERN
+
+CACHE_TTL_S = 3.0
+"""How long a result is reused while the socket fails in the same way."""
+MIN_READ_TIMEOUT_S = 6.0
+"""The shortest time limit: three commands over SSH take much longer than an answer on the socket."""
+INSPECT_SCRIPT = """
+[ -S "$1" ] && echo socket
+[ -w "$1" ] && echo writable
+[ -d "${1%/*}" ] && echo directory
+[ -x "${1%/*}" ] && echo searchable
+[ -e "$2" ] && echo config
+[ -x /usr/sbin/haproxy ] && echo program
+shift 2
+grep -sh ' 00010000 0001 01 ' "$@" | sort -u
+"""
+"""Prints one word for each fact about the socket file and haproxy.cfg, then the listening Unix sockets."""
+LISTENER_PATTERN = re.compile(r" 00010000 0001 01 +\d+ (.+?)(?:\.\d+\.tmp)?$", re.MULTILINE)
+"""HAProxy binds to `PATH.PID.tmp` and renames that file."""
+
+
+class StopDetector:
+    """Reads the host of one HAProxy after a failed connection."""
+
+    def __init__(self, runtime: RuntimeApi, config: str, deadline_s: float) -> None:
+        self._runtime = runtime
+        self._shell = runtime.shell or (LocalShell() if runtime.is_local_file else None)
+        self._config = config
+        self._deadline_s = max(deadline_s, MIN_READ_TIMEOUT_S)
+        self._has_answered = False
+        self._cached: tuple[str, float, NotSentError] | None = None
+
+    def record_answer(self) -> None:
+        """The socket has answered, so it belongs to this host."""
+        self._has_answered, self._cached = True, None
+
+    async def explain(self, failure: NotSentError) -> NotSentError:
+        """The failure with its cause and health; unchanged if the host shows nothing more."""
+        if self._shell is None or not failure.may_be_stopped:
+            return failure
+        if self._cached is None or self._cached[0] != str(failure) or time.monotonic() - self._cached[1] > CACHE_TTL_S:
+            try:
+                async with asyncio.timeout(self._deadline_s):
+                    result = await self._read_host(self._shell, failure)
+            except (ProcessListError, ShellError, TimeoutError):
+                result = failure
+            self._cached = str(failure), time.monotonic(), result
+        return self._cached[2]
+
+    async def _read_host(self, shell: Shell, failure: NotSentError) -> NotSentError:
+        path, deadline_s = self._runtime.address, self._deadline_s
+        processes = await list_processes(shell, PROCESS_PATTERN, deadline_s)
+        tables = ["/proc/net/unix", *(f"/proc/{process.pid}/net/unix" for process in processes)]
+        output = (
+            await shell.run(["sh", "-c", INSPECT_SCRIPT, "sh", path, self._config, *tables], timeout_s=deadline_s)
+        ).stdout
+        facts, listeners = set(output.splitlines()), LISTENER_PATTERN.findall(output)
+        configs = [file for process in processes for file in find_option_values(process.arguments, "-f")]
+        resolved = await resolve_paths(shell, [path, self._config, *listeners, *configs], deadline_s)
+        if resolved[path] in map(resolved.get, listeners):
+            return NotSentError(self._describe_listener(facts) or str(failure))
+        matches = [_uses_config(process, self._config, resolved) for process in processes]
+        if any(matches):
+            return NotSentError(classify(str(failure)).add_context("HAProxy is running, but"))
+        if failure.health is Health.DOWN:
+            return failure
+        if "socket" in facts and not any(p.in_container for p in processes) and all(n[0] in "/@" for n in listeners):
+            return NotSentError(f"HAProxy is not running: no process listens on {path}", Health.DOWN)
+        if None not in matches and self._is_expected_host(facts):
+            return NotSentError(f"HAProxy is not running: it has no process, and {path} cannot be opened", Health.DOWN)
+        return failure
+
+    def _is_expected_host(self, facts: set[str]) -> bool:
+        """Whether HAProxy normally runs on this host: the cluster file may be wrong, or that of another machine."""
+        if self._has_answered or "socket" in facts:
+            return True
+        if "config" in facts:  # on this machine, it may be a copy
+            return not self._runtime.is_local_file or bool({"directory", "program"} & facts)
+        own_directory = re.match(PROCESS_PATTERN, PurePosixPath(self._runtime.address).parent.name)
+        return not self._runtime.is_local_file and bool(own_directory) and "directory" in facts
+
+    def _describe_listener(self, facts: set[str]) -> str:
+        """Why a socket on which a process listens cannot be opened; empty: unknown."""
+        path = self._runtime.address
+        if "socket" not in facts and "searchable" in facts:
+            return f"HAProxy is running, but its socket {path} was deleted: reload HAProxy to create it again"
+        if "writable" not in facts and "directory" in facts:
+            return Reason(
+                f"permission denied on {path}: add this user to the group of the socket", ReasonCode.PERMISSION_DENIED
+            )
+        if "writable" in facts and not self._runtime.is_local_file:
+            return (
+                f"HAProxy is running, but sshd does not forward to {path}: check `AllowStreamLocalForwarding`, "
+                "`AllowTcpForwarding` and `DisableForwarding` in sshd_config, and the options of the authorized key"
+            )
+        return ""
+
+
+def _uses_config(process: HostProcess, config: str, resolved: Mapping[str, str]) -> bool | None:
+    """Whether a process was started with this file or its directory; None: unknown."""
+    files = find_option_values(process.arguments, "-f")
+    if process.in_container or not files or any(file not in resolved for file in (config, *files)):
+        return None
+    return any(resolved[file] in (resolved[config], str(PurePosixPath(resolved[config]).parent)) for file in files)

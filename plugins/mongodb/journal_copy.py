@@ -1,0 +1,151 @@
+"""A copy of the journal in a collection: insert only, acknowledged by a majority, with the record's ID as `_id`."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any
+
+import msgspec
+from pymongo import WriteConcern
+from pymongo.asynchronous.collection import AsyncCollection
+from pymongo.errors import DuplicateKeyError
+
+from console.api import Context, CopiedRecord, Forked, NotKept, Permission, Secret, Use
+from plugins.mongodb import uri as uris
+from plugins.mongodb.client import Client, Login
+from plugins.mongodb.errors import (
+    AUTHENTICATION_FAILED,
+    CALL_ERRORS,
+    UNAUTHORIZED,
+    classify_connection_error,
+    describe_login_error,
+    get_error_code,
+    get_error_message,
+    is_connection_error,
+)
+from plugins.mongodb.roles import make_journal_permission
+
+Document = dict[str, Any]
+
+
+class MongoJournalCopy:
+    """One collection; its user needs only the privileges `find` and `insert` on it."""
+
+    class Settings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+        """One `[[journal]]` table; use a different deployment than the one that this console changes."""
+
+        uri: str
+        username: str = ""
+        password: Secret | None = None
+        auth_source: str = ""
+        """The database of the user; if empty, `authSource` of the URI, otherwise `admin` or that in the URI's path."""
+        database: str = "watchkeeper"
+        collection: str = "journal"
+        deadline_s: float = 4.0
+
+        def __post_init__(self) -> None:
+            try:
+                uri = uris.parse(self.uri)
+            except ValueError as error:
+                raise ValueError(f"uri: expected mongodb://HOST:PORT,…: {error}") from None
+            if uri.username:
+                raise ValueError(
+                    'uri: must not contain a user or password; set `username` and `password = { env = "…" }`'
+                )
+            try:
+                Login(username=self.username, password=self.password).validate(uri.options)
+            except ValueError as error:
+                raise ValueError(f"uri: {error}") from None
+
+    def __init__(self, settings: Settings, context: Context) -> None:
+        self._settings = settings
+        self._client: Client | None = None
+        uri = uris.parse(settings.uri)
+        self._options = {**uri.options, "authsource": settings.auth_source} if settings.auth_source else uri.options
+        login = Login(username=settings.username, password=settings.password)
+        self._login = login.with_fallback_db(uri.database, self._options)
+
+    async def keep(self, records: Sequence[CopiedRecord]) -> None:
+        try:
+            collection = await self._open_collection()
+            for record in records:
+                try:
+                    await collection.insert_one(_to_document(record))
+                except DuplicateKeyError:
+                    stored = await collection.find_one({"_id": record.id}) or {}
+                    if stored.get("hash") != record.hash:
+                        raise Forked(f"record {record.id} has a different hash in {collection.full_name}") from None
+        except CALL_ERRORS as error:
+            raise NotKept(_describe_error(error, self._settings)) from None
+
+    async def head(self, journal_id: str) -> tuple[int, str] | None:
+        query = {"_id": {"$gte": f"{journal_id}:", "$lt": f"{journal_id};"}}  # `;` is the character after `:`
+        try:
+            collection = await self._open_collection()
+            newest = await collection.find_one(query, sort=[("seq", -1)])
+        except CALL_ERRORS as error:
+            raise NotKept(_describe_error(error, self._settings)) from None
+        return (int(newest["seq"]), str(newest["hash"])) if newest else None
+
+    async def permissions(self, use: Use) -> tuple[Permission, ...]:
+        if use is Use.READ_ONLY or not self._login.is_configured(self._options):
+            return ()
+        with suppress(*CALL_ERRORS):  # a user that does not exist yet is created in `admin`
+            await self._login.try_databases(self._connect)
+        return (
+            make_journal_permission(self._login, self._options, self._settings.database, self._settings.collection),
+        )
+
+    async def close(self) -> None:
+        if self._client:
+            await self._client.close()
+
+    async def _open_collection(self) -> AsyncCollection[Document]:
+        await self._login.try_databases(self._connect)
+        self._client = self._client or self._connect(self._login)
+        concern = WriteConcern("majority", wtimeout=int(self._settings.deadline_s * 1000))
+        database = self._client[self._settings.database]
+        return database.get_collection(self._settings.collection, write_concern=concern)
+
+    def _connect(self, login: Login) -> Client:
+        credentials: dict[str, Any] = {}
+        if login.username:
+            credentials = {"username": login.username, "authSource": login.get_database(self._options)}
+        if login.password:
+            credentials["password"] = login.password.reveal()
+        timeout_ms = int(self._settings.deadline_s * 1000)
+        return Client(
+            self._settings.uri,
+            appname="watchkeeper",
+            serverSelectionTimeoutMS=timeout_ms,
+            connectTimeoutMS=timeout_ms,
+            timeoutMS=timeout_ms,
+            **credentials,
+        )
+
+
+def _to_document(record: CopiedRecord) -> Document:
+    return {
+        "_id": record.id,
+        "seq": record.seq,
+        "at": record.at,
+        "kind": record.kind,
+        "cluster": record.cluster,
+        "target": record.target,
+        "hash": record.hash,
+        "prev": record.prev,
+        "body": record.body,
+    }
+
+
+def _describe_error(error: BaseException, settings: MongoJournalCopy.Settings) -> str:
+    code = get_error_code(error)
+    if code == AUTHENTICATION_FAILED:
+        return describe_login_error(error, settings.username)
+    if code == UNAUTHORIZED:
+        return (
+            f"user '{settings.username}' is not authorized to write: "
+            f"grant it find and insert on {settings.database}.{settings.collection}"
+        )
+    if is_connection_error(error):
+        return classify_connection_error(error, settings.deadline_s)[1]
+    return get_error_message(error)

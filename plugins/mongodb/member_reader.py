@@ -1,0 +1,174 @@
+"""The commands that read one member, and its newest answers."""
+
+import asyncio
+import time
+from datetime import UTC, datetime, timedelta
+
+from pymongo.errors import OperationFailure
+from pymongo.monitoring import ServerHeartbeatListener
+
+from plugins.mongodb.client import STREAMING_OPTIONS, Client, Login, Options, make_client
+from plugins.mongodb.configuration import Document
+from plugins.mongodb.documents import compute_clock_ahead_s, get_config_version, get_process_id
+from plugins.mongodb.errors import AUTHENTICATION_FAILED, INVALID_CONFIG, NOT_YET_INITIALIZED, UNAUTHORIZED
+
+
+class MemberReader:
+    """Its clients, and the newest answer to each command.
+
+    PyMongo's heartbeats never authenticate. A second client without a login is used for commands to members where the
+    login does not work: an arbiter, which has no users, and a member without access control.
+    """
+
+    def __init__(
+        self, address: str, options: Options, login: Login, timeout_s: float, listener: ServerHeartbeatListener
+    ) -> None:
+        self.address = address
+        self.access_control: bool | None = None
+        self.clock_ahead_s: float | None = None
+        """By the local clock."""
+        self.set_id: object = None
+        """The replica set ID, which distinguishes sets of the same name."""
+        self._options = options
+        self._login = login
+        self._timeout_s = timeout_s
+        self._listener = listener
+        self._database = login.get_database(options)
+        """Where the main client looks for the user."""
+        self._main = self._connect(login, event_listeners=[listener], **STREAMING_OPTIONS)
+        self._anonymous: Client | None = None
+        self._hello: Document | None = None
+        self._status: Document | None = None
+        self._config: Document | None = None
+        self._config_version: tuple[int, int] | None = None
+        """Version and term of this configuration."""
+        self._awaits_config = False
+        self._ping_ms: float | None = None
+        self._version: str | None = None
+        """The version of the server; empty if it does not report it."""
+        self._process_id: str | None = None
+        """The server process whose version and access control were read."""
+        self._identify_lock = asyncio.Lock()
+        self._login_error: OperationFailure | None = None
+        """The error of the last login, if the member has refused it and answered without one."""
+
+    async def _read_hello(self) -> Document:
+        start_s, at = time.monotonic(), datetime.now(UTC)
+        client = self._choose_client(self._hello or {})
+        self._login_error = None
+        try:
+            hello = await client.admin.command("hello")
+        except OperationFailure as error:
+            if error.code == AUTHENTICATION_FAILED and await self._switch_database(client):
+                return await self._read_hello()
+            last = self._hello or {}
+            if error.timeout or (last.get("setName") and self._is_right_client(last, client)):
+                raise
+            hello = await self._get_anonymous().admin.command("hello")  # it may have no users, or need no login
+            self._login_error = error if error.code == AUTHENTICATION_FAILED else None
+        elapsed_s = time.monotonic() - start_s
+        self._hello, self._ping_ms = hello, 1000 * elapsed_s
+        self.clock_ahead_s = compute_clock_ahead_s(hello, at + timedelta(seconds=elapsed_s / 2))
+        return hello
+
+    async def _switch_database(self, refused: Client) -> bool:
+        """Replace the main client if the user is in another database; whether there is a new client to try."""
+        await self._login.find_database(self.address, self._options, self._timeout_s)
+        if (database := self._login.get_database(self._options)) != self._database:
+            previous, self._database = self._main, database
+            self._main = self._connect(self._login, event_listeners=[self._listener], **STREAMING_OPTIONS)
+            await previous.close()
+        return refused is not self._anonymous and refused is not self._main
+
+    async def _read_state(self, hello: Document, *, reread: bool) -> None:
+        """Read the status, and the configuration if it has changed or is to be read again."""
+        if self._login_error:
+            await self._identify_process(hello)
+            if self._choose_client(hello) is self._main:
+                raise self._login_error  # PyMongo delays a second attempt by longer than the deadline
+        client = self._choose_client(hello)
+        try:
+            await self._read_status(hello, reread=reread)
+        except OperationFailure as error:
+            if error.timeout or self._is_right_client(hello, client):
+                raise
+            await self._identify_process(hello)  # a restart may have changed whether it needs a login
+            await self._read_status(hello, reread=True)
+
+    def _is_right_client(self, hello: Document, client: Client) -> bool:
+        """Whether this client is right for the process; another read may have found meanwhile that it is not."""
+        return get_process_id(hello) == self._process_id and client is self._choose_client(hello)
+
+    async def _identify_process(self, hello: Document) -> None:
+        """Read the version and access control of a new server process: a restart may have changed both."""
+        async with self._identify_lock:
+            if get_process_id(hello) != self._process_id:
+                self.access_control, self._version = await self._test_access_control(), None
+                self._process_id = get_process_id(hello)
+            if self._version is None:
+                self._version = await self._read_version(hello)
+
+    async def _test_access_control(self) -> bool | None:
+        """Test it with a client that is closed afterwards: most members need only the one with the login."""
+        client = self._connect(None)
+        try:
+            return await detect_access_control(client)
+        finally:
+            await client.close()
+
+    async def _read_version(self, hello: Document) -> str:
+        """The version; empty if it needs a login (MongoDB 8.1 and newer) and the member has no users (an arbiter)."""
+        try:
+            return str((await self._choose_client(hello).admin.command("buildInfo"))["version"])
+        except OperationFailure as error:
+            if error.timeout:
+                raise
+            return ""
+
+    async def _read_status(self, hello: Document, *, reread: bool) -> None:
+        if hello.get("arbiterOnly"):
+            self._status = self._config = None  # an arbiter has no users: only hello is available
+            return
+        client = self._choose_client(hello)
+        self._awaits_config = False
+        try:
+            self._status = await client.admin.command("replSetGetStatus")
+        except OperationFailure as error:
+            if error.timeout or hello.get("setName"):
+                raise
+            # hello shows that it is in no replica set; a member that never was in one has no users either.
+            self._status, self._awaits_config = None, error.code == NOT_YET_INITIALIZED
+            if error.code != INVALID_CONFIG:
+                return
+        version = get_config_version(self._status or {})
+        if reread or version is None or version != self._config_version:
+            # The command hides `newlyAdded`, which decides whether a vote counts; the stored document contains it.
+            self._config, self._config_version = await client["local"]["system.replset"].find_one() or {}, version
+            self.set_id = self._config.get("settings", {}).get("replicaSetId")
+
+    def _choose_client(self, hello: Document) -> Client:
+        """The client with the login, or the one without if the member needs no login or has no users."""
+        return self._get_anonymous() if self.access_control is False or hello.get("arbiterOnly") else self._main
+
+    def _get_anonymous(self) -> Client:
+        if not self._login.is_configured(self._options):
+            return self._main
+        if self._anonymous is None:
+            self._anonymous = self._connect(None)
+        return self._anonymous
+
+    def _connect(self, login: Login | None, **extra: object) -> Client:
+        timeout_ms = int(self._timeout_s * 1000)
+        return make_client(self.address, self._options, login, self._timeout_s, timeoutMS=timeout_ms, **extra)
+
+
+async def detect_access_control(client: Client) -> bool | None:
+    """Test it with a harmless command without a login; None if the answer is inconclusive. Raises PyMongoError.
+
+    The localhost exception does not allow getLog, so a replica set without users is not reported as open.
+    """
+    try:
+        await client.admin.command("getLog", "*")
+    except OperationFailure as error:
+        return True if error.code == UNAUTHORIZED else None
+    return False

@@ -1,0 +1,120 @@
+"""Takes the measurements of one member when they are due, and keeps their results."""
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Any
+
+from bson.errors import BSONError
+from msgspec.structs import replace
+
+from console.api import MALFORMED, Immutable, Member, MissingPrivilege, SetFacts, WriteConcern
+from plugins.mongodb.client import Client
+from plugins.mongodb.configuration import Document
+from plugins.mongodb.documents import get_process_id
+from plugins.mongodb.errors import CALL_ERRORS, UNAUTHORIZED, get_error_code, is_connection_error
+
+MEASURE_INTERVAL_S = 60.0
+"""No result is older, and a refused command is repeated after this time: each refusal is a line in the server's log."""
+RETRY_DELAY_S = 10.0
+"""A measurement that has timed out is repeated after this time, so that it does not delay every read."""
+URGENT_INTERVAL_S = 3.0
+"""How old a result may be while writes depend on it."""
+
+
+class Results:
+    """What is known about one server process; `member` and `replica_set` go into the snapshot as they are."""
+
+    def __init__(self) -> None:
+        self.member = Member(name="", address="")
+        self.replica_set = SetFacts()
+        self.write_concern: WriteConcern | None = None
+        self.hello: Document = {}
+        self.status: Document = {}
+        self.previous_status: Document = {}
+        self.server_status: Document = {}
+        self.previous: dict[str, Any] = {}
+        """Raw values that a measurement compares with those of its next run."""
+
+    def update(self, **fields: Any) -> None:
+        """Set fields of the member."""
+        self.member = replace(self.member, **fields)
+
+
+class Measurement(Immutable, kw_only=True):
+    """A function that reads some values, and when it runs."""
+
+    read: Callable[[Client, Results], Awaitable[None]]
+    subject: str
+    """What is not measured if the privilege is missing."""
+    max_age_s: float
+    """How old its result may be in a complete read."""
+    is_urgent: Callable[[Results], bool] | None
+    urgent_interval_s: float
+
+
+class MeasurementScheduler:
+    """The measurements of one member. A failure does not affect its health, and the last values are kept."""
+
+    def __init__(self, measurements: Sequence[Measurement], build_grant: Callable[[], str]) -> None:
+        self.results = Results()
+        self._measurements = measurements
+        self._build_grant = build_grant
+        self._taken_s: dict[str, float] = {}
+        self._paused_until_s: dict[str, float] = {}
+        self._lock = asyncio.Lock()
+
+    async def measure(self, client: Client, hello: Document, status: Document, *, complete: bool) -> bool:
+        """Take the measurements that are due; returns whether a compared value has changed."""
+        async with self._lock:  # another read waits for these values too: a plan needs them
+            before = self._values
+            self._store_answers(hello, status)
+            for measurement in self._measurements:
+                if self._is_due(measurement, complete) and not await self._take(measurement, client):
+                    break
+            return self._values != before
+
+    @property
+    def _values(self) -> object:
+        return self.results.member, self.results.replica_set, self.results.write_concern
+
+    def _store_answers(self, hello: Document, status: Document) -> None:
+        if get_process_id(hello) != get_process_id(self.results.hello):
+            self.results, self._taken_s, self._paused_until_s = Results(), {}, {}
+        results = self.results
+        if any(status.get(key) != results.status.get(key) for key in ("myState", "term")):
+            self._taken_s, self._paused_until_s, results.replica_set = {}, {}, SetFacts()
+        results.hello, results.previous_status, results.status = hello, results.status, status
+
+    def _is_due(self, measurement: Measurement, complete: bool) -> bool:
+        now_s = time.monotonic()
+        if now_s < self._paused_until_s.get(measurement.subject, now_s):
+            return False
+        age_s = now_s - self._taken_s.get(measurement.subject, float("-inf"))
+        if age_s >= (measurement.max_age_s if complete else MEASURE_INTERVAL_S):
+            return True
+        try:
+            return (
+                age_s >= measurement.urgent_interval_s
+                and measurement.is_urgent is not None
+                and measurement.is_urgent(self.results)
+            )
+        except MALFORMED:
+            return False
+
+    async def _take(self, measurement: Measurement, client: Client) -> bool:
+        """Take one measurement; returns whether the member has answered."""
+        subject, now_s = measurement.subject, time.monotonic()
+        missing = [entry for entry in self.results.member.missing_privileges if entry.subject != subject]
+        try:
+            await measurement.read(client, self.results)
+        except (BSONError, *CALL_ERRORS, *MALFORMED) as error:
+            if is_connection_error(error):
+                self._paused_until_s[subject] = now_s + (URGENT_INTERVAL_S if measurement.is_urgent else RETRY_DELAY_S)
+                return False
+            if get_error_code(error) == UNAUTHORIZED:
+                self._paused_until_s[subject] = now_s + MEASURE_INTERVAL_S
+                missing.append(MissingPrivilege(subject=subject, grant_command=self._build_grant()))
+        self._taken_s[subject] = now_s
+        self.results.update(missing_privileges=tuple(sorted(missing, key=lambda entry: entry.subject)))
+        return True

@@ -1,0 +1,18 @@
+"""Results that are kept for the same objects."""
+
+from console.cluster.base.identity_cache import cache_by_identity
+
+
+@cache_by_identity
+def multiply(number: int, factor: int = 2) -> list[int]:
+    return [number * factor]
+
+
+def test_the_same_arguments_share_one_result() -> None:
+    assert multiply(1) is multiply(1)
+    assert multiply(5) == [10]
+
+
+def test_keyword_arguments_neither_get_nor_replace_the_result_of_other_arguments() -> None:
+    assert (multiply(number=1), multiply(number=5)) == ([2], [10])
+    assert (multiply(7, factor=3), multiply(7), multiply(7, factor=4)) == ([21], [14], [28])

@@ -1,0 +1,122 @@
+"""When measurements are taken, and what a failed one does."""
+
+import json
+from datetime import UTC, datetime
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+from bson import Timestamp
+from pymongo.errors import OperationFailure
+
+from console.cluster.snapshot import MissingPrivilege, Rollback
+from plugins.mongodb.measurements import read_commit_point, read_rollback
+from plugins.mongodb.release import get_end_of_life
+from plugins.mongodb.scheduler import Measurement, MeasurementScheduler, Results
+
+
+class Counter:
+    """A measurement that counts its runs, and may fail."""
+
+    def __init__(self, error: Exception | None = None, *, complete_s: float = 0.0) -> None:
+        self.runs, self.error = 0, error
+        subject = "failing" if error else "working"
+        self.measurement = Measurement(
+            read=self.read, subject=subject, max_age_s=complete_s, is_urgent=None, urgent_interval_s=0
+        )
+
+    async def read(self, client: Any, results: Results) -> None:
+        self.runs += 1
+        if self.error:
+            raise self.error
+        results.update(cache_bytes=self.runs)
+
+
+@pytest.mark.parametrize("error", [RuntimeError("the pool timed out"), KeyError("x"), OperationFailure("no", 59)])
+async def test_a_failed_measurement_ends_neither_the_watch_nor_the_others(error: Exception) -> None:
+    measuring = MeasurementScheduler([Counter(error).measurement, Counter().measurement], str)
+    for _ in range(2):
+        await measuring.measure(None, {}, {}, complete=True)
+    assert measuring.results.member.cache_bytes
+    assert not measuring.results.member.missing_privileges
+
+
+async def test_a_refused_command_is_reported_and_not_repeated_at_once() -> None:
+    refused = Counter(OperationFailure("not authorized", 13))
+    measuring = MeasurementScheduler([refused.measurement], lambda: "grant()")
+    for _ in range(3):
+        await measuring.measure(None, {}, {}, complete=True)
+    assert refused.runs == 1
+    assert measuring.results.member.missing_privileges == (
+        MissingPrivilege(subject="failing", grant_command="grant()"),
+    )
+
+
+async def test_a_new_state_or_process_is_measured_at_once() -> None:
+    measuring = MeasurementScheduler([Counter(complete_s=3600).measurement], str)
+    measured = [
+        await measuring.measure(None, {"topologyVersion": {"processId": process}}, {"myState": state}, complete=True)
+        for process, state in (("a", 2), ("a", 2), ("a", 1), ("b", 1))
+    ]
+    assert measured == [True, False, True, True]
+
+
+def at(second: int) -> datetime:
+    return datetime.fromtimestamp(second, UTC)
+
+
+@pytest.mark.parametrize(
+    ("oldest", "term_start", "wait_s"),
+    [(100, 0, 0.0), (93, 0, 7.0), (91, 98, 2.0)],
+    ids=["idle until now", "stalled", "after an election"],
+)
+async def test_the_wait_is_that_of_the_oldest_write_in_this_term(oldest: int, term_start: int, wait_s: float) -> None:
+    async def find_one(*_: object) -> dict[str, datetime]:
+        return {"wall": at(oldest)}
+
+    results = Results()
+    results.hello = {"isWritablePrimary": True}
+    results.status = {
+        "date": at(100),
+        "members": [],
+        "electionCandidateMetrics": {"newTermStartDate": at(term_start)},
+        "optimes": {
+            "lastCommittedOpTime": {"ts": Timestamp(90, 1)},
+            "lastCommittedWallTime": at(90),
+            "appliedOpTime": {"ts": Timestamp(100, 1)},
+            "lastAppliedWallTime": at(100),
+        },
+    }
+    await read_commit_point({"local": {"oplog.rs": SimpleNamespace(find_one=find_one)}}, results)
+    assert results.replica_set.commit_wait_s == wait_s
+
+
+SUMMARY = {
+    "t": {"$date": "1970-01-01T02:01:30.000+02:00"},
+    "id": 21612,
+    "attr": {"affectedNamespaces": ["shop.orders"], "rollbackCommandCounts": {"insert": 50, "update": 2}},
+}
+
+
+@pytest.mark.parametrize(
+    ("transition", "log", "expected"),
+    [
+        ("", [], None),
+        ("rollback", [SUMMARY | {"attr": {}}], Rollback(at=at(40), time_known=False)),
+        ("stepUp", [SUMMARY], Rollback(at=at(90), writes=52, collections=("shop.orders",))),
+    ],
+)
+async def test_a_higher_rollback_id_alone_is_no_proof(transition: str, log: list[Any], expected: object) -> None:
+    async def command(*_: object) -> dict[str, list[str]]:
+        return {"log": [json.dumps(line, separators=(",", ":")) for line in log]}
+
+    results = Results()
+    results.status = {"myState": 2}
+    metrics = {"repl": {"stateTransition": {"lastStateTransition": transition}}}
+    results.server_status = {"repl": {"rbid": 2}, "metrics": metrics, "localTime": at(100), "uptime": 60}
+    await read_rollback(SimpleNamespace(admin=SimpleNamespace(command=command)), results)
+    assert results.member.rollback == expected
+
+
+def test_only_listed_series_have_an_end_of_life() -> None:
+    assert [str(get_end_of_life(version)) for version in ("6.0.5", "12.0.1", "")] == ["2025-07-31", "None", "None"]
