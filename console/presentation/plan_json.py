@@ -6,7 +6,7 @@ from typing import Any
 from console.change.model.events import Event
 from console.change.model.plan import Plan
 from console.change.reports.aftercare import PostChangeReport
-from console.cluster.analysis.whatif import Redundancy
+from console.cluster.analysis.redundancy import Redundancy
 from console.presentation.plans import describe_rollback, present_result
 from console.presentation.status_json import round_number
 

@@ -6,7 +6,7 @@ import pytest
 from console.cluster.advice import Advice, advise
 from console.cluster.advice.advice import SCALE_OUT_REASON
 from console.cluster.advice.headroom import count_needed_servers, measure_headroom
-from console.cluster.analysis.whatif import with_member_down, with_server_removed
+from console.cluster.analysis.simulation import with_member_down, with_server_removed
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.sizing import GB

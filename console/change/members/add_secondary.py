@@ -7,7 +7,8 @@ from console.change.members.candidate import check_candidate, estimate_sync_s
 from console.change.members.configuration_proofs import HasConfiguration, MemberSynced
 from console.change.model.action import Action, Parameter, Value, make_deadline_parameters, reverse_with
 from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
-from console.cluster.analysis.whatif import Impact, assess_impact, with_member_added
+from console.cluster.analysis.simulation import with_member_added
+from console.cluster.analysis.whatif import Impact, assess_impact
 from console.cluster.base.duration import format_span
 from console.cluster.configuration import MemberConfigs
 from console.cluster.snapshot import Snapshot, SpareMember

@@ -10,7 +10,8 @@ from console.change.members.configuration_proofs import HasConfiguration
 from console.change.members.operations import ForceReconfigure
 from console.change.model.action import Action, Value
 from console.change.model.plan import Check, Plan, Step
-from console.cluster.analysis.whatif import Grade, Impact, assess_impact, with_member_removed
+from console.cluster.analysis.simulation import with_member_removed
+from console.cluster.analysis.whatif import Grade, Impact, assess_impact
 from console.cluster.base.freshness import MAX_AGE_S, describe_age, is_fresh
 from console.cluster.configuration import MemberConfigs
 from console.cluster.diagnoses.replica_set import find_peers_seeing_up

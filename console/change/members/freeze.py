@@ -9,7 +9,8 @@ from console.change.members.configuration_proofs import StaysSecondary
 from console.change.members.operations import Freeze
 from console.change.model.action import Action, Parameter, Value, reverse_with
 from console.change.model.plan import Plan, Step
-from console.cluster.analysis.whatif import assess_impact, with_priority
+from console.cluster.analysis.simulation import with_priority
+from console.cluster.analysis.whatif import assess_impact
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import MemberState, Snapshot
 from console.cluster.snapshot.activity import Effect

@@ -7,7 +7,9 @@ from console.change.members.configuration_proofs import MemberRemoved
 from console.change.model.action import Action, Value, reverse_with
 from console.change.model.plan import Check, Plan
 from console.cluster.analysis.candidates import can_take_over, list_electable
-from console.cluster.analysis.whatif import assess_impact, measure_redundancy, with_member_removed
+from console.cluster.analysis.redundancy import measure_redundancy
+from console.cluster.analysis.simulation import with_member_removed
+from console.cluster.analysis.whatif import assess_impact
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Reconfigures

@@ -13,7 +13,8 @@ from console.change.model.action import (
 )
 from console.change.model.plan import Check, Plan
 from console.cluster.analysis.candidates import list_electable
-from console.cluster.analysis.whatif import assess_impact, with_priority
+from console.cluster.analysis.simulation import with_priority
+from console.cluster.analysis.whatif import assess_impact
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import Reconfigures

@@ -15,10 +15,16 @@ from console.change.model.action import (
     Value,
 )
 from console.change.model.plan import Check, Plan, PlanError, Step
-from console.cluster.analysis.candidates import LAG_LIMIT_S, list_up_to_date, without_transient_lag
+from console.cluster.analysis.candidates import (
+    LAG_LIMIT_S,
+    Candidate,
+    list_candidates,
+    list_up_to_date,
+    without_transient_lag,
+)
 from console.cluster.analysis.reachability import find_broken_links, list_cut_off_peers
 from console.cluster.analysis.redundancy import measure_quorum
-from console.cluster.analysis.whatif import Candidate, assess_impact, list_candidates
+from console.cluster.analysis.whatif import assess_impact
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 from console.cluster.snapshot.activity import Effect

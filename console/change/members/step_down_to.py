@@ -10,7 +10,7 @@ from console.change.members import configuration as members
 from console.change.members.election_proofs import CanHandOver, HasNewPrimary
 from console.change.model.action import Parameter
 from console.change.model.plan import Check, Plan, PlanError, Step
-from console.cluster.analysis.whatif import Candidate
+from console.cluster.analysis.candidates import Candidate
 from console.cluster.snapshot import Member, MemberState, Snapshot
 
 MAX_PRIORITY = 1000.0

@@ -5,8 +5,9 @@ from console.change.model.plan import Check
 from console.cluster.analysis.absence import is_lost, list_other_voters, list_unready_voters
 from console.cluster.analysis.candidates import without_transient_lag
 from console.cluster.analysis.reachability import describe_broken_links
-from console.cluster.analysis.redundancy import measure_quorum
-from console.cluster.analysis.whatif import can_catch_up, check_oplog_window, measure_redundancy, with_member_down
+from console.cluster.analysis.redundancy import measure_quorum, measure_redundancy
+from console.cluster.analysis.simulation import with_member_down
+from console.cluster.analysis.whatif import can_catch_up, check_oplog_window
 from console.cluster.base.freshness import describe_age, is_fresh
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.text import join_names, pluralize

@@ -5,7 +5,8 @@ from console.change.model.plan import describe_refusals
 from console.change.model.proof import Proof, ProofResult
 from console.cluster.analysis.absence import is_lost, list_unready_voters
 from console.cluster.analysis.candidates import LAG_LIMIT_S
-from console.cluster.analysis.whatif import measure_redundancy, with_member_down
+from console.cluster.analysis.redundancy import measure_redundancy
+from console.cluster.analysis.simulation import with_member_down
 from console.cluster.base.bytesize import format_exact_bytes
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Member, MemberState, ServiceState, Size, Snapshot

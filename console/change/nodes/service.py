@@ -20,7 +20,8 @@ from console.change.pools import abilities, drain
 from console.change.pools import servers as pool
 from console.change.pools.proofs import HasAdminState
 from console.cluster.analysis.absence import is_lost
-from console.cluster.analysis.whatif import Impact, assess_impact, with_member_down, with_server_in_maint
+from console.cluster.analysis.simulation import with_member_down, with_server_in_maint
+from console.cluster.analysis.whatif import Impact, assess_impact
 from console.cluster.base.duration import Duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, AppServer, Health, Member, Node, ServiceState, Snapshot

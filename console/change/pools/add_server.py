@@ -15,7 +15,8 @@ from console.change.pools.abilities import check_capabilities
 from console.change.pools.checks import check_balancers, check_health
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.operations import AddServers, BackendServer, ServerSpec
-from console.cluster.analysis.whatif import assess_impact, with_server_added
+from console.cluster.analysis.simulation import with_server_added
+from console.cluster.analysis.whatif import assess_impact
 from console.cluster.base.duration import Duration
 from console.cluster.observed import split
 from console.cluster.snapshot import Admin, AppServer, Health, Snapshot, WrittenLine

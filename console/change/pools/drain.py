@@ -8,7 +8,8 @@ from console.change.pools import abilities, reload, until
 from console.change.pools import servers as pool
 from console.change.pools.checks import check_backends, check_capacity, check_health
 from console.change.pools.down_balancers import skip_down_balancers
-from console.cluster.analysis.whatif import assess_impact, with_server_in_maint
+from console.cluster.analysis.simulation import with_server_in_maint
+from console.cluster.analysis.whatif import assess_impact
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin

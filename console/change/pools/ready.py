@@ -10,7 +10,8 @@ from console.change.pools import persist, reload
 from console.change.pools import servers as pool
 from console.change.pools.checks import check_backends, check_health
 from console.change.pools.down_balancers import skip_down_balancers
-from console.cluster.analysis.whatif import assess_impact, with_server_ready
+from console.cluster.analysis.simulation import with_server_ready
+from console.cluster.analysis.whatif import assess_impact
 from console.cluster.diagnoses.pools import join_backends
 from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect

@@ -12,7 +12,8 @@ from console.change.pools.add_server import list_missing_backends
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.join_proofs import ServerDeleted, ServerPresent
 from console.change.pools.operations import AddServers, DeleteServers, ServerSpec
-from console.cluster.analysis.whatif import assess_impact, with_server_removed
+from console.cluster.analysis.simulation import with_server_removed
+from console.cluster.analysis.whatif import assess_impact
 from console.cluster.snapshot import Admin, AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names

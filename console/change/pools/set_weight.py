@@ -10,7 +10,8 @@ from console.change.pools.checks import check_backends, check_capacity
 from console.change.pools.down_balancers import skip_down_balancers
 from console.change.pools.operations import BackendServer, SetWeights
 from console.change.pools.proofs import HasWeight
-from console.cluster.analysis.whatif import assess_impact, with_weight
+from console.cluster.analysis.simulation import with_weight
+from console.cluster.analysis.whatif import assess_impact
 from console.cluster.diagnoses.pools import join_backends
 from console.cluster.snapshot import AppServer, Snapshot
 from console.cluster.snapshot.activity import Effect

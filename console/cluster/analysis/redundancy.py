@@ -14,18 +14,6 @@ from console.cluster.base.identity_cache import cache_by_identity
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import AppServer, FaultTolerance, Health, ReplicaSet, Snapshot
 
-__all__ = [
-    "Quorum",
-    "Redundancy",
-    "ServerEntry",
-    "count_serving",
-    "group_by_backend",
-    "is_serving",
-    "measure_quorum",
-    "measure_redundancy",
-    "measure_tolerance",
-]
-
 
 class Quorum(Immutable, kw_only=True):
     """What is left of the replica set; what is unknown does not count."""

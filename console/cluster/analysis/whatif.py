@@ -7,60 +7,24 @@ from msgspec import field
 from msgspec.structs import replace
 
 from console.cluster.analysis import oplog
-from console.cluster.analysis.candidates import Candidate, Criterion, list_candidates, predict_successor
+from console.cluster.analysis.candidates import Criterion
 from console.cluster.analysis.capacity import PeakLoad
 from console.cluster.analysis.reachability import describe_broken_links
 from console.cluster.analysis.redundancy import (
     Redundancy,
     count_serving,
-    group_by_backend,
-    is_serving,
     measure_quorum,
     measure_redundancy,
-    measure_tolerance,
 )
+from console.cluster.analysis.serving import group_by_backend, is_serving
 from console.cluster.analysis.simulation import (
     predict_set_without,
-    with_member_added,
-    with_member_down,
-    with_member_removed,
-    with_priority,
-    with_server_added,
     with_server_in_maint,
-    with_server_ready,
-    with_server_removed,
-    with_spare_in_service,
-    with_weight,
 )
 from console.cluster.base.duration import format_duration, format_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import AppServer, Balancer, Member, ReplicaSet, Snapshot
 from console.cluster.text import format_is_are, inflect, join_names, pluralize
-
-__all__ = [
-    "Candidate",
-    "Criterion",
-    "Grade",
-    "Impact",
-    "Redundancy",
-    "assess_impact",
-    "can_catch_up",
-    "check_oplog_window",
-    "list_candidates",
-    "measure_redundancy",
-    "measure_tolerance",
-    "predict_successor",
-    "with_member_added",
-    "with_member_down",
-    "with_member_removed",
-    "with_priority",
-    "with_server_added",
-    "with_server_in_maint",
-    "with_server_ready",
-    "with_server_removed",
-    "with_spare_in_service",
-    "with_weight",
-]
 
 MIN_PEAK_WINDOW_S = 60.0
 """A peak seen over less time than this is marked with `only`."""

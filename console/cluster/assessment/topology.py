@@ -4,7 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import TypeVar
 
-from console.cluster.analysis.redundancy import Quorum, count_serving, is_serving, measure_quorum
+from console.cluster.analysis.redundancy import Quorum, count_serving, measure_quorum
+from console.cluster.analysis.serving import is_serving
 from console.cluster.analysis.simulation import predict_set_without
 from console.cluster.base.immutable import Immutable
 from console.cluster.diagnoses.app import list_conflicting_entries

@@ -3,7 +3,8 @@ from dataclasses import replace
 import pytest
 
 from console.cluster.analysis.capacity import estimate_peak_load
-from console.cluster.analysis.whatif import Grade, assess_impact, with_server_in_maint, with_server_ready
+from console.cluster.analysis.simulation import with_server_in_maint, with_server_ready
+from console.cluster.analysis.whatif import Grade, assess_impact
 from console.cluster.snapshot import Admin, Load, ServerLoad, Snapshot
 from tests.cluster.pictures import calm, draining, unknown, with_backend, with_pools
 

@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from console.cluster.analysis.redundancy import measure_redundancy, measure_tolerance
-from console.cluster.analysis.whatif import with_member_down, with_server_in_maint
+from console.cluster.analysis.simulation import with_member_down, with_server_in_maint
 from console.cluster.assessment.topology import list_domains
 from console.cluster.snapshot import Admin, FaultTolerance, Health, Member, MemberState, Snapshot
 from tests.cluster.pictures import (

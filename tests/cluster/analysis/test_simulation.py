@@ -3,10 +3,7 @@ from dataclasses import replace
 import pytest
 
 from console.cluster.analysis.redundancy import count_serving, measure_redundancy
-from console.cluster.analysis.whatif import (
-    Grade,
-    assess_impact,
-    check_oplog_window,
+from console.cluster.analysis.simulation import (
     with_member_added,
     with_member_down,
     with_member_removed,
@@ -16,6 +13,7 @@ from console.cluster.analysis.whatif import (
     with_spare_in_service,
     with_weight,
 )
+from console.cluster.analysis.whatif import Grade, assess_impact, check_oplog_window
 from console.cluster.snapshot import AppServer, Member, MemberState, Snapshot, SpareMember
 from tests.cluster.pictures import calm, empty, with_member, with_members
 

@@ -2,10 +2,8 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.analysis.whatif import (
-    Grade,
-    assess_impact,
-    measure_redundancy,
+from console.cluster.analysis.redundancy import measure_redundancy
+from console.cluster.analysis.simulation import (
     with_member_down,
     with_server_added,
     with_server_in_maint,
@@ -13,6 +11,7 @@ from console.cluster.analysis.whatif import (
     with_server_removed,
     with_weight,
 )
+from console.cluster.analysis.whatif import Grade, assess_impact
 from console.cluster.snapshot import Admin, Health, Member, Severity
 from tests.cluster.pictures import (
     calm,

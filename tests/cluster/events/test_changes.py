@@ -2,7 +2,7 @@ from dataclasses import replace
 
 import pytest
 
-from console.cluster.analysis.whatif import with_member_down
+from console.cluster.analysis.simulation import with_member_down
 from console.cluster.events.changes import Change, diff_snapshots
 from console.cluster.snapshot import Admin, Health, MemberState, Snapshot
 from tests.cluster.pictures import (

@@ -4,7 +4,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
-from console.cluster.analysis.whatif import with_member_down
+from console.cluster.analysis.simulation import with_member_down
 from console.cluster.events.changes import diff_snapshots
 from console.cluster.events.grouping import EventLog, group_changes
 from console.cluster.merging.observation_store import judge_snapshot

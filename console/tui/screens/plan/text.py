@@ -5,7 +5,8 @@ from collections.abc import Iterator
 from textual.content import Content
 
 from console.change.model.plan import Plan
-from console.cluster.analysis.whatif import Grade, Impact, Redundancy
+from console.cluster.analysis.redundancy import Redundancy
+from console.cluster.analysis.whatif import Grade, Impact
 from console.presentation.plans import present_notes, present_plan, present_result
 from console.presentation.rows import Row
 from console.tui import shell_command as shell
