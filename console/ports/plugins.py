@@ -88,6 +88,8 @@ class PluginLoader(Immutable):
         }
         return tuple(sorted(stems | set(_list_entry_points().names)))
 
+    names = list_names  # its released name
+
     def describe_origin(self, name: str) -> str:
         """Where a plugin comes from: `bundled`, its file, or the package that brings it."""
         try:
@@ -193,3 +195,6 @@ def _import_installed(entry: "EntryPoint") -> ModuleType:
 
 def _to_module_name(name: str) -> str:
     return name.replace("-", "_")
+
+
+PORTS, Plugins, bundled = PORT_NAMES, PluginLoader, find_bundled_dir  # their released names
