@@ -21,7 +21,7 @@ from _pytest.runner import runtestprotocol
 
 from tests.mutations.mutants import Mutation, Switchboard
 
-JOBS = os.cpu_count() or 1
+JOBS = int(os.environ.get("JOBS") or os.cpu_count() or 1)
 SILENCE_LIMIT_S = 120.0
 """A test without a result after this time is ended. That proves nothing, because the machine may be busy."""
 ENDLESS_FACTOR, ENDLESS_MINIMUM_S = 10, 2.0

@@ -150,8 +150,8 @@ LIMITS = [
         "arbiter",
         {True: "ok", False: "warning"},
     ),
-    ("stop db2", "permission to start", NODE, "service_forbidden", NO_TEXT),
-    ("stop db2", "member or pool server", NODE, "unclear", NO_TEXT),
+    ("stop db2", "permission to start", NODE, "service_denial_reason", NO_TEXT),
+    ("stop db2", "member or pool server", NODE, "identity_problem", NO_TEXT),
     ("stop db2", "service of", NODE, "has_service", REQUIRED),
     ("start db2", "service of", NODE, "has_service", REQUIRED),
     ("stop app4", "app4 in the backends", partial(with_balancer, SPARE_SERVER, "lb2"), "age_s", AGES),
@@ -167,16 +167,16 @@ LIMITS = [
     ("resize db2 cpus=2", "size of", NODE, "size_age_s", {90.0: "ok", 90.1: "failed", None: "failed"}),
     ("resize db2 cpus=2", "size of", NODE, "size", {None: "failed"}),
     ("resize db2 cpus=2", "size of", NODE, "has_size", REQUIRED),
-    ("resize db2 cpus=2", "permission to resize", NODE, "size_forbidden", NO_TEXT),
-    ("resize db2 cpus=2", "--cpus", NODE, "size_most", {Size(cpus=2): "ok", Size(cpus=1.9): "failed"}),
+    ("resize db2 cpus=2", "permission to resize", NODE, "resize_denial_reason", NO_TEXT),
+    ("resize db2 cpus=2", "--cpus", NODE, "max_size", {Size(cpus=2): "ok", Size(cpus=1.9): "failed"}),
     (
         "resize db2 memory=8GiB",
         "memory in use",
         NODE,
-        "in_use_bytes",
+        "service_memory_bytes",
         {8 * GIB: "ok", 8 * GIB + 1: "failed", None: "failed"},
     ),
-    ("drain app2", "backends with", SERVER, "pools", {(): "failed"}),
+    ("drain app2", "backends with", SERVER, "entries", {(): "failed"}),
     ("drain app2", "health of lb2", LB2, "age_s", AGES),
     ("drain app2", "health of lb2", LB2, "health", HEALTH),
     (
@@ -333,7 +333,9 @@ def test_a_plan_is_bound_to_the_state_of_the_set(command: str, changed: Snapshot
     [{"health": UNKNOWN}, {"state": MemberState.RECOVERING}, {"votes": 0}, {"delay_s": 9}, {"backup_lock": True}],
 )
 def test_only_members_that_acknowledge_writes_follow_the_successor(change: dict[str, Any]) -> None:
-    assert [len(make_plan(snapshot, "step-down db1").steps[0].op.follow) for snapshot in (CALM, DB3(**change))] == [
+    assert [
+        len(make_plan(snapshot, "step-down db1").steps[0].op.sync_sources) for snapshot in (CALM, DB3(**change))
+    ] == [
         2,
         0,
     ]

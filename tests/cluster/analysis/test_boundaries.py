@@ -5,8 +5,7 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from console.cluster.analysis import oplog
-from console.cluster.analysis import simulation as assumptions
+from console.cluster.analysis import oplog, simulation
 from console.cluster.analysis.candidates import get_heartbeat_age_s, is_caught_up, predict_successor
 from console.cluster.analysis.reachability import applies_writes, find_broken_links
 from console.cluster.analysis.redundancy import measure_quorum, measure_redundancy
@@ -35,37 +34,37 @@ def test_a_started_member_follows_the_primary_and_is_seen_by_the_running_ones(ar
     before = with_member(
         with_lost(with_lost(build_set(5), "db4"), "db5"), "db5", arbiter=arbiter, believes_primary=None
     )
-    after = assumptions.with_node_started(before, "db5")
+    after = simulation.with_node_started(before, "db5")
     member = after.member("db5")
     assert (member.state, member.lag_s) == ((MemberState.ARBITER, None) if arbiter else (MemberState.SECONDARY, 0))
     assert member.believes_primary == before.member("db1").address
     assert [name for name, _ in member.seen_by] == ["db1", "db2", "db3"]
     assert after.replica_set.members[:4] == before.replica_set.members[:4]
-    assert assumptions.with_node_started(before, "db1").replica_set == before.replica_set
+    assert simulation.with_node_started(before, "db1").replica_set == before.replica_set
 
 
 def test_a_start_or_stop_changes_only_its_node() -> None:
-    stopped = assumptions.with_node_stopped(CALM, "app2")
+    stopped = simulation.with_node_stopped(CALM, "app2")
     assert [node.name for node in stopped.nodes if node.service is ServiceState.STOPPED] == ["app2"]
     assert [server.name for server in stopped.app_servers if server.health is Health.DOWN] == ["app2"]
-    started = assumptions.with_node_started(with_pools(unknown(), "app2", balancer="lb2", checked=False), "app2")
+    started = simulation.with_node_started(with_pools(unknown(), "app2", balancer="lb2", checked=False), "app2")
     assert [node.name for node in started.nodes if node.service is ServiceState.RUNNING] == ["app2"]
     assert [node.name for node in (*started.app_servers, *started.balancers) if node.health is Health.UP] == ["app2"]
     assert {entry.balancer for entry in started.app_server("app2").entries if entry.check is Health.UP} == {"lb1"}
-    started = assumptions.with_node_started(started, "lb2")
+    started = simulation.with_node_started(started, "lb2")
     assert [balancer.health for balancer in started.balancers] == [Health.UNKNOWN, Health.UP]
     assert {entry.balancer for entry in started.app_server("app1").known_entries} == {"lb2"}
 
 
 @pytest.mark.parametrize(("name", "domain", "spares"), [("app4", "rack-a", 0), ("app5", "", 1)])
 def test_a_new_server_is_like_the_regular_ones(name: str, domain: str, spares: int) -> None:
-    after = assumptions.with_spare_in_service(with_pools(with_spare_server(CALM), "app1", backup=True), name)
+    after = simulation.with_spare_in_service(with_pools(with_spare_server(CALM), "app1", backup=True), name)
     assert (after.app_server(name).domain, len(after.spare_servers), measure_redundancy(after).servers_up) == (
         domain,
         spares,
         3,
     )
-    assert assumptions.with_server_added(after, after.app_server(name)).app_servers == after.app_servers
+    assert simulation.with_server_added(after, after.app_server(name)).app_servers == after.app_servers
 
 
 @pytest.mark.parametrize(
@@ -77,14 +76,14 @@ def test_a_new_server_is_like_the_regular_ones(name: str, domain: str, spares: i
     ],
 )
 def test_a_new_member_takes_the_place_of_its_spare(name: str, votes: int, expected: tuple[object, ...]) -> None:
-    after = assumptions.with_member_added(with_spare(CALM), name, votes)
+    after = simulation.with_member_added(with_spare(CALM), name, votes)
     member = after.replica_set.members[-1]
     assert (member.name, member.address, member.domain, member.priority, len(after.spare_members)) == expected
 
 
 def test_an_election_changes_the_term_and_the_two_members() -> None:
     before = with_member(with_view(CALM, "db3", "db2", **FAILED), "db3", lag_s=5.0)
-    after = assumptions.with_primary(before.replica_set, CALM.member("db2").address)
+    after = simulation.with_primary(before.replica_set, CALM.member("db2").address)
     assert after.term == 8
     assert [(member.state, member.writable, member.lag_s) for member in after.members] == [
         (MemberState.SECONDARY, False, 0),
@@ -95,7 +94,7 @@ def test_an_election_changes_the_term_and_the_two_members() -> None:
 
 
 def test_without_a_majority_no_member_sees_a_primary() -> None:
-    after = assumptions.predict_set_without(with_member(CALM, "db1", believes_primary=None).replica_set, {"db2", "db3"})
+    after = simulation.predict_set_without(with_member(CALM, "db1", believes_primary=None).replica_set, {"db2", "db3"})
     assert [member.state for member in after.members] == [MemberState.SECONDARY, MemberState.DOWN, MemberState.DOWN]
     assert {(member.writable, member.believes_primary) for member in after.members} == {(False, None)}
 
@@ -215,7 +214,7 @@ def test_the_oplog_is_weighed_only_for_the_member_with_data_that_goes_down() -> 
     before = with_member(with_lost(build_set(5), "db5"), "db4", arbiter=True)
     for name, absence_s, count in (("db2", 60, 1), ("db2", 0, 0), ("db4", 60, 0)):
         considered = assess_impact(
-            before, assumptions.with_member_down(before, name), absence_s=absence_s
+            before, simulation.with_member_down(before, name), absence_s=absence_s
         ).considerations
         assert sum("oplog" in sentence for sentence in considered) == count
     assert [oplog.compute_required_s(window_s, 60) for window_s in (None, 119, 120, 3599, 3600)] == [
@@ -239,7 +238,7 @@ def test_one_more_loss_hits_the_backend_with_the_fewest_servers() -> None:
 @pytest.mark.parametrize(("absence_s", "text"), [(60, "the oplog covers"), (100_000, "the oplog is too short")])
 def test_the_impact_states_whether_the_oplog_suffices(absence_s: float, text: str) -> None:
     assert (
-        assess_impact(CALM, assumptions.with_member_down(CALM, "db2"), absence_s=absence_s)
+        assess_impact(CALM, simulation.with_member_down(CALM, "db2"), absence_s=absence_s)
         .considerations[-1]
         .startswith(text)
     )
@@ -263,12 +262,12 @@ def test_a_backup_that_is_down_takes_no_load() -> None:
 
 def test_a_loss_in_both_tiers_is_weighed_in_both() -> None:
     further = assess_impact(
-        CALM, assumptions.with_server_in_maint(assumptions.with_member_down(CALM, "db2"), "app2")
+        CALM, simulation.with_server_in_maint(simulation.with_member_down(CALM, "db2"), "app2")
     ).after_next_loss
     assert (further.servers_up, further.votes_up) == (1, 1)
 
 
-@pytest.mark.parametrize(("over_s", "marked"), [(59.0, True), (60.0, False)])
-def test_a_peak_from_less_than_a_minute_is_marked(over_s: float, marked: bool) -> None:
-    snapshot = replace(CALM, load=replace(CALM.load, peak_requests_s=90.0, over_s=over_s))
+@pytest.mark.parametrize(("window_s", "marked"), [(59.0, True), (60.0, False)])
+def test_a_peak_from_less_than_a_minute_is_marked(window_s: float, marked: bool) -> None:
+    snapshot = replace(CALM, load=replace(CALM.load, peak_requests_per_s=90.0, window_s=window_s))
     assert (" only" in assess_impact(snapshot, snapshot).considerations[0]) is marked
