@@ -69,11 +69,10 @@ def _present_server(server: AppServer, snapshot: Snapshot) -> list[Section]:
 
 
 def _describe_entry(entry: PoolMember) -> str:
+    sessions = entry.sessions
     facts = [
         *_list_problems(entry),
-        "sessions unknown"
-        if entry.sessions is None
-        else f"{pluralize(entry.sessions, 'session')}, {entry.queue} queued",
+        "sessions unknown" if sessions is None else f"{pluralize(sessions, 'session')}, {entry.queue} queued",
         format_number(entry.limit, "limit {}", ""),
         f"weight {entry.weight}",
         "sticky sessions" if entry.sticky else "",
@@ -133,9 +132,8 @@ def _present_member(member: Member) -> Section:
         "version": member.version or "unknown",
         "compatibility": member.compatibility,
     }
-    return _collect_facts(
-        member, "connection", facts, Row("state", status=classify_member(member.state, member.health))
-    )
+    state = Row("state", status=classify_member(member.state, member.health))
+    return _collect_facts(member, "connection", facts, state)
 
 
 def _present_spare(spare: SpareMember) -> Section:

@@ -75,9 +75,8 @@ def present_record(record: Record) -> list[Section]:
         "record hash": record.hash,
         "version": record.body.get("software.version"),
     }
-    details = [
-        _present_detail(key, value) for key, value in record.detail.items() if key != "plan" and value not in (None, "")
-    ]
+    shown = ((key, value) for key, value in record.detail.items() if key != "plan" and value not in (None, ""))
+    details = [_present_detail(key, value) for key, value in shown]
     sections = [Section("Record", list_facts(facts)), Section("Details", details or [make_remark("none")])]
     try:
         return [*sections, *(present_plan(decode_plan(record.detail["plan"])) if "plan" in record.detail else ())]

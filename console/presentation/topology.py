@@ -29,24 +29,18 @@ def present_reports(snapshot: Snapshot, part: AppServer | Balancer | Member) -> 
         rows = [Row("health", part.reason, health), *list_facts(facts)]
     elif isinstance(part, AppServer):
         kind, conflict = "application server", describe_server_conflicts(snapshot, part)
+        database = part.database_health
         rows = [
             Row("own health", part.reason or format_number(part.latency_ms, "{:.0f} ms", ""), health),
-            Row("database", status=HEALTH_STATUS[part.database_health])
-            if part.database_health
-            else Row("database", "not reported"),
+            Row("database", status=HEALTH_STATUS[database]) if database else Row("database", "not reported"),
             *(map(present_entry, part.entries) if part.entries else [make_remark("in no pool")]),
         ]
     else:
         kind, conflict = "member", describe_member_conflicts(snapshot, part)
         source = f"syncs from {get_sync_source_name(snapshot, part) or 'no member'}"
-        role = (
-            f"{pluralize(part.votes, 'vote')}, {'accepts writes' if snapshot.replica_set.primary is part else source}"
-        )
-        rows = [
-            Row("state", part.reason, classify_member(part.state, part.health)),
-            *present_peers(part),
-            Row("role", role),
-        ]
+        role = "accepts writes" if snapshot.replica_set.primary is part else source
+        state = Row("state", part.reason, classify_member(part.state, part.health))
+        rows = [state, *present_peers(part), Row("role", f"{pluralize(part.votes, 'vote')}, {role}")]
     conflicts = [Row("", conflict, Status("CONFLICT", Level.WARNING))] if conflict else []
     return Section(f"{kind} {part.name} in {part.domain or 'no failure domain'}", [*conflicts, *rows])
 

@@ -83,9 +83,8 @@ class ClusterLock:
         if self._host_lock and not self._host_lock.is_held:
             reason = "the loss of the lock on this machine: its file was deleted, so another console can get the lock"
         elif self._lease:
-            reason = await self._lease.detect_loss(
-                f"{self._run.plan.action} {self._run.plan.target}" if changes_set else ""
-            )
+            change = f"{self._run.plan.action} {self._run.plan.target}"
+            reason = await self._lease.detect_loss(change if changes_set else "")
         if reason:
             detail = {"says": reason, **self.journal_details}
             await self._cluster.journal.append("lease.lost", run=self._run.id, step=step, detail=detail)
@@ -125,9 +124,8 @@ class ClusterLock:
         await journal.append("lease.taken_over", run=self._run.id, detail={"says": message, **self.journal_details})
         was_shown = previous.run in host_lock.dead_runs or check_lease_takeover(previous) in self._run.plan.checks
         if self._run.confirmation.interactive and not was_shown:
-            raise RunRefused(
-                f"another change did not finish: {describe_holder(previous)}. Check it, then confirm again"
-            )
+            holder = describe_holder(previous)
+            raise RunRefused(f"another change did not finish: {holder}. Check it, then confirm again")
         await self._run.emit(EventKind.DOING, None, f"lease {message}")
 
     async def _check_last_set_change(self, lease: HeldLease) -> None:

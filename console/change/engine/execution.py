@@ -34,9 +34,8 @@ async def execute_run(run: Run, mode: RunMode, cluster: LiveCluster) -> tuple[Ou
     try:
         await lock.acquire()
         step = await _check_run(run, mode, cluster, lock)
-        await cluster.record(
-            run, mode, reason=run.confirmation.reason, detail=_make_start_detail(run, mode, step, lock)
-        )
+        detail = _make_start_detail(run, mode, step, lock)
+        await cluster.record(run, mode, reason=run.confirmation.reason, detail=detail)
         started = True
         with cluster.watch.poll_fast(run.plan.target):  # the proofs need new data often
             if mode is RunMode.ROLL_BACK:

@@ -27,26 +27,26 @@ async def record_holds(run: Run, cluster: LiveCluster, lock: ClusterLock, *, rol
 async def _record_hold(
     run: Run, cluster: LiveCluster, lock: ClusterLock, store: LeaseStore | None, rolled_back: bool
 ) -> str:
-    holding, target, reason = run.plan.hold, run.plan.target, run.confirmation.reason
-    if holding is None or (rolled_back and holding.admin is Admin.READY):
+    planned, target, reason = run.plan.hold, run.plan.target, run.confirmation.reason
+    if planned is None or (rolled_back and planned.admin is Admin.READY):
         return ""
     if rolled_back:
-        holding = PlannedHold(admin=Admin.READY)
-    if store and not run.plan.steps and (other := await _find_existing_hold(store, target, holding)):
+        planned = PlannedHold(admin=Admin.READY)
+    if store and not run.plan.steps and (other := await _find_existing_hold(store, target, planned)):
         return f"; {other.describe()}"
     since = datetime.now(UTC)
-    until = None if holding.duration_s is None else since + timedelta(seconds=holding.duration_s)
+    until = None if planned.duration_s is None else since + timedelta(seconds=planned.duration_s)
     hold = Hold(
         target=target,
-        admin=holding.admin,
+        admin=planned.admin,
         owner=format_owner(),
         reason=reason,
         since=since,
         until=until,
-        stopped=holding.service_stopped,
+        stopped=planned.service_stopped,
     )
-    ready = holding.admin is Admin.READY
-    detail = {"admin": holding.admin, "owner": hold.owner, "until": until and until.isoformat()}
+    ready = planned.admin is Admin.READY
+    detail = {"admin": planned.admin, "owner": hold.owner, "until": until and until.isoformat()}
     kind = "hold.ended" if ready else "hold.begun"
     await cluster.journal.append(kind, run=run.id, action=run.plan.action, target=target, reason=reason, detail=detail)
     if store is None:
@@ -75,9 +75,9 @@ async def _record_election_blocks(run: Run, lock: ClusterLock, store: LeaseStore
     return ""
 
 
-async def _find_existing_hold(store: LeaseStore, target: str, holding: PlannedHold) -> Hold | None:
+async def _find_existing_hold(store: LeaseStore, target: str, planned: PlannedHold) -> Hold | None:
     """The hold of a server that is already in the requested state: another operator's hold is kept."""
-    if holding.admin is Admin.READY or holding.duration_s is not None:
+    if planned.admin is Admin.READY or planned.duration_s is not None:
         return None
     holds = (await store.look()).holds
-    return next((hold for hold in holds if (hold.target, hold.admin) == (target, holding.admin)), None)
+    return next((hold for hold in holds if (hold.target, hold.admin) == (target, planned.admin)), None)

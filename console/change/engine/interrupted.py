@@ -35,10 +35,8 @@ def find_interrupted_run(journal: Journal, run: str) -> RecordedRun:
     """A run that can be resumed, rolled back or closed. Raises PlanError or JournalError."""
     state, cluster = find_run(journal.read_run(run), run), journal.cluster
     if state is None or state.cluster != cluster:
-        run_ids = [other.run for other in journal.list_unfinished() if other.cluster == cluster]
-        raise PlanError(
-            f"no run '{run}' on {cluster} in this journal; interrupted runs: {', '.join(run_ids) or 'none'}"
-        )
+        run_ids = ", ".join(other.run for other in journal.list_unfinished() if other.cluster == cluster)
+        raise PlanError(f"no run '{run}' on {cluster} in this journal; interrupted runs: {run_ids or 'none'}")
     if state.running or state.outcome in ("done", "failed", "abandoned"):
         raise PlanError(f"{state.summary}. It cannot be resumed, rolled back or closed")
     return state
@@ -126,13 +124,10 @@ async def _report_steps(run: Run, observations: Sequence[StepObservation], first
     for step in observations:
         if step.step >= first:
             await run.emit(EventKind.DOING, step.step, step.summary)
-        else:  # a later step may have changed its state since then
-            message = (
-                step.summary
-                if step.state is StepState.APPLIED
-                else f"{step.description}: completed before the interruption"
-            )
-            await run.emit(EventKind.PROVED, step.step, message)
+        elif step.state is StepState.APPLIED:
+            await run.emit(EventKind.PROVED, step.step, step.summary)
+        else:  # a later step has changed its state since then
+            await run.emit(EventKind.PROVED, step.step, f"{step.description}: completed before the interruption")
 
 
 def _list_failed_checks(plan: Plan, cluster: LiveCluster) -> Sequence[Check]:
@@ -140,6 +135,5 @@ def _list_failed_checks(plan: Plan, cluster: LiveCluster) -> Sequence[Check]:
     snapshot, check_resume = cluster.watch.snapshot(), find_action(plan.action).check_resume
     if check_resume is None:
         return make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters).refusals
-    return [
-        check for check in check_resume(drop_skipped_pools(snapshot), plan) if not check.ok and not check.only_warns
-    ]
+    checks = check_resume(drop_skipped_pools(snapshot), plan)
+    return [check for check in checks if not check.ok and not check.only_warns]

@@ -143,18 +143,11 @@ class HeldLease:
 
 async def release_stale_lease(store: LeaseStore, run: str, owner: str) -> None:
     """Release the lease of a dead run, if that is possible."""
-    claim = Claim(
-        owner=owner,
-        run=run,
-        rid=secrets.token_hex(8),
-        says="mark the run as done",
-        reason="",
-        ttl_s=CLEANUP_TTL_S,
-        takes_over=(run,),
-    )
+    claim_id, status = secrets.token_hex(8), "mark the run as done"
+    claim = Claim(owner=owner, run=run, rid=claim_id, says=status, reason="", ttl_s=CLEANUP_TTL_S, takes_over=(run,))
     with suppress(Refused, Unclear):
-        if (await store.acquire(claim)).rid == claim.rid:
-            await store.release(claim.rid)
+        if (await store.acquire(claim)).rid == claim_id:
+            await store.release(claim_id)
 
 
 def _describe_state(state: LeaseState) -> str:

@@ -5,7 +5,6 @@ from enum import StrEnum
 
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, Step
-from console.change.model.proof import ProofResult
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 
@@ -18,7 +17,7 @@ class StepState(StrEnum):
     INDETERMINATE = "indeterminate"
 
 
-class StepObservation(Immutable, kw_only=True):
+class StepObservation(Immutable):
     """Current state of one step that had started."""
 
     step: int
@@ -38,15 +37,9 @@ def observe_steps(plan: Plan, started: int, snapshot: Snapshot, since_s: float) 
     observations = []
     for number, step in enumerate(plan.steps[:started], 1):
         result = step.proof.evaluate(snapshot, since_s)
-        observations.append(
-            StepObservation(
-                step=number,
-                description=step.description,
-                state=_to_step_state(result),
-                evidence=result.message,
-                unchanged=result.unchanged,
-            )
-        )
+        failure = StepState.INDETERMINATE if result.no_data else StepState.NOT_APPLIED
+        state = StepState.APPLIED if result.holds else failure
+        observations.append(StepObservation(number, step.description, state, result.message, result.unchanged))
     return tuple(observations)
 
 
@@ -55,10 +48,8 @@ def find_resume_step(plan: Plan, observations: Sequence[StepObservation]) -> int
 
     The proof of an earlier change may have been invalidated by a later one. A wait changes nothing and is repeated.
     """
-    applied = [
-        seen.step for seen in observations if seen.state is StepState.APPLIED and not is_wait(plan.steps[seen.step - 1])
-    ]
-    return max(applied, default=0) + 1
+    applied = [seen.step for seen in observations if seen.state is StepState.APPLIED]
+    return max((number for number in applied if not is_wait(plan.steps[number - 1])), default=0) + 1
 
 
 def find_rollback_blocker(plan: Plan, observations: Sequence[StepObservation]) -> str:
@@ -80,9 +71,3 @@ def is_settled(plan: Plan, observations: Sequence[StepObservation]) -> bool:
 def is_wait(step: Step) -> bool:
     """Whether the step changes nothing and only waits for its proof."""
     return isinstance(step.op, Wait)
-
-
-def _to_step_state(result: ProofResult) -> StepState:
-    if result.holds:
-        return StepState.APPLIED
-    return StepState.INDETERMINATE if result.no_data else StepState.NOT_APPLIED

@@ -71,13 +71,8 @@ class ServiceGuard:
             await asyncio.sleep(POLL_INTERVAL_S)
 
     def _must_wait(self, snapshot: Snapshot, began_s: float) -> bool:
-        needed_s = (
-            FAULT_CONFIRMATION_S
-            if snapshot.service.pending
-            else COUNTER_DELAY_S
-            if snapshot.load.requests_per_s
-            else 0.0
-        )
+        delay_s = COUNTER_DELAY_S if snapshot.load.requests_per_s else 0.0
+        needed_s = FAULT_CONFIRMATION_S if snapshot.service.pending else delay_s
         return bool(self._compare(snapshot)) or time.monotonic() - began_s < needed_s
 
     def _compare(self, snapshot: Snapshot) -> str:
@@ -87,9 +82,8 @@ class ServiceGuard:
         changes_follow = any(not isinstance(step.op, Wait) for step in plan.steps[self._run.step :])
         if not changes_follow and not plan.causes_election and not snapshot.member(plan.target):
             del answers["writes"]  # this run cannot be their cause, and has nothing left to hold back
-        if find_action(
-            plan.action
-        ).repairs_replica_set:  # an outage that grows, or becomes visible, must not stop its repair
+        # An outage that grows, or becomes visible, must not stop its repair.
+        if find_action(plan.action).repairs_replica_set:
             answers = {name: now for name, now in answers.items() if self._baseline.answers[name].result is Result.YES}
         return "; ".join(
             f"{'some ' * (answer.result is Result.PARTLY)}{name} fail ({answer.evidence})"

@@ -87,9 +87,8 @@ class StepRunner:
         count, problem = await self._roll_back(last, unapplied=range(1, last + 1))
         if problem:
             return Outcome.UNKNOWN, join_sentences(problem, CHECK_CLUSTER_HINT)
-        return Outcome.DONE, f"{self._run.plan.title}: " + (
-            "rolled back; no changes remain" if count else "nothing to roll back"
-        )
+        summary = "rolled back; no changes remain" if count else "nothing to roll back"
+        return Outcome.DONE, f"{self._run.plan.title}: {summary}"
 
     async def _stop(self, done: int) -> tuple[Outcome, str]:
         """The run ends between two steps."""
@@ -108,17 +107,14 @@ class StepRunner:
             f"`watchkeeper journal undo {run.id}` rolls the run back, `resume {run.id}` completes it"
         )
 
-    async def _fail(
-        self, number: int, reason: str, *, last: int, unapplied: Container[int] = ()
-    ) -> tuple[Outcome, str]:
+    async def _fail(self, number: int, reason: str, last: int, unapplied: Container[int] = ()) -> tuple[Outcome, str]:
         """A step has failed: roll back the step `last` and all before it."""
         await self._run.emit(EventKind.FAILED, number, reason)
         count, problem = await self._roll_back(last, unapplied)
         if problem:
             return Outcome.UNKNOWN, join_sentences(f"{reason}; {problem}", CHECK_CLUSTER_HINT)
-        return Outcome.FAILED, join_sentences(
-            reason, "Rolled back; no changes remain" if count else "No changes were made"
-        )
+        summary = "Rolled back; no changes remain" if count else "No changes were made"
+        return Outcome.FAILED, join_sentences(reason, summary)
 
     async def _run_step(self, number: int, step: Step) -> ProofResult | None:
         """Result of the proof; None if a stop ended a step that only waits. Raises LockLost before the operation."""
@@ -136,10 +132,8 @@ class StepRunner:
             await self._show_log(number)
         if result is None:
             return None
-        outcome = "success" if result.holds else "failure"
-        await self._cluster.record(
-            self._run, "step.verified", step=number, outcome=outcome, detail={"seen": result.message}
-        )
+        outcome, detail = "success" if result.holds else "failure", {"seen": result.message}
+        await self._cluster.record(self._run, "step.verified", step=number, outcome=outcome, detail=detail)
         if result.holds:
             await self._run.emit(EventKind.PROVED, number, result.message)
         elif not result.final:
@@ -251,9 +245,8 @@ class StepRunner:
         """Roll back one step and verify it; return why it failed, or an empty string. Raises LockLost."""
         if isinstance(undo, ControlService) and undo.verb == "stop":
             await self._finish_requests(number)
-        answer = await self._sender.send(
-            number, undo, f"roll back: {step.description}", step.timeout_s, rolls_back=True
-        )
+        description = f"roll back: {step.description}"
+        answer = await self._sender.send(number, undo, description, step.timeout_s, rolls_back=True)
         began_s = time.monotonic()
         result = ProofResult(answer.accepted, answer.message)
         await self._follow_service(number, undo, answer)
@@ -302,9 +295,7 @@ class StepRunner:
     def _describe_partial_rollback(self, last: int, lost: LockLost) -> str:
         """The steps that a lost lock leaves as they are, and how to continue."""
         steps = self._run.plan.steps[:last]
-        remaining = [
-            f"step {number} ({step.description})" for number, step in enumerate(steps, 1) if step.undo is not None
-        ]
+        remaining = [f"step {number} ({step.description})" for number, step in enumerate(steps, 1) if step.undo]
         return f"the rollback was stopped by {lost}. Not rolled back: {', '.join(remaining)}. {self._recovery_hint}"
 
     @property

@@ -25,7 +25,7 @@ from console.change.journal.store import Journal
 from console.cluster.base.immutable import Immutable
 from console.cluster.diagnoses.console_state import report_journal_copy_behind, report_journal_forked
 from console.cluster.snapshot import Finding
-from console.cluster.text import parse_digits
+from console.cluster.text import parse_digits, pluralize
 from console.ports.protocols import CopiedRecord, Forked, JournalCopy, NotKept
 from console.ports.secrets import describe_error
 
@@ -58,9 +58,7 @@ class CopyState(Immutable, kw_only=True):
             return f"journal copy {self.name} contains a DIFFERENT journal: {self.problem}"
         if self.missing_count:
             reason = f": {self.problem}" if self.problem else ""
-            return (
-                f"journal copy {self.name} lacks {self.missing_count} record{'s' * (self.missing_count != 1)}{reason}"
-            )
+            return f"journal copy {self.name} lacks {pluralize(self.missing_count, 'record')}{reason}"
         return f"journal copy {self.name} has all {self.seq} records"
 
 

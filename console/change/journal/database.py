@@ -41,13 +41,8 @@ MIN_SEQ = -(2**63)
 
 def connect(path: Path, read_only: bool) -> sqlite3.Connection:
     """Open the file; readers open it writable too, which SQLite needs to roll back an interrupted write."""
-    connection = sqlite3.connect(
-        f"{path.absolute().as_uri()}?mode=rw",
-        uri=True,
-        timeout=BUSY_TIMEOUT_S,
-        isolation_level=None,
-        check_same_thread=False,
-    )
+    uri = f"{path.absolute().as_uri()}?mode=rw"
+    connection = sqlite3.connect(uri, uri=True, timeout=BUSY_TIMEOUT_S, isolation_level=None, check_same_thread=False)
     try:
         if sqlite3.sqlite_version_info < STRICT_TABLES_VERSION:
             connection.execute("PRAGMA writable_schema=ON")  # makes it ignore the keyword that it does not know

@@ -55,15 +55,13 @@ def _make_entry(record: Record, change: PastChange) -> TimelineEntry:
     step = f"step {record.step}: " if record.step else ""
     state = STATE_LABELS.get(record.kind, record.kind.rpartition(".")[2])
     kind = record.kind.partition(".")[0]
+    message = record.corruption or f"{record.user}: {title}, {step}{summary or state}{reason}"
     return TimelineEntry(
         at=record.at,
         kind={"plan": "action", "step": "step", "refused": "action", "runbook": "runbook"}.get(kind, "journal"),
         tier="action",
         subject=clean(record.target or ""),
-        message=clean(
-            f"{record.user}: {title}, {step}{summary or state}{reason}" if not record.corruption else record.corruption,
-            400,
-        ),
+        message=clean(message, 400),
         after="CORRUPT" if record.corruption else clean(record.outcome or state) if kind == "plan" else state,
         operator=clean(record.operator) or "?",
         run=change.run,

@@ -32,10 +32,9 @@ class HostLock(msgspec.Struct):
     @classmethod
     def acquire(cls, folder: Path, cluster: str, run: str, change: str) -> "HostLock":
         """Acquire the lock. Raises HostLockTaken if another console holds it, or JournalError."""
+        path = _locate_lock_file(folder, cluster)
         try:
-            handle = os.open(
-                _locate_lock_file(folder, cluster), os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600
-            )
+            handle = os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
             try:
                 fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 lock = cls(run, tuple(other for other in _read(handle).get("runs", ()) if other != run), handle)

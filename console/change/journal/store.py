@@ -13,8 +13,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from console.change.journal.anchor import ANCHOR_FILE as ANCHOR
-from console.change.journal.anchor import Anchor, write_syslog
+from console.change.journal.anchor import ANCHOR_FILE, Anchor, write_syslog
 from console.change.journal.body import encode_body, redact_secrets, to_json_value
 from console.change.journal.checkpoint import read_open_records
 from console.change.journal.database import (
@@ -288,7 +287,9 @@ class Journal:
 
 def make_read_error(path: Path, error: sqlite3.Error) -> JournalError:
     """The error for a journal that cannot be opened."""
-    return JournalError(f"Cannot read journal {path}: {error}. To start a new one, move the file and {ANCHOR} away")
+    return JournalError(
+        f"Cannot read journal {path}: {error}. To start a new one, move the file and {ANCHOR_FILE} away"
+    )
 
 
 def _detect_clock_step(head: Mapping[str, Any], now: datetime) -> dict[str, Any] | None:
@@ -306,8 +307,8 @@ def export_records(path: Path) -> Iterator[str]:
         for row in iter_rows(path):
             record = decode_record(*row)
             fields = {**record.body, "seq": record.seq, "hash": row[3].hex()}
-            yield json.dumps(
-                {**fields, "corrupt": record.corruption} if record.corruption else fields, ensure_ascii=False
-            )
+            if record.corruption:
+                fields["corrupt"] = record.corruption
+            yield json.dumps(fields, ensure_ascii=False)
     except sqlite3.Error as error:
         raise JournalError(f"Cannot export journal {path}: {error}. Run `watchkeeper journal verify`") from None

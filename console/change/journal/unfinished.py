@@ -5,6 +5,7 @@ A run that was stopped between two steps (`partial`) blocks no other change, bec
 
 from collections.abc import Iterable
 from datetime import UTC, datetime
+from itertools import islice
 
 from msgspec import field
 
@@ -63,11 +64,8 @@ class RecordedRun(Immutable, kw_only=True):
     def summary(self) -> str:
         ago_s = (datetime.now(UTC) - self.started_at).total_seconds()
         ago = f"{ago_s / 60:.0f} min ago" if ago_s >= 90 else f"{ago_s:.0f} s ago"
-        when = (
-            f"after step {self.verified_steps} of {self.step_count}"
-            if self.verified_steps
-            else "before its first step was completed"
-        )
+        progress = f"after step {self.verified_steps} of {self.step_count}"
+        when = progress if self.verified_steps else "before its first step was completed"
         prefix = f"run {self.run}: {self.action} {self.target} by {self.user}, started {ago}"
         if self.running:
             return f"{prefix}, running in another console"
@@ -84,16 +82,13 @@ class RecordedRun(Immutable, kw_only=True):
 def list_unfinished_runs(records: Iterable[Record]) -> list[RecordedRun]:
     """Runs that have not ended, have an unknown result, or were stopped and left a change; oldest first."""
     runs = _list_runs(records)
-    return [
-        run
-        for number, run in enumerate(runs, 1)
-        if run.outcome in ("", "unknown")
-        or (
-            run.outcome == "partial"
-            and run.sent_changes
-            and not any(_supersedes(later, run) for later in runs[number:])
-        )
-    ]
+    return [run for number, run in enumerate(runs, 1) if _is_unfinished(run, islice(runs, number, None))]
+
+
+def _is_unfinished(run: RecordedRun, later_runs: Iterable[RecordedRun]) -> bool:
+    if run.outcome == "partial":
+        return run.sent_changes and not any(_supersedes(later, run) for later in later_runs)
+    return run.outcome in ("", "unknown")
 
 
 def find_run(records: Iterable[Record], run: str) -> RecordedRun | None:
@@ -126,9 +121,7 @@ def _list_runs(records: Iterable[Record]) -> list[RecordedRun]:
     for record in records:
         if record.run and not record.corruption:
             runs.setdefault(record.run, []).append(record)
-    return [
-        _summarize_run(group) for group in runs.values() if any(record.kind in RUNNER_RECORD_KINDS for record in group)
-    ]
+    return [_summarize_run(group) for group in runs.values() if any(r.kind in RUNNER_RECORD_KINDS for r in group)]
 
 
 def _summarize_run(records: list[Record]) -> RecordedRun:

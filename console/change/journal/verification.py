@@ -7,8 +7,7 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from console.change.journal.anchor import Anchor
-from console.change.journal.checkpoint import CHECKPOINT_FILE as CHECKPOINT
-from console.change.journal.checkpoint import read_checkpoint
+from console.change.journal.checkpoint import CHECKPOINT_FILE, read_checkpoint
 from console.change.journal.database import iter_rows, read_last_seq, read_rows
 from console.change.journal.open_runs import OpenRuns
 from console.change.journal.record import GENESIS_HASH, Record, decode_record, hash_record
@@ -115,7 +114,7 @@ def _verify_records(path: Path) -> VerificationResult:
             runs.add(record)
         expected_seq, expected_prev, previous_moved = seq + 1, digest, moved
     if not problems and runs.records != open_records:
-        message = f"{path.with_name(CHECKPOINT)} was changed and may hide interrupted runs: delete this file"
+        message = f"{path.with_name(CHECKPOINT_FILE)} was changed and may hide interrupted runs: delete this file"
         problems.append(Problem(checkpoint_seq, "changed", message))
     return VerificationResult(total, digest.hex(), tuple(problems))
 

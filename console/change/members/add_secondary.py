@@ -61,9 +61,8 @@ def _find_spare(snapshot: Snapshot, name: str) -> SpareMember:
         spares = [s.name for s in snapshot.spare_members]
         member = snapshot.member(name)
         if member and member.configured:
-            raise PlanError(
-                f"{name} is already a member of the replica set; spare members: {', '.join(spares) or 'none'}"
-            )
+            names = ", ".join(spares) or "none"
+            raise PlanError(f"{name} is already a member of the replica set; spare members: {names}")
         table = '[[nodes]] with name, address, roles = ["member"] and spare = true'
         advice = f". Add a new member to the cluster file first: {table}"
         raise PlanError.from_unknown_name("spare member", name, spares, advice)
@@ -112,14 +111,10 @@ def _make_vote_steps(spare: SpareMember, without_vote: MemberConfigs) -> tuple[S
     # With arbiters it could be elected without the newest writes: MongoDB requires the vote before the priority.
     vote_only = members.update_member(without_vote, spare.address, votes=1)
     vote_active = f"{spare.name} has an active vote"
+    vote_proof = HasConfiguration(vote_active, vote_only, required_voter=spare.address)
+    title = f"give {spare.name} its vote"
     return (
-        members.make_reconfig_step(
-            f"give {spare.name} its vote",
-            vote_active,
-            without_vote,
-            vote_only,
-            proof=HasConfiguration(vote_active, vote_only, required_voter=spare.address),
-        ),
+        members.make_reconfig_step(title, vote_active, without_vote, vote_only, proof=vote_proof),
         members.make_reconfig_step(f"give {spare.name} priority 1", expected, vote_only, voting, proof=proof),
     )
 
@@ -131,37 +126,26 @@ def _assess_impact(snapshot: Snapshot, spare: SpareMember, votes: int) -> Impact
 
 
 def _list_notes(snapshot: Snapshot, spare: SpareMember) -> tuple[str, ...]:
-    estimate_s = estimate_sync_s(snapshot.replica_set)
-    estimate = (
-        ""
-        if estimate_s is None
-        else f" Estimated time: {format_span(estimate_s)}. It puts load on the member from which it copies."
-    )
+    estimate = ""
+    if (estimate_s := estimate_sync_s(snapshot.replica_set)) is not None:
+        estimate = f" Estimated time: {format_span(estimate_s)}. It puts load on the member from which it copies."
     data_note = (
         f"{spare.name} was a member of this set: it continues from its data if the oplog still reaches back far enough."
         if spare.former
         else f"The initial sync deletes everything in the data directory of {spare.name}. It has never been in a "
         f"replica set; check on its host that the directory is empty.{estimate}"
     )
-    return (
-        data_note,
-        f"The initial sync is finished when {spare.name} is SECONDARY. Until then it adds no fault tolerance.",
-    )
+    sync_note = f"The initial sync is finished when {spare.name} is SECONDARY. Until then it adds no fault tolerance."
+    return data_note, sync_note
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """After it was added, only the checks of the replica set; before, those of a new plan."""
     member = snapshot.member(plan.target)
     if member and member.configured:
-        votes = int(plan.parameters["votes"])
-        return members.check_reconfig(
-            snapshot.replica_set, _with_vote(members.read_config(snapshot), member.address, votes)
-        )
+        after = _with_vote(members.read_config(snapshot), member.address, int(plan.parameters["votes"]))
+        return members.check_reconfig(snapshot.replica_set, after)
     return make_plan(snapshot, plan.target, plan.parameters).checks
-
-
-def _list_targets(snapshot: Snapshot) -> tuple[str, ...]:
-    return tuple(spare.name for spare in snapshot.spare_members)
 
 
 ACTION = Action(
@@ -173,6 +157,6 @@ ACTION = Action(
     find_reversal=reverse_with("remove-member"),
     capabilities=(Reconfigures,),
     parameters=PARAMETERS,
-    list_targets=_list_targets,
+    list_targets=lambda snapshot: tuple(spare.name for spare in snapshot.spare_members),
     check_resume=_check_resume,
 )

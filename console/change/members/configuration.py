@@ -39,8 +39,7 @@ def find_member(snapshot: Snapshot, name: str) -> Member:
     """The configured member with this name or address. Raises PlanError with the closest name."""
     member = snapshot.member(name)
     if member is None or not member.configured:
-        names = list_names(snapshot)
-        raise PlanError.from_unknown_name("member", name, names)
+        raise PlanError.from_unknown_name("member", name, list_names(snapshot))
     return member
 
 
@@ -51,27 +50,19 @@ def read_config(snapshot: Snapshot) -> MemberConfigs:
 
 def mark_stale_unknown(snapshot: Snapshot) -> Snapshot:
     """The same snapshot, with the health of members whose data is too old set to unknown."""
-    recent = (
-        m if is_fresh(m.age_s) else replace(m, health=Health.UNKNOWN, writable=False)
-        for m in snapshot.replica_set.members
-    )
+    members = snapshot.replica_set.members
+    recent = (m if is_fresh(m.age_s) else replace(m, health=Health.UNKNOWN, writable=False) for m in members)
     return replace(snapshot, replica_set=replace(snapshot.replica_set, members=tuple(recent)))
 
 
 def make_fingerprint(snapshot: Snapshot) -> tuple[tuple[str, str], ...]:
     """The state that a plan is valid for: Primary, term and configuration, but not the configuration's version."""
     replica_set = snapshot.replica_set
-    return (
-        ("Primary", replica_set.primary.name if replica_set.primary else "none"),
-        ("term", str(replica_set.term)),
-        *(
-            (
-                f"{member.address} in the configuration",
-                " ".join((f"votes {member.votes} priority {member.priority:g}", *member.options)),
-            )
-            for member in read_config(snapshot)
-        ),
-    )
+    state = [("Primary", replica_set.primary.name if replica_set.primary else "none"), ("term", str(replica_set.term))]
+    for member in read_config(snapshot):
+        settings = (f"votes {member.votes} priority {member.priority:g}", *member.options)
+        state.append((f"{member.address} in the configuration", " ".join(settings)))
+    return tuple(state)
 
 
 def make_reconfig_step(
@@ -95,20 +86,9 @@ def make_reconfig_step(
     )
 
 
-def update_member(
-    before: MemberConfigs, address: str, votes: int | None = None, priority: float | None = None
-) -> MemberConfigs:
-    """The same configuration with other values for one member."""
-    return tuple(
-        replace(
-            member,
-            votes=member.votes if votes is None else votes,
-            priority=member.priority if priority is None else priority,
-        )
-        if member.address == address
-        else member
-        for member in before
-    )
+def update_member(before: MemberConfigs, address: str, **values: float) -> MemberConfigs:
+    """The same configuration with other `votes` or another `priority` for one member."""
+    return tuple(replace(member, **values) if member.address == address else member for member in before)
 
 
 def check_reconfig(replica_set: ReplicaSet, *after: MemberConfigs) -> tuple[Check, ...]:
@@ -119,34 +99,22 @@ def check_reconfig(replica_set: ReplicaSet, *after: MemberConfigs) -> tuple[Chec
         *check_reconfig_permission(replica_set),
         check_quorum(replica_set),
         *check_backup_lock(replica_set.primary),
-        _check_config_versions(replica_set),
+        check_config_versions(replica_set),
         *check_write_concern(replica_set, *after),
     )
 
 
 def check_write_concern(replica_set: ReplicaSet, *after: MemberConfigs, forced: bool = False) -> tuple[Check, ...]:
     """A failed check if the change would alter the implicit default write concern, which MongoDB refuses."""
-    changed = next(
-        (found for config in after if (found := find_default_change(replica_set, config, forced=forced))), None
-    )
+    changed = next(filter(None, (find_default_change(replica_set, config, forced=forced) for config in after)), None)
     if changed is None:
         return ()
     unknown = "" if replica_set.write_concern else "; whether an administrator has set one is unknown"
-    # Setting a default needs a Primary, which a replica set that needs a forced change does not have.
-    fix = (
-        "restart a lost member, or start an empty mongod at its address"
-        if forced
-        else f"set it first: {SET_DEFAULT_COMMAND}"
-    )
-    return (
-        Check(
-            name="implicit default write concern",
-            ok=False,
-            value=f"would change from {changed[0]} to {changed[1]}, which MongoDB refuses{unknown}",
-            limit="unchanged",
-            fix=fix,
-        ),
-    )
+    value = f"would change from {changed[0]} to {changed[1]}, which MongoDB refuses{unknown}"
+    fix = f"set it first: {SET_DEFAULT_COMMAND}"
+    if forced:  # setting a default needs a Primary, which this replica set does not have
+        fix = "restart a lost member, or start an empty mongod at its address"
+    return (Check(name="implicit default write concern", ok=False, value=value, limit="unchanged", fix=fix),)
 
 
 def check_writes_without(member: Member, after: ReplicaSet) -> tuple[Check, ...]:
@@ -157,17 +125,10 @@ def check_writes_without(member: Member, after: ReplicaSet) -> tuple[Check, ...]
     remaining = measure_quorum(after)
     if remaining.concern_met or not 0 < remaining.write_majority <= remaining.data_voters_up:
         return ()
-    return (
-        Check(
-            name=f"writes without {member.name}",
-            ok=False,
-            value=remaining.concern_description,
-            limit="acknowledged",
-            fix=f"start or add a member, or lower the default first: {LOWER_DEFAULT_COMMAND}",
-            only_warns=not applies_writes(member)
-            and (member.health is Health.UP or not member.may_vote or is_lost(member)),
-        ),
-    )
+    name, value = f"writes without {member.name}", remaining.concern_description
+    fix = f"start or add a member, or lower the default first: {LOWER_DEFAULT_COMMAND}"
+    is_idle = not applies_writes(member) and (member.health is Health.UP or not member.may_vote or is_lost(member))
+    return (Check(name=name, ok=False, value=value, limit="acknowledged", fix=fix, only_warns=is_idle),)
 
 
 def check_election(after: ReplicaSet) -> tuple[Check, ...]:
@@ -203,15 +164,8 @@ def check_reconfig_permission(replica_set: ReplicaSet) -> tuple[Check, ...]:
     """A failed check if the operator's user may change the state of members, but not the configuration."""
     if replica_set.can_reconfigure or not replica_set.can_operate:
         return ()
-    return (
-        Check(
-            name="permission to change the configuration",
-            ok=False,
-            value="no",
-            limit="yes",
-            fix="`watchkeeper config roles --use administrator` prints the missing permissions",
-        ),
-    )
+    fix = "`watchkeeper config roles --use administrator` prints the missing permissions"
+    return (Check(name="permission to change the configuration", ok=False, value="no", limit="yes", fix=fix),)
 
 
 def check_state(member: Member, states: Sequence[MemberState]) -> Check:
@@ -248,9 +202,8 @@ def warn_if_even_voters(impact: Impact, voters: int) -> Impact:
     if voters % 2:
         return impact
     grade = Grade.DEGRADED if impact.grade is Grade.SAFE else impact.grade
-    return replace(
-        impact, grade=grade, summary=f"{impact.summary}; {voters} voters is an even number: {describe_quorum(voters)}"
-    )
+    summary = f"{impact.summary}; {voters} voters is an even number: {describe_quorum(voters)}"
+    return replace(impact, grade=grade, summary=summary)
 
 
 def check_primary(replica_set: ReplicaSet, target: str = "") -> Check:
@@ -283,7 +236,7 @@ def check_quorum(replica_set: ReplicaSet) -> Check:
     )
 
 
-def _check_config_versions(replica_set: ReplicaSet) -> Check:
+def check_config_versions(replica_set: ReplicaSet) -> Check:
     versions = {m.name: m.config_version for m in replica_set.members if m.configured and m.health is Health.UP}
     outdated = {name: version for name, version in versions.items() if version != replica_set.config_version}
     return Check(

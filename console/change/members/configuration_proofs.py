@@ -2,7 +2,7 @@
 
 from msgspec import field
 
-from console.change.model.proof import Proof, ProofResult
+from console.change.model.proof import Proof, ProofResult, is_outdated, report_no_data
 from console.cluster.analysis.candidates import LAG_LIMIT_S
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.configuration import difference, list_member_configs
@@ -27,10 +27,9 @@ class HasConfiguration(Immutable, Proof, tag="ConfigurationIs"):
         replica_set = snapshot.replica_set
         reachable = [m for m in replica_set.members if m.configured and was_seen_within(m, since_s)]
         if not reachable:
-            return ProofResult(False, "no new data from any member yet", no_data=True)
-        if mismatch := difference(
-            self._select_compared(self.members), self._select_compared(list_member_configs(replica_set))
-        ):
+            return report_no_data("from any member")
+        actual = self._select_compared(list_member_configs(replica_set))
+        if mismatch := difference(self._select_compared(self.members), actual):
             return ProofResult(False, f"the configuration still differs: {mismatch}")
         behind = next((m for m in reachable if m.config_version != replica_set.config_version), None)
         if behind:
@@ -111,14 +110,14 @@ class StaysSecondary(Immutable, Proof, tag="StaysSecondary"):
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         member = snapshot.member(self.member)
         if member is None or not was_seen_within(member, since_s):
-            return ProofResult(False, f"no new data from {self.member} yet", no_data=True)
+            return report_no_data(f"from {self.member}")
         if member.state is not MemberState.SECONDARY:
             return ProofResult(False, f"{self.member} is {member.state}")
         return ProofResult(True, self.description)
 
 
 def was_seen_within(member: Member, since_s: float) -> bool:
-    return member.health is Health.UP and member.age_s is not None and member.age_s <= since_s
+    return member.health is Health.UP and not is_outdated(member.age_s, since_s)
 
 
 def _describe_peer_reports(member: Member) -> str:

@@ -20,28 +20,20 @@ class CanHandOver(Immutable, Proof, tag="CanHandOver"):
 
     @property
     def description(self) -> str:
-        return (
-            f"{self.successor or 'an electable secondary'} and a "
-            f"majority of the members are at most {LAG_LIMIT_S:g} s behind"
-        )
+        subject = self.successor or "an electable secondary"
+        return f"{subject} and a majority of the members are at most {LAG_LIMIT_S:g} s behind"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         needed = measure_quorum(snapshot.replica_set).write_majority
         candidates = [c for c in list_candidates(snapshot) if self.successor in ("", c.member)]
         if not any(candidate.eligible for candidate in candidates):
-            reasons = (
-                "; ".join(f"{candidate.member}: {candidate.rejection_reason}" for candidate in candidates)
-                or "there is no other member"
-            )
+            reasons = "; ".join(f"{c.member}: {c.rejection_reason}" for c in candidates) or "there is no other member"
             subject = f"{self.successor} cannot" if self.successor else "no secondary can"
             return ProofResult(False, f"{subject} take over ({reasons})")
         current = list_up_to_date(snapshot.replica_set)
         if len(current) < needed:
-            return ProofResult(
-                False,
-                f"{pluralize(len(current), 'member has', 'members have')} the newest writes, "
-                f"{format_is_are(needed)} needed",
-            )
+            subject = pluralize(len(current), "member has", "members have")
+            return ProofResult(False, f"{subject} the newest writes, {format_is_are(needed)} needed")
         return ProofResult(True, self.description)
 
 
@@ -59,15 +51,13 @@ class HasNewPrimary(Immutable, Proof, tag="NewPrimary"):
         return f"one writable Primary, {subject}, in a term above {self.term}, confirmed by every reachable member"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        members = [
-            m for m in snapshot.replica_set.members if m.configured and not m.arbiter and was_seen_within(m, since_s)
-        ]
+        data_members = (m for m in snapshot.replica_set.members if m.configured and not m.arbiter)
+        members = [m for m in data_members if was_seen_within(m, since_s)]
         writable = [m for m in members if m.writable]
-        if len(writable) != 1:
-            problem = (
-                f"{join_names(m.name for m in writable)} accept writes" if writable else "no member accepts writes"
-            )
-            return ProofResult(False, problem, no_data=not writable)
+        if not writable:
+            return ProofResult(False, "no member accepts writes", no_data=True)
+        if len(writable) > 1:
+            return ProofResult(False, f"{join_names(m.name for m in writable)} accept writes")
         primary = writable[0]
         if primary.name == self.old_primary or (primary.term or 0) <= self.term:
             unchanged = primary.name == self.old_primary and primary.term == self.term

@@ -31,8 +31,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     removed = {member.address for member in lost}
     after = tuple(member for member in before if member.address not in removed)
     predicted = reduce(with_member_removed, (member.name for member in lost), snapshot)
+    kept = [m.name for m in snapshot.replica_set.members if m.configured and m.address not in removed]
     return Plan(
-        title=f"Force {snapshot.replica_set.name} to continue with only {join_names(_list_kept(snapshot, removed))}",
+        title=f"Force {snapshot.replica_set.name} to continue with only {join_names(kept)}",
         checks=(
             _check_survivor(survivor),
             members.check_permission(snapshot.replica_set),
@@ -55,12 +56,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
 
 def _make_step(survivor: Member, lost: list[Member], before: MemberConfigs, after: MemberConfigs) -> Step:
     names = join_names(member.name for member in lost)
+    expected = f"there is a Primary, and no reachable member has {names} in its configuration"
     return Step(
         description=f"force a configuration without {names} on {survivor.name}",
         op=ForceReconfigure(survivor.address, before, after),
-        proof=HasConfiguration(
-            f"there is a Primary, and no reachable member has {names} in its configuration", after, needs_primary=True
-        ),
+        proof=HasConfiguration(expected, after, needs_primary=True),
         undo_note="to bring lost members back, empty their data directories and add them again",
         timeout_s=ELECTION_TIMEOUT_S,
     )
@@ -68,10 +68,6 @@ def _make_step(survivor: Member, lost: list[Member], before: MemberConfigs, afte
 
 def _is_up(member: Member) -> bool:
     return member.health is Health.UP and is_fresh(member.age_s)
-
-
-def _list_kept(snapshot: Snapshot, removed: set[str]) -> list[str]:
-    return [m.name for m in snapshot.replica_set.members if m.configured and m.address not in removed]
 
 
 def _check_survivor(survivor: Member) -> Check:

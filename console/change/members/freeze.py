@@ -53,14 +53,11 @@ def plan_freeze(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]
     unfreeze = plan_unfreeze(snapshot, target, parameters)
     [step] = unfreeze.steps
     title = f"prevent {member.name} from seeking election for {seconds} s"
+    step = replace(step, description=title, op=Freeze(member.address, seconds), undo=step.op)
     return replace(
         unfreeze,
         title=f"Freeze {member.name} for {seconds} s",
-        steps=(
-            replace(
-                step, description=title, op=Freeze(member.address, seconds), undo=step.op, undo_note="end the freeze"
-            ),
-        ),
+        steps=(replace(step, undo_note="end the freeze"),),
         impact=assess_impact(snapshot, with_priority(snapshot, member.name, 0), tier="replica_set"),
         notes=(
             f"The freeze ends after {seconds} s, or when the member restarts. A freeze cannot be read back: the only "

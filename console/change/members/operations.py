@@ -1,5 +1,7 @@
 """Operations that change the replica set."""
 
+from typing import ClassVar
+
 from msgspec import field
 from msgspec.structs import replace
 
@@ -41,11 +43,8 @@ class StepDown(Immutable, Operation, tag="StepDown"):
     def predict(self, snapshot: Snapshot) -> Snapshot:
         """The expected successor is Primary; without one, the member most likely to be elected."""
         ready = (m for m in snapshot.replica_set.members if can_take_over(m) and m.address != self.address)
-        successor = (
-            self.sync_sources[0][0]
-            if self.sync_sources
-            else next((m.address for m in sorted(ready, key=rank_for_election)), "")
-        )
+        favourite = next((m.address for m in sorted(ready, key=rank_for_election)), "")
+        successor = self.sync_sources[0][0] if self.sync_sources else favourite
         return replace(snapshot, replica_set=with_primary(snapshot.replica_set, successor))
 
     def list_election_blocks(self) -> tuple[tuple[str, int], ...]:
@@ -55,25 +54,13 @@ class StepDown(Immutable, Operation, tag="StepDown"):
         return None  # any later election may move the Primary
 
 
-class Reconfigure(Immutable, Operation, tag="Reconfigure"):
-    """Change the configuration at the Primary, if its members are as expected."""
+class _ConfigurationChange:
+    """The effects of a new configuration, with or without force."""
 
-    causes_election = True
-    before: tuple[MemberConfig, ...]
-    after: tuple[MemberConfig, ...]
-    term: int | None = None
-    """Refused in any other term; None: any, for later steps, as the Primary may have changed."""
-    best_effort: bool = field(name="thorough", default=False)
-    """Change only the members that are still as expected and keep the others; for a rollback."""
-
-    async def apply(self, plugins: PluginInstances) -> None:
-        """Send nothing if the configuration already has these members."""
-        await plugins.require(Reconfigures).reconfigure(
-            self.before, self.after, term=self.term, thorough=self.best_effort
-        )
-
-    def format_command(self, plugins: PluginInstances) -> str:
-        return plugins.require(Reconfigures).reconfigure_command(self.before, self.after)
+    __slots__ = ()
+    causes_election: ClassVar[bool] = True
+    before: MemberConfigs
+    after: MemberConfigs
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         return _predict_configuration(snapshot, self.after)
@@ -85,10 +72,28 @@ class Reconfigure(Immutable, Operation, tag="Reconfigure"):
         return HasConfiguration(proof.description, self.after, only_addresses=self.list_reconfigured())
 
 
-class ForceReconfigure(Immutable, Operation, tag="ForceReconfigure"):
+class Reconfigure(Immutable, _ConfigurationChange, Operation, tag="Reconfigure"):
+    """Change the configuration at the Primary, if its members are as expected."""
+
+    before: tuple[MemberConfig, ...]
+    after: tuple[MemberConfig, ...]
+    term: int | None = None
+    """Refused in any other term; None: any, for later steps, as the Primary may have changed."""
+    best_effort: bool = field(name="thorough", default=False)
+    """Change only the members that are still as expected and keep the others; for a rollback."""
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        """Send nothing if the configuration already has these members."""
+        plugin = plugins.require(Reconfigures)
+        await plugin.reconfigure(self.before, self.after, term=self.term, thorough=self.best_effort)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(Reconfigures).reconfigure_command(self.before, self.after)
+
+
+class ForceReconfigure(Immutable, _ConfigurationChange, Operation, tag="ForceReconfigure"):
     """Force a configuration on one member of a replica set without a majority. It cannot be rolled back."""
 
-    causes_election = True
     address: str
     before: tuple[MemberConfig, ...]
     after: tuple[MemberConfig, ...]
@@ -99,15 +104,6 @@ class ForceReconfigure(Immutable, Operation, tag="ForceReconfigure"):
 
     def format_command(self, plugins: PluginInstances) -> str:
         return plugins.require(Reconfigures).force_reconfigure_command(self.address, self.before, self.after)
-
-    def predict(self, snapshot: Snapshot) -> Snapshot:
-        return _predict_configuration(snapshot, self.after)
-
-    def list_reconfigured(self) -> tuple[str, ...]:
-        return list_changed_addresses(self.before, self.after)
-
-    def make_lasting_proof(self, proof: Proof) -> Proof:
-        return HasConfiguration(proof.description, self.after, only_addresses=self.list_reconfigured())
 
 
 class Freeze(Immutable, Operation, tag="Freeze"):
@@ -149,11 +145,7 @@ def _predict_configuration(snapshot: Snapshot, configs: MemberConfigs) -> Snapsh
     removed = (_predict_removed(member) for member in replica_set.members if member.address not in addresses)
     votes = sum(member.voting for member in members)
     after = replace(
-        replica_set,
-        members=(*kept, *removed),
-        votes=votes,
-        majority=votes // 2 + 1,
-        config_version=version,
+        replica_set, members=(*kept, *removed), votes=votes, majority=votes // 2 + 1, config_version=version
     )
     spares = tuple(spare for spare in snapshot.spare_members if spare.address not in addresses)
     return replace(snapshot, replica_set=simulate_election(after), spare_members=spares)

@@ -22,6 +22,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     predicted = with_member_removed(snapshot, member.name)
     votes = predicted.replica_set.votes
     result = assess_impact(snapshot, predicted, tier="replica_set")
+    title, proof = f"remove {member.name} ({member.address})", MemberRemoved(member.name, member.address, after)
     return Plan(
         title=f"Remove {member.name} from the replica set",
         checks=(
@@ -30,16 +31,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
             *_check_remaining(members.mark_stale_unknown(predicted), member, snapshot.replica_set.primary),
             *((members.check_odd_voters(snapshot.replica_set.votes, votes),) if member.voting else ()),
         ),
-        steps=(
-            members.make_reconfig_step(
-                f"remove {member.name} ({member.address})",
-                "",
-                before,
-                after,
-                term=snapshot.replica_set.term,
-                proof=MemberRemoved(member.name, member.address, after),
-            ),
-        ),
+        steps=(members.make_reconfig_step(title, "", before, after, term=snapshot.replica_set.term, proof=proof),),
         impact=members.warn_if_even_voters(result, votes) if member.voting else result,
         fingerprint=members.make_fingerprint(snapshot),
         notes=(

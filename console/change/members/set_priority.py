@@ -3,14 +3,7 @@
 from collections.abc import Mapping
 
 from console.change.members import configuration as members
-from console.change.model.action import (
-    Action,
-    CurrentSetting,
-    CurrentSettings,
-    Parameter,
-    Reversal,
-    Value,
-)
+from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, Reversal, Value
 from console.change.model.plan import Check, Plan
 from console.cluster.analysis.candidates import list_electable
 from console.cluster.analysis.simulation import with_priority
@@ -36,13 +29,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     member, priority = members.find_member(snapshot, target), float(parameters["priority"])
     before = members.read_config(snapshot)
     after = members.update_member(before, member.address, priority=priority)
-    step = members.make_reconfig_step(
-        f"set the priority of {member.name} to {priority:g} (now {member.priority:g})",
-        f"{member.name} has priority {priority:g}",
-        before,
-        after,
-        term=snapshot.replica_set.term,
-    )
+    title = f"set the priority of {member.name} to {priority:g} (now {member.priority:g})"
+    expected = f"{member.name} has priority {priority:g}"
+    step = members.make_reconfig_step(title, expected, before, after, term=snapshot.replica_set.term)
     return Plan(
         title=f"Set the priority of {member.name} to {priority:g}",
         checks=(*members.check_reconfig(snapshot.replica_set, after), *_check_priority(snapshot, member, priority)),
@@ -100,11 +89,11 @@ def _list_notes(snapshot: Snapshot, member: Member, priority: float) -> tuple[st
     )
 
 
-def _find_reversal(make_plan: Plan, before: Snapshot) -> Reversal | None:
-    member = before.member(make_plan.target)
+def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+    member = before.member(plan.target)
     if member is None:
         return None
-    return Reversal(action=make_plan.action, target=make_plan.target, parameters=(("priority", member.priority),))
+    return Reversal(action=plan.action, target=plan.target, parameters=(("priority", member.priority),))
 
 
 ACTION = Action(

@@ -6,14 +6,7 @@ from console.change.members import configuration as members
 from console.change.members import step_down_to
 from console.change.members.election_proofs import CanHandOver, HasNewPrimary
 from console.change.members.operations import StepDown
-from console.change.model.action import (
-    Action,
-    CurrentSetting,
-    CurrentSettings,
-    Parameter,
-    Reversal,
-    Value,
-)
+from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, Reversal, Value
 from console.change.model.plan import Check, Plan, PlanError, Step
 from console.cluster.analysis.candidates import (
     LAG_LIMIT_S,
@@ -65,16 +58,12 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     if target and snapshot.member(target) is None:
         names = ", ".join(member.name for member in replica_set.members)
         raise PlanError(f"no member '{target}'; there are: {names or 'none'}", unknown_name=target)
-    chosen = step_down_to.resolve_successor(snapshot, str(parameters["to"]))
+    chosen = members.find_member(snapshot, str(parameters["to"])).name if parameters["to"] else ""
     candidates, later = step_down_to.sort_candidates(list_candidates(snapshot), chosen), without_transient_lag(snapshot)
     ready_soon = [c.member for c in step_down_to.sort_candidates(list_candidates(later), chosen) if c.eligible]
     eligible = [c.member for c in candidates if c.eligible]
     successors = ready_soon if chosen in ready_soon and chosen not in eligible else eligible or ready_soon
-    steps = (
-        ()
-        if primary is None
-        else (_make_step(primary, parameters, _plan_sync_sources(replica_set, primary, successors)),)
-    )
+    steps = (_make_step(primary, parameters, _plan_sync_sources(replica_set, primary, successors)),) if primary else ()
     plan = Plan(
         target=target or replica_set.name,
         title=f"Step down {target}" if target else "Step down the Primary",
@@ -153,10 +142,8 @@ def _check_cut_off(replica_set: ReplicaSet, successor: str) -> tuple[Check, ...]
     names = [member.name for member in rivals if member.electable and list_cut_off_peers(replica_set, member)]
     if not names:
         return ()
-    fix = f"repair the network, or run `step-down --to {successor}`"
-    return (
-        Check(name="possible successors that are cut off", ok=False, value=join_names(names), limit="none", fix=fix),
-    )
+    value, fix = join_names(names), f"repair the network, or run `step-down --to {successor}`"
+    return (Check(name="possible successors that are cut off", ok=False, value=value, limit="none", fix=fix),)
 
 
 def _check_eligible(candidates: list[Candidate], ready_soon: list[str]) -> Check:

@@ -18,10 +18,7 @@ HANDOVER_DURATION_S = 8.0
 """Time from the raised priority to the step-down: a heartbeat, a check, and new sync sources of the others."""
 
 PARAMETER = Parameter(
-    name="to",
-    value_type=str,
-    default="",
-    description="Member that becomes Primary; if empty, the election decides",
+    name="to", value_type=str, default="", description="Member that becomes Primary; if empty, the election decides"
 )
 
 
@@ -31,11 +28,6 @@ def list_successors(snapshot: Snapshot) -> tuple[str, ...]:
     return tuple(m.name for m in replica_set.members if m.state is MemberState.SECONDARY and replica_set.primary)
 
 
-def resolve_successor(snapshot: Snapshot, chosen: str) -> str:
-    """The name of the chosen member; empty if none. Raises PlanError with the closest name."""
-    return members.find_member(snapshot, chosen).name if chosen else ""
-
-
 def sort_candidates(candidates: list[Candidate], chosen: str) -> list[Candidate]:
     """The candidates, with the chosen one first."""
     return sorted(candidates, key=lambda candidate: candidate.member != chosen)
@@ -43,12 +35,11 @@ def sort_candidates(candidates: list[Candidate], chosen: str) -> list[Candidate]
 
 def with_successor(plan: Plan, snapshot: Snapshot, chosen: str, candidates: list[Candidate], soon: list[str]) -> Plan:
     """The step-down plan, extended so that the chosen member becomes Primary and all priorities are restored."""
-    primary, successor = snapshot.replica_set.primary, members.find_member(snapshot, chosen)
+    replica_set = snapshot.replica_set
+    primary, successor = replica_set.primary, members.find_member(snapshot, chosen)
     if primary is successor:
         raise PlanError(f"{chosen} is already the Primary: give another member with --to")
-    rivals = [
-        m for m in snapshot.replica_set.members if m.configured and m.voting and m is not successor and m is not primary
-    ]
+    rivals = [m for m in replica_set.members if m.configured and m.voting and m is not successor and m is not primary]
     highest = max((m.priority for m in rivals), default=0.0)
     steps = tuple(_require_successor(step, chosen) for step in plan.steps)
     if steps and successor.priority <= highest:
@@ -70,12 +61,9 @@ def with_successor(plan: Plan, snapshot: Snapshot, chosen: str, candidates: list
 
 
 def _require_successor(step: Step, chosen: str) -> Step:
-    proof = step.proof
-    return (
-        replace(step, precondition=CanHandOver(chosen), proof=replace(proof, successor=chosen))
-        if isinstance(proof, HasNewPrimary)
-        else step
-    )
+    if not isinstance(step.proof, HasNewPrimary):
+        return step
+    return replace(step, precondition=CanHandOver(chosen), proof=replace(step.proof, successor=chosen))
 
 
 def _raise_priority_around(

@@ -9,7 +9,7 @@ from console.cluster.analysis.redundancy import measure_quorum, measure_redundan
 from console.cluster.analysis.simulation import with_member_down
 from console.cluster.analysis.whatif import can_catch_up, check_oplog_window
 from console.cluster.base.freshness import describe_age, is_fresh
-from console.cluster.snapshot import Health, Member, MemberState, Snapshot
+from console.cluster.snapshot import Member, Snapshot
 from console.cluster.text import join_names, pluralize
 
 
@@ -17,18 +17,15 @@ def check_absence(snapshot: Snapshot, member: Member, absence_s: float) -> list[
     """The other members are up, can accept writes without it, and keep enough oplog for it to catch up."""
     voters, behind = list_other_voters(snapshot, member.name), list_unready_voters(snapshot, member.name)
     after, later = measure_redundancy(with_member_down(snapshot, member.name)), without_transient_lag(snapshot)
+    works = members.check_state(member, members.HEALTHY_STATES).ok
+    age = "" if is_fresh(member.age_s) else f", {describe_age(member.age_s)}"
+    quorum = _format_quorum(after.votes_up, after.data_voters_up, after.electable)
     return [
         members.check_primary(snapshot.replica_set),
         Check(
             name=f"state of {member.name}",
-            ok=is_lost(member)
-            or (
-                member.health is Health.UP
-                and is_fresh(member.age_s)
-                and member.state in (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
-            ),
-            value=f"{member.state}, {member.health}"
-            + ("" if is_fresh(member.age_s) else f", {describe_age(member.age_s)}"),
+            ok=works or is_lost(member),
+            value=f"{member.state}, {member.health}{age}",
             limit="PRIMARY, SECONDARY or ARBITER, up, or no answer to any other member",
         ),
         Check(
@@ -41,9 +38,7 @@ def check_absence(snapshot: Snapshot, member: Member, absence_s: float) -> list[
         Check(
             name=f"majority writes without {member.name}",
             ok=after.majority_met,
-            value="; ".join(
-                (_format_quorum(after.votes_up, after.data_voters_up, after.electable), *_list_obstacles(snapshot))
-            ),
+            value="; ".join((quorum, *_list_obstacles(snapshot))),
             limit=f"at least {_format_quorum(after.majority, after.write_majority, 1)}",
             only_warns=not after.majority_met and measure_redundancy(with_member_down(later, member.name)).majority_met,
         ),
@@ -59,9 +54,8 @@ def check_data_safety(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
     if not member.configured:
         return members.check_backup_lock(member)
     # If recent data alone shows no majority, only the older data shows whether the default needs this member.
-    recent, known = (
-        with_member_down(state, name).replica_set for state in (members.mark_stale_unknown(snapshot), snapshot)
-    )
+    recent = with_member_down(members.mark_stale_unknown(snapshot), name).replica_set
+    known = with_member_down(snapshot, name).replica_set
     return (
         *members.check_backup_lock(member),
         *(members.check_writes_without(member, recent) or members.check_writes_without(member, known)),
@@ -71,9 +65,8 @@ def check_data_safety(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
 
 def is_needed_for_write_concern(snapshot: Snapshot, name: str) -> bool:
     """Whether the default write concern has no spare member without this one, even if it has no vote."""
-    before, after = (
-        measure_quorum(state.replica_set).concern_margin for state in (snapshot, with_member_down(snapshot, name))
-    )
+    before = measure_quorum(snapshot.replica_set).concern_margin
+    after = measure_quorum(with_member_down(snapshot, name).replica_set).concern_margin
     return before is not None and after is not None and after < min(before, 1)
 
 

@@ -49,11 +49,9 @@ class Parameter(Immutable, kw_only=True):
     @property
     def help(self) -> str:
         """The description, with the meaning of the default."""
-        return (
-            f"{self.description}; {self.format_value(self.default)}: {self.default_meaning}"
-            if self.default_meaning
-            else self.description
-        )
+        if not self.default_meaning:
+            return self.description
+        return f"{self.description}; {self.format_value(self.default)}: {self.default_meaning}"
 
     def parse(self, text: Value) -> Value:
         """The value of the same type as the default. Raises PlanError with what was expected."""
@@ -165,19 +163,13 @@ class Action(Immutable, kw_only=True):
         draft = self.draft_plan(snapshot, target, values)
         omitted = {(parameter.name, parameter.default) for parameter in self.parameters if parameter.omits_default}
         kept = {name: value for name, value in values.items() if (name, value) not in omitted}
-        target = draft.target or target
-        return replace(
-            draft, action=self.name, effect=self.effect, target=target, parameters=kept, cluster=snapshot.cluster
-        )
+        target, cluster = draft.target or target, snapshot.cluster
+        return replace(draft, action=self.name, effect=self.effect, target=target, parameters=kept, cluster=cluster)
 
     def list_parameters(self, snapshot: Snapshot, target: str) -> tuple[Parameter, ...]:
         """The parameters that apply to this target."""
-        tiers = {
-            None,
-            "app" if snapshot.app_server(target) else None,
-            "replica_set" if snapshot.member(target) else None,
-        }
-        of_tier = (p for p in self.parameters if p.tier in tiers or tiers == {None})
+        roles = {"app": snapshot.app_server(target), "replica_set": snapshot.member(target)}
+        of_tier = (p for p in self.parameters if p.tier is None or roles.get(p.tier) or not any(roles.values()))
         return tuple(p for p in of_tier if p.applies_to(snapshot, target))
 
     def with_current_values(self, snapshot: Snapshot, target: str, given: Mapping[str, Value]) -> dict[str, Value]:

@@ -17,8 +17,9 @@ class Operation:
     """It causes an election, or a reconfiguration that can lead to one: this must not happen twice in a short time."""
 
     def __init_subclass__(cls) -> None:
-        if missing := {"causes_election", "apply", "format_command", "predict"} - vars(cls).keys():
-            raise TypeError(f"the operation {cls.__name__} must define {', '.join(sorted(missing))}")
+        required = ("apply", "causes_election", "format_command", "predict")
+        if missing := [name for name in required if getattr(cls, name, None) is getattr(Operation, name, None)]:
+            raise TypeError(f"the operation {cls.__name__} must define {', '.join(missing)}")
 
     @abstractmethod
     async def apply(self, plugins: PluginInstances) -> None:

@@ -98,14 +98,8 @@ class Step(Immutable, kw_only=True):
 
 def make_wait_step(description: str, proof: Proof, timeout_s: float, **fields: Any) -> Step:
     """A step that only waits for its proof, with further fields of `Step`."""
-    return Step(
-        description=description,
-        op=Wait(),
-        proof=proof,
-        undo_note="this step changes nothing",
-        timeout_s=timeout_s,
-        **fields,
-    )
+    note = "this step changes nothing"
+    return Step(description=description, op=Wait(), proof=proof, undo_note=note, timeout_s=timeout_s, **fields)
 
 
 class PlannedHold(Immutable, kw_only=True, tag="Holding"):
@@ -207,10 +201,8 @@ def _diff_steps(before: Sequence[Step], after: Sequence[Step]) -> Iterator[str]:
             for number, (old, new) in enumerate(zip(before[first:last], after[start:end], strict=True), start + 1):
                 yield from (f"step {number} ({new.description}): {changed}" for changed in _diff_step(old, new))
             continue
-        yield from (
-            f"step {number} was removed: {before[number - 1].description}" for number in range(first + 1, last + 1)
-        )
-        yield from (f"step {number} is new: {after[number - 1].description}" for number in range(start + 1, end + 1))
+        yield from (f"step {index + 1} was removed: {before[index].description}" for index in range(first, last))
+        yield from (f"step {index + 1} is new: {after[index].description}" for index in range(start, end))
 
 
 def _diff_step(before: Step, after: Step) -> Iterator[str]:

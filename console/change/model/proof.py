@@ -19,6 +19,16 @@ class ProofResult(Immutable):
     """It cannot hold any more: waiting is pointless."""
 
 
+def is_outdated(age_s: float | None, since_s: float) -> bool:
+    """Whether data was never read, or is too old for a proof."""
+    return age_s is None or age_s > since_s
+
+
+def report_no_data(source: str) -> ProofResult:
+    """The result while data is missing or outdated; `source` is a phrase such as `from db1`."""
+    return ProofResult(False, f"no new data {source} yet", no_data=True)
+
+
 class Proof:
     """A condition that shows the effect of an operation. A subclass is also `Immutable`, with a stored `tag`."""
 

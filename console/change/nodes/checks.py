@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
-from console.change.members import stop_checks as absence
+from console.change.members import stop_checks
 from console.change.model.action import Value
 from console.change.model.plan import Check, Plan
 from console.change.nodes.service import NodeRoles, find_roles, plan_step_down
@@ -15,8 +15,10 @@ from console.cluster.text import join_names
 
 def check_stop(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Value]) -> tuple[Check, ...]:
     """The service can be stopped and started, and the cluster can do without the node meanwhile."""
-    absence_checks = absence.check_absence(snapshot, roles.member, float(parameters["absence"])) if roles.member else ()
-    data_checks = absence.check_data_safety(snapshot, roles.node.name)
+    absence_checks = (
+        stop_checks.check_absence(snapshot, roles.member, float(parameters["absence"])) if roles.member else ()
+    )
+    data_checks = stop_checks.check_data_safety(snapshot, roles.node.name)
     return (
         check_service(roles.node, (ServiceState.RUNNING,)),
         *check_service_permission(roles.node),
@@ -67,8 +69,7 @@ def _check_unread_balancers(snapshot: Snapshot, name: str) -> Iterator[Check]:
 def _check_server(snapshot: Snapshot, roles: NodeRoles) -> tuple[Check, ...]:
     if roles.server is None:
         return ()
-    balancers = check_backends(snapshot, roles.server)
-    return (*balancers, check_capacity(snapshot, roles.server, Admin.MAINT))
+    return (*check_backends(snapshot, roles.server), check_capacity(snapshot, roles.server, Admin.MAINT))
 
 
 def _check_primary(snapshot: Snapshot, roles: NodeRoles) -> tuple[Check, ...]:
@@ -90,11 +91,5 @@ def check_service_permission(node: Node) -> tuple[Check, ...]:
     """Fails if the user may not start and stop the service; empty if it may."""
     if not node.service_denial_reason:
         return ()
-    return (
-        Check(
-            name=f"permission to start and stop the service of {node.name}",
-            ok=False,
-            value=node.service_denial_reason,
-            limit="yes",
-        ),
-    )
+    name = f"permission to start and stop the service of {node.name}"
+    return (Check(name=name, ok=False, value=node.service_denial_reason, limit="yes"),)

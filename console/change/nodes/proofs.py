@@ -2,7 +2,7 @@
 
 from console.change.members.stop_checks import check_data_safety
 from console.change.model.plan import describe_refusals
-from console.change.model.proof import Proof, ProofResult
+from console.change.model.proof import Proof, ProofResult, is_outdated, report_no_data
 from console.cluster.analysis.absence import is_lost, list_unready_voters
 from console.cluster.analysis.candidates import LAG_LIMIT_S
 from console.cluster.analysis.redundancy import measure_redundancy
@@ -25,8 +25,8 @@ class HasServiceState(Immutable, Proof, tag="ServiceIs"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         node = snapshot.node(self.node)
-        if node is None or node.service_age_s is None or node.service_age_s > since_s:
-            return ProofResult(False, f"no new data on the service of {self.node} yet", no_data=True)
+        if node is None or is_outdated(node.service_age_s, since_s):
+            return report_no_data(f"on the service of {self.node}")
         return ProofResult(node.service is self.state, f"the service of {self.node} is {node.service_status}")
 
 
@@ -42,12 +42,11 @@ class HasSize(Immutable, Proof, tag="SizeIs"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         node = snapshot.node(self.node)
-        if node is None or node.size_age_s is None or node.size_age_s > since_s:
-            return ProofResult(False, f"no new data on the size of {self.node} yet", no_data=True)
+        if node is None or is_outdated(node.size_age_s, since_s):
+            return report_no_data(f"on the size of {self.node}")
         if node.size is None:
-            return ProofResult(
-                False, f"the size of {self.node} cannot be read: {node.size_reason or 'no reason given'}"
-            )
+            reason = node.size_reason or "no reason given"
+            return ProofResult(False, f"the size of {self.node} cannot be read: {reason}")
         for name in Size.__struct_fields__:
             wanted, actual = getattr(self.size, name), getattr(node.size, name)
             if wanted is not None and actual != wanted:
@@ -71,8 +70,8 @@ class ServerHealthy(Immutable, Proof, tag="Healthy"):
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         servers = (*snapshot.app_servers, *snapshot.spare_servers)
         server = next((s for s in servers if s.name == self.server), None)
-        if server is None or server.age_s is None or server.age_s > since_s:
-            return ProofResult(False, f"no new data from {self.server} yet", no_data=True)
+        if server is None or is_outdated(server.age_s, since_s):
+            return report_no_data(f"from {self.server}")
         if server.health is not Health.UP:
             return ProofResult(False, f"{self.server} is {server.health}: {server.reason or 'no reason given'}")
         return ProofResult(True, self.description)
@@ -89,8 +88,8 @@ class MemberCaughtUp(Immutable, Proof, tag="Replicates"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         member = snapshot.member(self.member)
-        if member is None or member.age_s is None or member.age_s > since_s:
-            return ProofResult(False, f"no new data from {self.member} yet", no_data=True)
+        if member is None or is_outdated(member.age_s, since_s):
+            return report_no_data(f"from {self.member}")
         working = (MemberState.ARBITER,) if member.arbiter else (MemberState.SECONDARY, MemberState.PRIMARY)
         if member.health is not Health.UP or member.state not in working:
             return ProofResult(False, f"{self.member} is {member.state}: {member.reason or member.health}")
@@ -113,13 +112,12 @@ class MemberRejoined(Immutable, Proof, tag="Rejoined"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         member = snapshot.member(self.member)
-        if member is None or member.age_s is None or member.age_s > since_s:
-            return ProofResult(False, f"no new data from {self.member} yet", no_data=True)
+        if member is None or is_outdated(member.age_s, since_s):
+            return report_no_data(f"from {self.member}")
         if member.health is not Health.UP:
             return ProofResult(False, f"{self.member} is {member.health}: {member.reason or 'no reason given'}")
         if member.too_stale:
-            message = f"{self.member} is too stale to catch up and needs a full resync"
-            return ProofResult(False, message, final=True)
+            return ProofResult(False, f"{self.member} is too stale to catch up and needs a full resync", final=True)
         working = (MemberState.SECONDARY, MemberState.PRIMARY, MemberState.ARBITER)
         return ProofResult(member.state in working, f"{self.member} is {member.state}")
 
@@ -135,8 +133,8 @@ class BalancerUp(Immutable, Proof, tag="Answers"):
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         balancer = snapshot.balancer(self.balancer)
-        if balancer is None or balancer.age_s is None or balancer.age_s > since_s:
-            return ProofResult(False, f"no new data from {self.balancer} yet", no_data=True)
+        if balancer is None or is_outdated(balancer.age_s, since_s):
+            return report_no_data(f"from {self.balancer}")
         if balancer.health is not Health.UP:
             return ProofResult(False, f"{self.balancer} is {balancer.health}: {balancer.reason or 'no reason given'}")
         return ProofResult(True, self.description)
@@ -165,9 +163,8 @@ class MemberCanStop(Immutable, Proof, tag="Spared"):
             return ProofResult(False, f"down or behind, but needed without {self.member}: {join_names(behind)}")
         after = measure_redundancy(with_member_down(snapshot, self.member))
         if after.votes_up < after.majority:
-            return ProofResult(
-                False, f"votes left without {self.member}: {after.votes_up}, {after.majority} are needed"
-            )
+            votes = f"{after.votes_up}, {after.majority} are needed"
+            return ProofResult(False, f"votes left without {self.member}: {votes}")
         if not after.majority_met:
             return ProofResult(False, f"without {self.member}, no Primary could get a majority write acknowledged")
         return ProofResult(True, self.description)
@@ -176,7 +173,7 @@ class MemberCanStop(Immutable, Proof, tag="Spared"):
 def _is_state_known(snapshot: Snapshot, member: Member, since_s: float) -> bool:
     """Its state was read, or all other members have reported that it does not answer."""
     peers = [snapshot.member(name) for name, _ in member.seen_by] if is_lost(member) else [member]
-    return all(peer is not None and peer.age_s is not None and peer.age_s <= since_s for peer in peers)
+    return all(peer is not None and not is_outdated(peer.age_s, since_s) for peer in peers)
 
 
 def format_size(size: Size, memory_suffix: str = " of memory") -> str:

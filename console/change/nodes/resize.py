@@ -7,8 +7,8 @@ from msgspec.structs import replace
 from console.change.members.configuration import check_backup_lock
 from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, Reversal, Value
 from console.change.model.plan import Plan, PlanError, Step, make_wait_step
-from console.change.nodes import checks as node_checks
-from console.change.nodes import service as node
+from console.change.nodes import service
+from console.change.nodes.checks import check_resume, check_stop
 from console.change.nodes.operations import Resize
 from console.change.nodes.proofs import HasServiceState, HasSize, format_size
 from console.change.nodes.size_checks import check_size
@@ -62,40 +62,37 @@ PARAMETERS = (
         tier="app",
         applies_to=_make_field_test("workers"),
     ),
-    *node.PARAMETERS,
+    *service.PARAMETERS,
 )
 
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """Take it out of service, resize it, start it, read its size, and put it back into service."""
-    roles = node.find_roles(snapshot, target)
+    roles = service.find_roles(snapshot, target)
     wanted = _compute_size_change(roles, parameters)
     restart = not roles.node.can_resize_live or wanted.cache_bytes is not None
-    checks = (
-        node_checks.check_stop(snapshot, roles, parameters) if restart else check_backup_lock(snapshot.member(target))
-    )
+    checks = check_stop(snapshot, roles, parameters) if restart else check_backup_lock(snapshot.member(target))
     return Plan(
         title=f"Resize {target}" + (f" to {_format_title_size(wanted, parameters)}" if wanted != Size() else ""),
         checks=(*check_size(roles.node, wanted), *checks),
         steps=_make_steps(snapshot, roles, parameters, wanted, restart) if wanted != Size() else (),
-        impact=node.assess_downtime(snapshot, roles, parameters),
-        fingerprint=node.make_fingerprint(snapshot, roles),
-        notes=(*(node.list_notes(snapshot, roles) if restart else ()), *_list_notes(wanted)),
+        impact=service.assess_downtime(snapshot, roles, parameters),
+        fingerprint=service.make_fingerprint(snapshot, roles),
+        notes=(*(service.list_notes(snapshot, roles) if restart else ()), *_list_notes(wanted)),
     )
 
 
 def read_settings(snapshot: Snapshot, target: str, given: Mapping[str, Value]) -> CurrentSettings:
     """The current size, and how far each value can be changed."""
-    host = node.find_roles(snapshot, target).node
+    host = service.find_roles(snapshot, target).node
     size, limit, settings = host.size, host.max_size, {}
     if size is None:
         return {}
     if size.memory_bytes is not None:
         used = "" if host.service_memory_bytes is None else f"{format_bytes(host.service_memory_bytes)} in use; "
         hint = used + _describe_limit(limit.memory_bytes, host.memory_bytes, size.memory_bytes, format_bytes)
-        settings["memory"] = CurrentSetting(
-            value=size.memory_bytes, range_hint=hint, display_text=format_bytes(size.memory_bytes)
-        )
+        text = format_bytes(size.memory_bytes)
+        settings["memory"] = CurrentSetting(value=size.memory_bytes, range_hint=hint, display_text=text)
     if size.cpus is not None:
         settings["cpus"] = CurrentSetting(value=size.cpus, range_hint=_describe_limit(limit.cpus, host.cpus, size.cpus))
     if size.cache_bytes is not None:
@@ -126,7 +123,7 @@ def _format_title_size(wanted: Size, parameters: Mapping[str, Value]) -> str:
     return format_size(replace(wanted, cache_bytes=cache), memory_suffix="")
 
 
-def _compute_size_change(roles: node.NodeRoles, parameters: Mapping[str, Value]) -> Size:
+def _compute_size_change(roles: service.NodeRoles, parameters: Mapping[str, Value]) -> Size:
     """The values that differ from the current ones."""
     size = roles.node.size
     memory, cache = int(parameters["memory"]), int(parameters["cache"])
@@ -143,15 +140,14 @@ def _compute_size_change(roles: node.NodeRoles, parameters: Mapping[str, Value])
     if size is None:
         return requested
     if requested == Size():
-        raise PlanError(
-            f"No new size for {roles.node.name}: enter a value for memory, cpus, cache or workers (--memory 8GiB)"
-        )
+        fix = "enter a value for memory, cpus, cache or workers (--memory 8GiB)"
+        raise PlanError(f"No new size for {roles.node.name}: {fix}")
     changed = (name for name in Size.__struct_fields__ if getattr(requested, name) != getattr(size, name))
     return Size(**{name: getattr(requested, name) for name in changed})
 
 
 def _make_steps(
-    snapshot: Snapshot, roles: node.NodeRoles, parameters: Mapping[str, Value], wanted: Size, restart: bool
+    snapshot: Snapshot, roles: service.NodeRoles, parameters: Mapping[str, Value], wanted: Size, restart: bool
 ) -> tuple[Step, ...]:
     name = roles.node.name
     before = (roles.node.size or Size()).only(wanted)
@@ -165,7 +161,7 @@ def _make_steps(
         timeout_s=60.0,
     )
     verify = make_wait_step(f"read the new size inside {name}", HasSize(name, wanted), 60.0)
-    return node.make_restart_steps(snapshot, roles, parameters, (resize,), (verify,)) if restart else (resize,)
+    return service.make_restart_steps(snapshot, roles, parameters, (resize,), (verify,)) if restart else (resize,)
 
 
 def _list_notes(wanted: Size) -> tuple[str, ...]:
@@ -192,7 +188,7 @@ ACTION = Action(
     effect=Effect.RESIZE,
     draft_plan=skip_down_balancers(make_plan),
     find_reversal=_find_reversal,
-    check_resume=node_checks.check_resume,
+    check_resume=check_resume,
     parameters=PARAMETERS,
     read_settings=read_settings,
     list_targets=lambda snapshot: tuple(n.name for n in snapshot.nodes if n.has_size and "balancer" not in n.roles),

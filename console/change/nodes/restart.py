@@ -4,8 +4,8 @@ from collections.abc import Mapping
 
 from console.change.model.action import Action, Value
 from console.change.model.plan import Plan
-from console.change.nodes import checks as node_checks
-from console.change.nodes import service as node
+from console.change.nodes import service
+from console.change.nodes.checks import check_resume, check_stop
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -13,14 +13,14 @@ from console.cluster.snapshot.activity import Effect
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """Drain the server or step down the Primary, then stop, start, verify, and put back into service."""
-    roles = node.find_roles(snapshot, target)
+    roles = service.find_roles(snapshot, target)
     return Plan(
         title=f"Restart {target}",
-        checks=node_checks.check_stop(snapshot, roles, parameters),
-        steps=node.make_restart_steps(snapshot, roles, parameters),
-        impact=node.assess_downtime(snapshot, roles, parameters),
-        fingerprint=node.make_fingerprint(snapshot, roles),
-        notes=node.list_notes(snapshot, roles),
+        checks=check_stop(snapshot, roles, parameters),
+        steps=service.make_restart_steps(snapshot, roles, parameters),
+        impact=service.assess_downtime(snapshot, roles, parameters),
+        fingerprint=service.make_fingerprint(snapshot, roles),
+        notes=service.list_notes(snapshot, roles),
     )
 
 
@@ -31,8 +31,8 @@ ACTION = Action(
     effect=Effect.RESTART,
     draft_plan=skip_down_balancers(make_plan),
     find_reversal=None,
-    check_resume=node_checks.check_resume,
-    parameters=node.PARAMETERS,
-    list_targets=node.list_targets,
-    is_fix_for=node.is_down,
+    check_resume=check_resume,
+    parameters=service.PARAMETERS,
+    list_targets=service.list_targets,
+    is_fix_for=service.is_down,
 )

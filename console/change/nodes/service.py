@@ -8,8 +8,7 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from console.change.members import step_down
-from console.change.members import stop_checks as absence
+from console.change.members import step_down, stop_checks
 from console.change.model.action import Parameter, Value
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, PlanError, Step
@@ -78,8 +77,7 @@ def find_node(snapshot: Snapshot, name: str) -> Node:
     """The node with this name. Raises PlanError with the closest name."""
     node = snapshot.node(name)
     if node is None:
-        names = [node.name for node in snapshot.nodes]
-        raise PlanError.from_unknown_name("node", name, names)
+        raise PlanError.from_unknown_name("node", name, [node.name for node in snapshot.nodes])
     return node
 
 
@@ -108,13 +106,8 @@ def make_restart_steps(
     after_start: tuple[Step, ...] = (),
 ) -> tuple[Step, ...]:
     """Take out of service, stop, `between`, start, `after_start`, and put back."""
-    return (
-        *make_stop_steps(snapshot, roles, parameters),
-        *between,
-        _make_start_step(roles, between),
-        *after_start,
-        *_make_restore_steps(roles),
-    )
+    stop_steps = make_stop_steps(snapshot, roles, parameters)
+    return (*stop_steps, *between, _make_start_step(roles, between), *after_start, *_make_restore_steps(roles))
 
 
 def make_stop_steps(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Value]) -> tuple[Step, ...]:
@@ -155,7 +148,7 @@ def list_notes(snapshot: Snapshot, roles: NodeRoles) -> tuple[str, ...]:
 
 def assess_downtime(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Value]) -> Impact:
     """The impact while the node is out of service."""
-    if roles.member or (roles.in_replica_set and absence.is_needed_for_write_concern(snapshot, roles.node.name)):
+    if roles.member or (roles.in_replica_set and stop_checks.is_needed_for_write_concern(snapshot, roles.node.name)):
         after, absence_s = with_member_down(snapshot, roles.node.name), float(parameters["absence"])
         return assess_impact(snapshot, after, tier="replica_set", absence_s=absence_s)
     result = assess_impact(snapshot, with_server_in_maint(snapshot, roles.node.name), tier="app")
@@ -185,11 +178,9 @@ def make_in_service_proof(roles: NodeRoles) -> Proof:
 
 def plan_step_down(snapshot: Snapshot, roles: NodeRoles) -> Plan | None:
     """The plan that makes another member Primary before this one is stopped; None if it is not Primary."""
-    return (
-        step_down.make_plan(snapshot, roles.node.name, step_down.ACTION.parse_parameters({}))
-        if roles.is_primary
-        else None
-    )
+    if not roles.is_primary:
+        return None
+    return step_down.make_plan(snapshot, roles.node.name, step_down.ACTION.parse_parameters({}))
 
 
 def _make_stop_step(roles: NodeRoles) -> Step:
@@ -217,16 +208,13 @@ def _make_stop_precondition(roles: NodeRoles) -> Proof | None:
 
 def _make_restore_steps(roles: NodeRoles) -> tuple[Step, ...]:
     """Restore the previous state in each backend; if all were ready, the proof is every health check."""
-    if not roles.server or roles.server.admin_states == {Admin.MAINT}:
+    name, server = roles.node.name, roles.server
+    if not server or server.admin_states == {Admin.MAINT}:
         return ()
-    name, previous = roles.node.name, tuple((pool.locate_entry(entry), entry.admin) for entry in roles.server.entries)
-    step = pool.make_admin_step(
-        f"restore the state of {name} in every pool", _list_maint_states(roles.server), previous
-    )
-    if roles.server.admin_states == {Admin.READY}:
-        step = replace(
-            step, description=f"make {name} ready in every pool", proof=pool.make_serving_proof(roles.server)
-        )
+    previous = tuple((pool.locate_entry(entry), entry.admin) for entry in server.entries)
+    step = pool.make_admin_step(f"restore the state of {name} in every pool", _list_maint_states(server), previous)
+    if server.admin_states == {Admin.READY}:
+        step = replace(step, description=f"make {name} ready in every pool", proof=pool.make_serving_proof(server))
     return (replace(step, timeout_s=30.0, stable_for_s=STABLE_FOR_S),)
 
 

@@ -27,12 +27,8 @@ def check_size(node: Node, wanted: Size) -> tuple[Check, ...]:
     if node.size is None:
         return (known,)
     permission = Check(name=f"permission to resize {node.name}", ok=False, value=node.resize_denial_reason, limit="yes")
-    return (
-        known,
-        *((permission,) if node.resize_denial_reason else ()),
-        *_check_limits(node, node.size, wanted),
-        *_check_memory(node, node.size, wanted),
-    )
+    denials = (permission,) if node.resize_denial_reason else ()
+    return (known, *denials, *_check_limits(node, node.size, wanted), *_check_memory(node, node.size, wanted))
 
 
 def _check_limits(node: Node, current: Size, wanted: Size) -> Iterator[Check]:

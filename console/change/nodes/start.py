@@ -36,21 +36,15 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     """Start the service, wait until the node works, and end the hold of a stop."""
     roles = find_node_to_start(snapshot, target)
     ready_step = roles.server_to_enable and ready.make_step(roles.server_to_enable)
+    start_steps = () if roles.is_running else _make_start_steps(roles, float(parameters["deadline"]))
+    entries = roles.server.entries if roles.server else ()
+    admin_states = ((str(pool.locate_entry(entry)), str(entry.admin)) for entry in entries)
     return Plan(
         title=f"Start {target}",
         checks=tuple(check_start(snapshot, roles)),
-        steps=(
-            *(() if roles.is_running else _make_start_steps(roles, float(parameters["deadline"]))),
-            *([ready_step] if ready_step else []),
-        ),
+        steps=(*start_steps, *([ready_step] if ready_step else [])),
         impact=_assess_impact(snapshot, roles),
-        fingerprint=(
-            (f"{target} service", str(roles.node.service)),
-            *(
-                (str(pool.locate_entry(entry)), str(entry.admin))
-                for entry in (roles.server.entries if roles.server else ())
-            ),
-        ),
+        fingerprint=((f"{target} service", str(roles.node.service)), *admin_states),
         notes=tuple(_list_notes(snapshot, roles)),
         hold=PlannedHold(admin=Admin.READY) if roles.server_to_enable else None,
     )
@@ -68,9 +62,8 @@ def _make_start_steps(roles: NodeToStart, deadline_s: float) -> Iterator[Step]:
         timeout_s=deadline_s,
     )
     if proof := _make_health_proof(roles):
-        yield make_wait_step(
-            f"wait until {proof.description}", proof, deadline_s, stable_for_s=1.0, timeout_choices=TIMEOUT_CHOICES
-        )
+        description = f"wait until {proof.description}"
+        yield make_wait_step(description, proof, deadline_s, stable_for_s=1.0, timeout_choices=TIMEOUT_CHOICES)
 
 
 def _make_health_proof(roles: NodeToStart) -> Proof | None:
@@ -88,11 +81,10 @@ def _make_health_proof(roles: NodeToStart) -> Proof | None:
 
 def _assess_impact(snapshot: Snapshot, roles: NodeToStart) -> Impact:
     """A start takes nothing out of service, so it is safe even where too little works afterwards."""
-    tier = "replica_set" if roles.member else "app"
     after = with_node_started(snapshot, roles.node.name)
-    result = assess_impact(
-        snapshot, with_server_ready(after, roles.node.name) if roles.server_to_enable else after, tier=tier
-    )
+    if roles.server_to_enable:
+        after = with_server_ready(after, roles.node.name)
+    result = assess_impact(snapshot, after, tier="replica_set" if roles.member else "app")
     redundancy = result.after
     if roles.member:
         summary = f"{pluralize(redundancy.votes_up, 'vote')} will be up, {redundancy.majority} are needed"

@@ -8,18 +8,7 @@ from console.change.nodes.service import find_node
 from console.change.pools.checks import check_backends, check_health
 from console.cluster.analysis.absence import is_lost
 from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import (
-    Admin,
-    AppServer,
-    Balancer,
-    Health,
-    Hold,
-    Member,
-    Node,
-    ServiceState,
-    Snapshot,
-    SpareMember,
-)
+from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Hold, Member, Node, ServiceState, Snapshot
 from console.cluster.text import join_names
 
 
@@ -78,15 +67,11 @@ def check_start(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
             yield check_health(roles.server_to_enable)
     if "member" in node.roles and not roles.member and not node.spare and snapshot.replica_set.known:
         # Removed members still have the old configuration, and could elect a Primary of their own.
-        fix = "to add it again, set `spare = true` in its [[nodes]] table"
-        yield Check(
-            name=f"{node.name} in the replica set", ok=False, value="not configured", limit="configured", fix=fix
-        )
-    if hold := roles.hold:
-        value = hold.describe()
-        yield Check(
-            name=f"reason why {node.name} is out of service", ok=False, value=value, limit="none", only_warns=True
-        )
+        name, fix = f"{node.name} in the replica set", "to add it again, set `spare = true` in its [[nodes]] table"
+        yield Check(name=name, ok=False, value="not configured", limit="configured", fix=fix)
+    if roles.hold:
+        name = f"reason why {node.name} is out of service"
+        yield Check(name=name, ok=False, value=roles.hold.describe(), limit="none", only_warns=True)
 
 
 def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
@@ -95,7 +80,9 @@ def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Che
     spare = next((spare for spare in snapshot.spare_members if spare.name == name), None)
     for role in (roles.member, roles.server, roles.balancer, spare):
         if role is not None:
-            health, reason = _read_health(role)
+            health, reason = role.health, role.reason
+            if isinstance(role, Member) and health is Health.UNKNOWN and is_lost(role):  # not read yet
+                health, reason = Health.DOWN, f"no answer to {join_names(peer for peer, _ in role.seen_by)}"
             answers = {Health.UP: "yes", Health.DOWN: "no", Health.UNKNOWN: "unknown"}[health]
             yield Check(
                 name=f"another process answers at {role.address}",
@@ -104,10 +91,3 @@ def _check_other_process(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Che
                 limit="no",
                 only_warns=health is Health.UNKNOWN,
             )
-
-
-def _read_health(role: Member | AppServer | Balancer | SpareMember) -> tuple[Health, str]:
-    """Whether it answers; of a member that is not read yet, what all other members report."""
-    if isinstance(role, Member) and role.health is Health.UNKNOWN and is_lost(role):
-        return Health.DOWN, f"no answer to {join_names(name for name, _ in role.seen_by)}"
-    return role.health, role.reason

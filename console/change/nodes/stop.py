@@ -4,8 +4,8 @@ from collections.abc import Mapping
 
 from console.change.model.action import Action, Reversal, Value
 from console.change.model.plan import Plan, PlannedHold
-from console.change.nodes import checks as node_checks
-from console.change.nodes import service as node
+from console.change.nodes import service
+from console.change.nodes.checks import check_resume, check_stop
 from console.change.pools import reload
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
@@ -14,23 +14,22 @@ from console.cluster.snapshot.activity import Effect
 
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """Drain the server or step down the Primary, then stop the service; nothing if it is stopped already."""
-    roles = node.find_roles(snapshot, target)
+    roles = service.find_roles(snapshot, target)
     stopped = roles.node.service is ServiceState.STOPPED
     held = any(hold.target == target for hold in snapshot.holds)  # for another reason, which stays
+    needs_hold = roles.server and not stopped and not held
     return Plan(
         title=f"Stop {target}",
-        checks=() if stopped else node_checks.check_stop(snapshot, roles, parameters),
-        steps=() if stopped else node.make_stop_steps(snapshot, roles, parameters),
-        impact=node.assess_downtime(snapshot, roles, parameters),
-        fingerprint=node.make_fingerprint(snapshot, roles),
+        checks=() if stopped else check_stop(snapshot, roles, parameters),
+        steps=() if stopped else service.make_stop_steps(snapshot, roles, parameters),
+        impact=service.assess_downtime(snapshot, roles, parameters),
+        fingerprint=service.make_fingerprint(snapshot, roles),
         notes=(
-            *node.list_notes(snapshot, roles),
+            *service.list_notes(snapshot, roles),
             f"It stays out of service until `start {target}`.",
             *(reload.list_state_notes(snapshot, roles.server, Admin.MAINT, parameters) if roles.server else ()),
         ),
-        hold=PlannedHold(admin=Admin.MAINT, service_stopped=True)
-        if roles.server and not stopped and not held
-        else None,
+        hold=PlannedHold(admin=Admin.MAINT, service_stopped=True) if needs_hold else None,
     )
 
 
@@ -50,7 +49,7 @@ ACTION = Action(
     effect=Effect.STOP,
     draft_plan=skip_down_balancers(make_plan),
     find_reversal=_find_reversal,
-    check_resume=node_checks.check_resume,
-    parameters=node.PARAMETERS,
-    list_targets=node.list_targets,
+    check_resume=check_resume,
+    parameters=service.PARAMETERS,
+    list_targets=service.list_targets,
 )

@@ -44,11 +44,8 @@ def find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     """The action that restores the state before the plan; None if there is none, or if that state was mixed."""
     reverse = find_action(plan.action).find_reversal
     reversal = reverse(plan, drop_skipped_pools(before)) if reverse else None
-    if (
-        reversal
-        and persist.is_requested(plan.parameters)
-        and persist.PARAMETER in find_action(reversal.action).parameters
-    ):
+    persists = persist.is_requested(plan.parameters)
+    if reversal and persists and persist.PARAMETER in find_action(reversal.action).parameters:
         return replace(reversal, parameters=(*reversal.parameters, (persist.PARAMETER.name, persist.YES)))
     return reversal
 
@@ -104,12 +101,6 @@ def _check_common(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
         checks.append(Check(name="lease", ok=False, value=snapshot.lease_error, limit="available", only_warns=True))
     if plan.causes_election:
         elections = snapshot.replica_set.elections_last_minute
-        checks.append(
-            Check(
-                name="elections in the last minute",
-                ok=elections <= MAX_RECENT_ELECTIONS,
-                value=str(elections),
-                limit=f"at most {MAX_RECENT_ELECTIONS}",
-            )
-        )
+        is_stable, limit = elections <= MAX_RECENT_ELECTIONS, f"at most {MAX_RECENT_ELECTIONS}"
+        checks.append(Check(name="elections in the last minute", ok=is_stable, value=str(elections), limit=limit))
     return tuple(checks)

@@ -60,8 +60,7 @@ def list_no_drain_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...
     uncounted = [pool for pool in server.entries if pool.sessions is None]
     notes = [
         f"No drain in {join_backends(pools)}: {reason}. "
-        f"Maintenance stops new requests to {server.name} and lets requests in "
-        "flight finish."
+        f"Maintenance stops new requests to {server.name} and lets requests in flight finish."
         for reason, pools in undrained.items()
     ]
     if uncounted:

@@ -1,12 +1,12 @@
 """The checks before the pools of the load balancers are changed."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from console.change.model.plan import Check
 from console.change.pools.down_balancers import find_skipped
 from console.cluster.analysis.serving import BackendKey, ServerEntry, group_by_backend, is_serving, list_standby_backups
 from console.cluster.base.freshness import MAX_AGE_S, describe_age, get_reason, is_fresh
-from console.cluster.snapshot import Admin, AppServer, Health, PoolMember, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Balancer, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 
 MAX_SUGGESTED_SERVERS = 3
@@ -15,49 +15,28 @@ MAX_SUGGESTED_SERVERS = 3
 
 def check_backends(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
     """The server is in a backend, and every load balancer is up and accepts changes."""
-    present = Check(
-        name=f"backends with {server.name}",
-        ok=bool(server.entries),
-        value=str(len({pool.backend for pool in server.entries})),
-        limit="at least 1",
-    )
+    count = len({pool.backend for pool in server.entries})
+    present = Check(name=f"backends with {server.name}", ok=bool(server.entries), value=str(count), limit="at least 1")
     return (present, *check_balancers(snapshot))
 
 
-def check_balancers(snapshot: Snapshot) -> tuple[Check, ...]:
+def check_balancers(snapshot: Snapshot) -> Iterator[Check]:
     """Every load balancer is up, was seen recently, and accepts changes; one that is proved down is a warning."""
-    checks, skipped = [], find_skipped(snapshot)
+    skipped = find_skipped(snapshot)
     for balancer in snapshot.balancers:
-        if balancer.name in skipped:
-            name, value = balancer.name, f"down, so it is not changed: {get_reason(balancer)}"
-            checks.append(
-                Check(
-                    name=f"health of {name}", ok=False, value=value, limit="up", only_warns=True, skipped_balancer=name
-                )
-            )
-            continue
-        up = balancer.health is Health.UP and is_fresh(balancer.age_s)
-        checks.append(
-            Check(
-                name=f"health of {balancer.name}",
-                ok=up,
-                value=f"{balancer.health}, {describe_age(balancer.age_s)}"
-                + (f": {balancer.reason}" if balancer.reason else ""),
-                limit=f"up, seen within {MAX_AGE_S:g} s",
-            )
-        )
-        if up:
+        name, health = balancer.name, check_health(balancer)
+        if name in skipped:
+            value = f"down, so it is not changed: {get_reason(balancer)}"
+            health = Check(name=health.name, ok=False, value=value, limit="up", only_warns=True, skipped_balancer=name)
+        yield health
+        if health.ok:
             reason = balancer.read_only_reason or "the socket is read-only"
             access = {True: "yes", False: f"no: {reason}", None: "unknown"}[balancer.writable]
-            checks.append(
-                Check(name=f"{balancer.name} accepts changes", ok=balancer.writable is True, value=access, limit="yes")
-            )
-    return tuple(checks)
+            yield Check(name=f"{name} accepts changes", ok=balancer.writable is True, value=access, limit="yes")
 
 
-def check_health(server: AppServer) -> Check:
-    """The server passed its own health check recently."""
-    # A load balancer sends traffic to a server that is made ready before it has checked the server itself.
+def check_health(server: AppServer | Balancer) -> Check:
+    """This console saw it up recently. A server that is made ready gets traffic before its load balancer checks it."""
     return Check(
         name=f"health of {server.name}",
         ok=_is_healthy(server),
@@ -72,16 +51,10 @@ def check_capacity(snapshot: Snapshot, server: AppServer, admin: Admin = Admin.D
     pools = {key: pool for key, pool in known if any(s is server and _may_have_clients(p, admin) for s, p in pool)}
     others = {key: [s for s, p in pool if s is not server and is_serving(s, p)] for key, pool in pools.items()}
     fewest = min((sum(is_fresh(s.age_s) for s in serving) for serving in others.values()), default=None)
-    ignored = {
-        f"{s.name} {describe_age(s.age_s)}" for serving in others.values() for s in serving if not is_fresh(s.age_s)
-    }
+    ignored = {f"{s.name} {describe_age(s.age_s)}" for pool in others.values() for s in pool if not is_fresh(s.age_s)}
     impaired = {key: [(s, p) for s, p in pool if p.serving and p.impaired] for key, pool in pools.items()}
-    ignored |= {
-        f"{s.name} {'fails requests' if p.fault else 'is saturated'}"
-        for pool in impaired.values()
-        for s, p in pool
-        if s is not server
-    }
+    impaired_others = [(s, p) for pool in impaired.values() for s, p in pool if s is not server]
+    ignored |= {f"{s.name} {'fails requests' if p.fault else 'is saturated'}" for s, p in impaired_others}
     # If all servers fail or are saturated, one must be the first to be repaired; the plan is then unsafe.
     all_fail = all(
         any(is_fresh(s.age_s) for s in others[key]) or (len(pool) > 1 and any(s is server for s, _ in pool))
@@ -108,7 +81,7 @@ def _suggest_ready_commands(server: AppServer, pools: Iterable[list[ServerEntry]
     return f"put a drained server back first: {commands}" if drained else ""
 
 
-def _is_healthy(server: AppServer) -> bool:
+def _is_healthy(server: AppServer | Balancer) -> bool:
     return server.health is Health.UP and is_fresh(server.age_s)
 
 

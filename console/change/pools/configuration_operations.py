@@ -29,14 +29,11 @@ class WriteConfigLines(Immutable, Operation, tag="WriteLines"):
     @property
     def inverse(self) -> "WriteConfigLines":
         """The operation that restores the previous lines."""
-        return WriteConfigLines(
-            tuple(LineEdit(line.location, line.after, line.before) for line in self.lines), best_effort=True
-        )
+        edits = tuple(LineEdit(line.location, line.after, line.before) for line in self.lines)
+        return WriteConfigLines(edits, best_effort=True)
 
     async def apply(self, plugins: PluginInstances) -> None:
-        writes = (
-            plugins.require(Persists, name).write_lines(changes) for name, changes in self._group_changes().items()
-        )
+        writes = (plugins.require(Persists, name).write_lines(lines) for name, lines in self._group_changes().items())
         await apply_in_order(writes, self.best_effort)
 
     def format_command(self, plugins: PluginInstances) -> str:

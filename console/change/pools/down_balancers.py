@@ -9,7 +9,7 @@ from msgspec.structs import asdict, astuple, replace
 from console.change.model.action import Value
 from console.change.model.operation import Wait
 from console.change.model.plan import Plan, Step
-from console.change.pools.operations import BackendServer
+from console.change.pools.operations import BackendServer, change_entries
 from console.change.pools.proofs import HasAdminState
 from console.cluster.analysis.whatif import Grade
 from console.cluster.base.freshness import is_fresh
@@ -35,10 +35,7 @@ def drop_skipped_pools(snapshot: Snapshot) -> Snapshot:
     skipped = find_skipped(snapshot)
     if not skipped:
         return snapshot
-    servers = (
-        replace(s, entries=tuple(p for p in s.entries if p.balancer not in skipped)) for s in snapshot.app_servers
-    )
-    return replace(snapshot, app_servers=tuple(servers))
+    return change_entries(snapshot, lambda location, entry: None if location.balancer in skipped else entry)
 
 
 def skip_down_balancers(planner: Planner) -> Planner:
@@ -82,12 +79,8 @@ def _mark_skipped(plan: Plan, skipped: tuple[str, ...]) -> Plan:
 def _mark_step(step: Step, skipped: tuple[str, ...]) -> Step:
     """A server is not stopped after a skipped load balancer has returned, because that sends it traffic."""
     if isinstance(step.precondition, HasAdminState):
-        return replace(
-            step,
-            precondition=replace(
-                step.precondition, down_balancers=tuple(sorted({*step.precondition.down_balancers, *skipped}))
-            ),
-        )
+        down = tuple(sorted({*step.precondition.down_balancers, *skipped}))
+        return replace(step, precondition=replace(step.precondition, down_balancers=down))
     if isinstance(step.op, Wait) or not any(_list_balancers(step.op)):
         return step
     return replace(step, description=f"{step.description} (without {join_names(skipped)})")

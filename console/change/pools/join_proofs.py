@@ -28,21 +28,17 @@ class ServerPresent(Immutable, Proof, tag="Stands"):
 
     @property
     def description(self) -> str:
-        return (
-            f"{self.entries[0].location.server} is present on "
-            f"{format_backends(entry.location for entry in self.entries)}"
-        )
+        locations = [entry.location for entry in self.entries]
+        return f"{locations[0].server} is present on {format_backends(locations)}"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         for entry in self.entries:
             pool, reason = find_fresh_entry(snapshot, entry.location, since_s)
             if pool is None:
                 return ProofResult(False, reason, no_data=True)
-            actual, wanted = (pool.address, pool.weight), (entry.address, entry.weight)
+            actual, wanted = f"{pool.address} with weight {pool.weight}", f"{entry.address} with weight {entry.weight}"
             if actual != wanted:
-                return ProofResult(
-                    False, f"{entry.location}: found {_format_entry(*actual)}, expected {_format_entry(*wanted)}"
-                )
+                return ProofResult(False, f"{entry.location}: found {actual}, expected {wanted}")
             if entry.has_health_check and not pool.checked:
                 return ProofResult(False, f"{entry.location} has no health check")
         return ProofResult(True, self.description)
@@ -77,9 +73,8 @@ class PassesHealthChecks(Immutable, Proof, tag="Passes"):
         return f"{self.server} passes the health checks of {format_backends(self.entries)}, without traffic"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        return find_health_failure(snapshot, self.server, self.entries, Admin.DRAIN, since_s) or ProofResult(
-            True, self.description
-        )
+        failure = find_health_failure(snapshot, self.server, self.entries, Admin.DRAIN, since_s)
+        return failure or ProofResult(True, self.description)
 
 
 class ServesWithoutErrors(Immutable, Proof, tag="ServesWell"):
@@ -92,10 +87,8 @@ class ServesWithoutErrors(Immutable, Proof, tag="ServesWell"):
 
     @property
     def description(self) -> str:
-        return (
-            f"{HasWeight(self.weights).description}, is healthy, "
-            "fails no request and is not much slower than the others"
-        )
+        weight = HasWeight(self.weights).description
+        return f"{weight}, is healthy, fails no request and is not much slower than the others"
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
         """A failed request is final; every other condition may still be met."""
@@ -106,17 +99,14 @@ class ServesWithoutErrors(Immutable, Proof, tag="ServesWell"):
                 return ProofResult(False, f"{failed} in {pool.backend} on {pool.balancer}", final=True)
         if failure := find_health_failure(snapshot, self.server, entries, Admin.READY, since_s):
             return failure
-        result = HasWeight(tuple(pair for pair in self.weights if pair[0] not in self.agent_entries)).evaluate(
-            snapshot, since_s
-        )
+        fixed_weights = tuple(pair for pair in self.weights if pair[0] not in self.agent_entries)
+        result = HasWeight(fixed_weights).evaluate(snapshot, since_s)
         if not result.holds:
             return result
         latency_ms, limit_ms = _read_latency_ms(snapshot, self.server)
         if latency_ms is not None and limit_ms is not None and latency_ms > limit_ms:
-            text = (
-                f"{self.server} answers in {latency_ms:.0f} ms; the limit from the other servers is {limit_ms:.0f} ms"
-            )
-            return ProofResult(False, text)
+            limit = f"the limit from the other servers is {limit_ms:.0f} ms"
+            return ProofResult(False, f"{self.server} answers in {latency_ms:.0f} ms; {limit}")
         return ProofResult(True, f"{result.message or f'{self.server} is ready'}, is healthy and fails no request")
 
 
@@ -126,7 +116,3 @@ def _read_latency_ms(snapshot: Snapshot, name: str) -> tuple[float | None, float
     others = [s.latency_ms for s in snapshot.app_servers if s.name != name and s.latency_ms is not None]
     limit_ms = MAX_LATENCY_FACTOR * median(others) + LATENCY_MARGIN_MS if others else None
     return (server.latency_ms if server else None), limit_ms
-
-
-def _format_entry(address: str, weight: int) -> str:
-    return f"{address} with weight {weight}"

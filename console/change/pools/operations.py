@@ -79,7 +79,7 @@ class SetAdminState(Immutable, Operation, tag="SetAdmin"):
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         admins = dict(self.states)
-        return _change_pools(snapshot, lambda entry, pool: _set_state(pool, admins[entry]) if entry in admins else pool)
+        return change_entries(snapshot, lambda key, pool: _set_state(pool, admins[key]) if key in admins else pool)
 
 
 class EndSessions(Immutable, Operation, tag="EndSessions"):
@@ -124,7 +124,7 @@ class SetWeights(Immutable, Operation, tag="SetWeights"):
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         weights = dict(self.weights)
-        return _change_pools(snapshot, lambda entry, pool: replace(pool, weight=weights.get(entry, pool.weight)))
+        return change_entries(snapshot, lambda entry, pool: replace(pool, weight=weights.get(entry, pool.weight)))
 
 
 class AddServers(Immutable, Operation, tag="AddServers"):
@@ -138,9 +138,8 @@ class AddServers(Immutable, Operation, tag="AddServers"):
         await apply_in_order((_add_server(plugins, entry) for entry in self.entries), self.best_effort)
 
     def format_command(self, plugins: PluginInstances) -> str:
-        return _join_commands(
-            (entry.location, command) for entry in self.entries for command in _list_add_commands(plugins, entry)
-        )
+        commands = ((entry.location, line) for entry in self.entries for line in _list_add_commands(plugins, entry))
+        return _join_commands(commands)
 
     def predict(self, snapshot: Snapshot) -> Snapshot:
         return reduce(_predict_entry, self.entries, snapshot)
@@ -171,7 +170,7 @@ class DeleteServers(Immutable, Operation, tag="DeleteServers"):
         for pool in (pool for server in snapshot.app_servers for pool in server.entries if pool.dynamic is False):
             if (entry := BackendServer(pool.balancer, pool.backend, pool.server)) in self.entries:
                 snapshot = mark_missing(snapshot, entry, missing=True)
-        snapshot = _change_pools(snapshot, lambda entry, pool: None if entry in self.entries else pool)
+        snapshot = change_entries(snapshot, lambda entry, pool: None if entry in self.entries else pool)
         spare = {node.name for node in snapshot.nodes if node.spare}
         removed = tuple(server for server in snapshot.app_servers if not server.entries and server.name in spare)
         kept = tuple(server for server in snapshot.app_servers if server not in removed)
@@ -201,30 +200,25 @@ def _raise_first(results: Iterable[BaseException | None]) -> None:
 
 
 async def _add_server(plugins: PluginInstances, entry: ServerSpec) -> None:
-    plugin, location = plugins.require(AddsServers, entry.location.balancer), entry.location
+    plugin = plugins.require(AddsServers, entry.location.balancer)
+    backend, server = entry.location.backend, entry.location.server
     try:
-        await plugin.add_server(
-            location.backend, location.server, address=entry.address, weight=entry.weight, options=entry.options
-        )
+        await plugin.add_server(backend, server, address=entry.address, weight=entry.weight, options=entry.options)
     except Unclear:
         with suppress(Refused):  # the server may have been added, and then it needs its health check
             if entry.has_health_check:
-                await plugin.enable_check(location.backend, location.server)
+                await plugin.enable_check(backend, server)
         raise
     if entry.has_health_check:
-        await plugin.enable_check(location.backend, location.server)
+        await plugin.enable_check(backend, server)
 
 
-def _list_add_commands(plugins: PluginInstances, entry: ServerSpec) -> list[str]:
-    plugin, location = plugins.require(AddsServers, entry.location.balancer), entry.location
-    command = plugin.add_server_command(
-        location.backend, location.server, address=entry.address, weight=entry.weight, options=entry.options
-    )
-    return (
-        [command, plugin.enable_check_command(location.backend, location.server)]
-        if entry.has_health_check
-        else [command]
-    )
+def _list_add_commands(plugins: PluginInstances, entry: ServerSpec) -> Iterator[str]:
+    plugin = plugins.require(AddsServers, entry.location.balancer)
+    backend, server = entry.location.backend, entry.location.server
+    yield plugin.add_server_command(backend, server, address=entry.address, weight=entry.weight, options=entry.options)
+    if entry.has_health_check:
+        yield plugin.enable_check_command(backend, server)
 
 
 def _join_commands(commands: Iterable[tuple[BackendServer, str]]) -> str:
@@ -236,7 +230,9 @@ def _set_state(pool: PoolMember, admin: Admin) -> PoolMember:
     return replace(pool, admin=admin, agent=None if pool.agent is None else admin is Admin.READY)
 
 
-def _change_pools(snapshot: Snapshot, change: Callable[[BackendServer, PoolMember], PoolMember | None]) -> Snapshot:
+def change_entries(snapshot: Snapshot, change: Callable[[BackendServer, PoolMember], PoolMember | None]) -> Snapshot:
+    """The snapshot with `change` applied to each pool entry; None removes the entry."""
+
     def update(server: AppServer) -> AppServer:
         pools = (change(BackendServer(pool.balancer, pool.backend, pool.server), pool) for pool in server.entries)
         return replace(server, entries=tuple(pool for pool in pools if pool is not None))

@@ -88,9 +88,5 @@ def _list_volatile_backends(
     snapshot: Snapshot, entries: Iterable[BackendServer]
 ) -> list[tuple[BackendServer, Backend]]:
     """The backends that lose runtime changes at a reload."""
-    volatile = []
-    for entry in entries:
-        backend = snapshot.backend(entry.balancer, entry.backend) or Backend(name=entry.backend)
-        if not backend.lasts:
-            volatile.append((entry, backend))
-    return volatile
+    backends = ((e, snapshot.backend(e.balancer, e.backend) or Backend(name=e.backend)) for e in entries)
+    return [(entry, backend) for entry, backend in backends if not backend.lasts]

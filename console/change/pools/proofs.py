@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from msgspec import field
 
-from console.change.model.proof import Proof, ProofResult
+from console.change.model.proof import Proof, ProofResult, is_outdated
 from console.change.pools.operations import BackendServer
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Health, PoolMember, Snapshot
@@ -101,9 +101,8 @@ class ServesTraffic(Immutable, Proof, tag="Serves"):
         return f"{up}, and {ready}" if unchecked else up
 
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        return find_health_failure(snapshot, self.server, self.entries, Admin.READY, since_s) or ProofResult(
-            True, self.description
-        )
+        failure = find_health_failure(snapshot, self.server, self.entries, Admin.READY, since_s)
+        return failure or ProofResult(True, self.description)
 
 
 class HasWeight(Immutable, Proof, tag="WeightIs"):
@@ -136,18 +135,16 @@ def find_health_failure(
     """The first reason why the server is not healthy in this state; None if it is."""
     server = snapshot.app_server(name)
     if server is None or server.health is not Health.UP:
-        return ProofResult(
-            False, f"{name} is not healthy: {(server.reason or server.health) if server else 'not found'}"
-        )
+        reason = (server.reason or server.health) if server else "not found"
+        return ProofResult(False, f"{name} is not healthy: {reason}")
     for entry in entries:
         pool, reason = find_fresh_entry(snapshot, entry, since_s)
         if pool is None:
             return ProofResult(False, reason, no_data=True)
         down = pool.check is Health.DOWN or (pool.checked and pool.check is not Health.UP)
         if pool.admin is not admin or down:
-            return ProofResult(
-                False, f"{entry} is {STATE_LABELS[pool.admin]}, health check: {pool.check_says or pool.check}"
-            )
+            check = pool.check_says or pool.check
+            return ProofResult(False, f"{entry} is {STATE_LABELS[pool.admin]}, health check: {check}")
         if admin is Admin.READY and pool.stopping:
             return ProofResult(False, f"{entry} receives no new clients, as its health check requests")
     return None
@@ -166,9 +163,7 @@ def explain_missing_data(snapshot: Snapshot, entry: BackendServer, since_s: floa
     balancer = snapshot.balancer(entry.balancer)
     if balancer is None or balancer.health is not Health.UP:
         return f"{entry.balancer} cannot be read: {balancer.reason if balancer else 'not in the cluster file'}"
-    if balancer.age_s is None or balancer.age_s > since_s:
-        return f"no new data from {entry.balancer} yet"
-    return ""
+    return f"no new data from {entry.balancer} yet" if is_outdated(balancer.age_s, since_s) else ""
 
 
 def find_entry(snapshot: Snapshot, entry: BackendServer) -> PoolMember | None:

@@ -96,10 +96,8 @@ def list_notes(snapshot: Snapshot, entries: tuple[ServerSpec, ...]) -> tuple[str
     """Why the server gets its full weight at once, if it does."""
     agents = _list_agent_entries(snapshot, entries)
     if agents:
-        return (
-            f"It gets its full weight at once on {format_backends(agents)}, "
-            "because its agent check can change the weight.",
-        )
+        backends = format_backends(agents)
+        return (f"It gets its full weight at once on {backends}, because its agent check can change the weight.",)
     if not entries or len(_compute_ramp(entries, agents)) > 1:
         return ()
     return ("The weight is too small to be raised in steps: the server gets its full weight at once.",)

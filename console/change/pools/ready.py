@@ -1,6 +1,6 @@
 """ready: check the health of an application server, then put it back into service in every pool."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
@@ -45,19 +45,15 @@ def make_step(server: AppServer) -> Step | None:
     return replace(step, proof=pool.make_serving_proof(server), timeout_s=30.0, stable_for_s=1.0) if step else None
 
 
-def _list_notes(server: AppServer) -> tuple[str, ...]:
+def _list_notes(server: AppServer) -> Iterator[str]:
     """Which agent checks are turned on, and which may take the server out of service again."""
-    agents_off = [entry for entry in server.entries if entry.agent is False]
-    agents_on = [entry for entry in server.entries if entry.agent and entry.admin is not Admin.READY]
-    notes = []
-    if agents_off:
-        notes.append(f"The agent check of {server.name} in {join_backends(agents_off)} is turned on again.")
-    if agents_on:
-        notes.append(
+    if agents_off := [entry for entry in server.entries if entry.agent is False]:
+        yield f"The agent check of {server.name} in {join_backends(agents_off)} is turned on again."
+    if agents_on := [entry for entry in server.entries if entry.agent and entry.admin is not Admin.READY]:
+        yield (
             f"The agent check of {server.name} in {join_backends(agents_on)} is on: if the agent requested "
             f"{agents_on[0].admin}, it will request it again within seconds."
         )
-    return tuple(notes)
 
 
 def _is_out_of_service(snapshot: Snapshot, target: str) -> bool:

@@ -1,6 +1,6 @@
 """remove-server: drain an application server, then delete it from every pool."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
@@ -31,20 +31,14 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     persist_steps = persist.make_steps(snapshot, entries, parameters, lambda line, entry: None)
     wait = pool.make_session_wait(snapshot, server, server.entries, float(parameters["deadline"]), last=True)
     steps = (*maint_plan.steps, wait) if wait and wait not in maint_plan.steps else maint_plan.steps
+    weights = ((f"{pool.locate_entry(entry)} weight", str(entry.weight)) for entry in server.entries)
     return replace(
         maint_plan,
         title=f"Remove {target} from the pools",
-        checks=(
-            *maint_plan.checks,
-            *_check_deletable(server),
-            *persist.check_writable(snapshot, entries, parameters),
-        ),
+        checks=(*maint_plan.checks, *_check_deletable(server), *persist.check_writable(snapshot, entries, parameters)),
         steps=(*steps, _make_delete_step(server), *persist_steps) if server.entries else (),
         impact=assess_impact(snapshot, with_server_removed(snapshot, target), tier="app"),
-        fingerprint=(
-            *maint_plan.fingerprint,
-            *((f"{pool.locate_entry(e)} weight", str(e.weight)) for e in server.entries),
-        ),
+        fingerprint=(*maint_plan.fingerprint, *weights),
         notes=(
             *pool.list_drain_notes(server),
             *abilities.list_no_drain_notes(snapshot, server),
@@ -54,18 +48,13 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     )
 
 
-def _check_deletable(server: AppServer) -> tuple[Check, ...]:
+def _check_deletable(server: AppServer) -> Iterator[Check]:
     """A failed check for each backend that cannot delete the server at run time."""
-    return tuple(
-        Check(
-            name=f"{entry.balancer} can delete {entry.backend}/{entry.server} without a reload",
-            ok=False,
-            value=f"no: {entry.refuses_deletion}. Use `maint {server.name}`, remove its configuration lines and reload",
-            limit="yes",
-        )
-        for entry in server.entries
-        if entry.refuses_deletion
-    )
+    advice = f"Use `maint {server.name}`, remove its configuration lines and reload"
+    for entry in server.entries:
+        if entry.refuses_deletion:
+            name = f"{entry.balancer} can delete {entry.backend}/{entry.server} without a reload"
+            yield Check(name=name, ok=False, value=f"no: {entry.refuses_deletion}. {advice}", limit="yes")
 
 
 def _make_delete_step(server: AppServer) -> Step:
@@ -90,19 +79,15 @@ def _make_delete_step(server: AppServer) -> Step:
     )
 
 
-def _list_reload_notes(snapshot: Snapshot, server: AppServer) -> tuple[str, ...]:
+def _list_reload_notes(snapshot: Snapshot, server: AppServer) -> Iterator[str]:
     volatile = [entry for entry in server.entries if not abilities.survives_reload(snapshot, entry)]
-    static = [f"{entry.backend} on {entry.balancer}" for entry in volatile if entry.dynamic is False]
-    unknown = [f"{entry.backend} on {entry.balancer}" for entry in volatile if entry.dynamic is None]
-    notes = []
-    if static:
-        notes.append(f"The next reload adds {server.name} again: it is in the configuration of {join_names(static)}.")
-    if unknown:
-        notes.append(
+    if static := [f"{entry.backend} on {entry.balancer}" for entry in volatile if entry.dynamic is False]:
+        yield f"The next reload adds {server.name} again: it is in the configuration of {join_names(static)}."
+    if unknown := [f"{entry.backend} on {entry.balancer}" for entry in volatile if entry.dynamic is None]:
+        yield (
             f"Whether {server.name} is in the configuration of {join_names(unknown)} is unknown: "
             "if it is, the next reload adds it again."
         )
-    return tuple(notes)
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:

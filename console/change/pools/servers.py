@@ -28,8 +28,7 @@ def find_server(snapshot: Snapshot, name: str) -> AppServer:
     """The application server with this name. Raises PlanError with the closest name."""
     server = snapshot.app_server(name)
     if server is None:
-        names = [server.name for server in snapshot.app_servers]
-        raise PlanError.from_unknown_name("application server", name, names)
+        raise PlanError.from_unknown_name("application server", name, [server.name for server in snapshot.app_servers])
     return server
 
 
@@ -48,16 +47,10 @@ def make_fingerprint(server: AppServer) -> tuple[tuple[str, str], ...]:
 
 def find_median_weight(snapshot: Snapshot, balancer: str, backend: str, excluded: str) -> int:
     """The median weight of the other servers in a backend; 1 if there are none."""
-    others = [
-        pool.weight
-        for server in snapshot.app_servers
-        for pool in server.entries
-        if (pool.balancer, pool.backend) == (balancer, backend)
-        and server.name != excluded
-        and pool.weight > 0
-        and not pool.backup
-    ]
-    return median_low(others) if others else 1
+    others = (entry for server in snapshot.app_servers if server.name != excluded for entry in server.entries)
+    regular = (entry for entry in others if (entry.balancer, entry.backend) == (balancer, backend) and not entry.backup)
+    weights = [entry.weight for entry in regular if entry.weight > 0]
+    return median_low(weights) if weights else 1
 
 
 def list_drain_notes(server: AppServer, *, then_maint: bool = True) -> tuple[str, ...]:
@@ -86,9 +79,8 @@ def make_maint_steps(
 
     A server that is already in maintenance needs no step; if it `stops` next, its sessions are still waited for.
     """
-    maint_step = plan_admin_change(
-        server.entries, Admin.MAINT, f"put {server.name} into maintenance on every load balancer"
-    )
+    description = f"put {server.name} into maintenance on every load balancer"
+    maint_step = plan_admin_change(server.entries, Admin.MAINT, description)
     last_wait = make_session_wait(snapshot, server, server.entries, deadline_s, last=True)
     if maint_step is None:
         return (last_wait,) if stops and last_wait else ()
@@ -108,11 +100,8 @@ def make_maint_steps(
 def make_drain_step(snapshot: Snapshot, server: AppServer, pools: Sequence[PoolMember]) -> Step | None:
     """The step that drains each of these backends that supports it; None if there is nothing to drain."""
     draining = [pool for pool in pools if can_drain(snapshot, pool)]
-    scope = (
-        "every load balancer"
-        if len(draining) == len(server.entries)
-        else join_names(pool.balancer for pool in draining)
-    )
+    balancers = join_names(pool.balancer for pool in draining)
+    scope = "every load balancer" if len(draining) == len(server.entries) else balancers
     return plan_admin_change(draining, Admin.DRAIN, f"drain {server.name} on {scope}")
 
 
@@ -127,14 +116,8 @@ def plan_admin_change(pools: Sequence[PoolMember], admin: Admin, description: st
 
 def make_admin_step(description: str, before: AdminStates, after: AdminStates) -> Step:
     """The step from one administrative state to another, with its rollback."""
-    undo = SetAdminState(before, best_effort=True)
-    return Step(
-        description=description,
-        op=SetAdminState(after),
-        proof=HasAdminState(after),
-        undo=undo,
-        undo_proof=HasAdminState(before),
-    )
+    op, undo = SetAdminState(after), SetAdminState(before, best_effort=True)
+    return Step(description=description, op=op, proof=HasAdminState(after), undo=undo, undo_proof=HasAdminState(before))
 
 
 def _agent_differs(pool: PoolMember, admin: Admin) -> bool:
@@ -169,9 +152,7 @@ def make_session_wait(
         NoSessions(tuple(map(locate_entry, pools)), uncounted),
         deadline_s,
         stable_for_s=MIN_IDLE_TIME_S,
-        timeout_choices=TIMEOUT_CHOICES
-        if endable or uncounted
-        else tuple(choice for choice in TIMEOUT_CHOICES if choice != "end-sessions"),
+        timeout_choices=tuple(choice for choice in TIMEOUT_CHOICES if choice != "end-sessions" or endable or uncounted),
         end_sessions_op=EndSessions(endable) if endable else None,
     )
 
@@ -179,8 +160,6 @@ def make_session_wait(
 def find_state_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     """The action that is named after the previous state of the server; None if its pools differed."""
     server = before.app_server(plan.target)
-    return (
-        Reversal(action=server.entries[0].admin.value, target=plan.target)
-        if server and len(server.admin_states) == 1
-        else None
-    )
+    if server is None or len(server.admin_states) != 1:
+        return None
+    return Reversal(action=server.entries[0].admin.value, target=plan.target)

@@ -19,11 +19,6 @@ POLL_INTERVAL_S = 0.5
 READ_TIMEOUT_S = 10.0
 
 
-def compute_grace_period_s(deadline_s: float) -> float:
-    """The grace period; it ends well before the deadline, at which the step would fail."""
-    return min(GRACE_PERIOD_S, deadline_s / 2)
-
-
 class WaitReason(Immutable):
     """Why one load balancer may still have sessions."""
 
@@ -37,7 +32,7 @@ class SessionWait:
     def __init__(self, proof: NoSessions, plugins: PluginInstances, deadline_s: float) -> None:
         self._proof = proof
         self._plugins = plugins
-        self._grace_s = compute_grace_period_s(deadline_s)
+        self._grace_s = min(GRACE_PERIOD_S, deadline_s / 2)  # well before the deadline, at which the step would fail
         self._workers: dict[str, OldWorkers] = {}
         self._last_read_s = float("-inf")
 

@@ -1,6 +1,6 @@
 """set-weight: change the weight of an application server on every load balancer."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 
 from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, Reversal, Value
 from console.change.model.plan import Plan, Step
@@ -38,16 +38,12 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     server = pool.find_server(snapshot, target)
     wanted = int(parameters["weight"])
     before = tuple((pool.locate_entry(entry), entry.weight) for entry in server.entries)
-    after = tuple(
-        (
-            entry,
-            pool.find_median_weight(snapshot, entry.balancer, entry.backend, target)
-            if wanted == AUTO_WEIGHT
-            else wanted,
-        )
-        for entry, _ in before
-    )
-    entries, weights = [entry for entry, _ in before], dict(after)
+    entries = [entry for entry, _ in before]
+    weights, label = dict.fromkeys(entries, wanted), str(wanted)
+    if wanted == AUTO_WEIGHT:
+        weights = {entry: pool.find_median_weight(snapshot, entry.balancer, entry.backend, target) for entry in entries}
+        label = "that of the other servers"
+    after = tuple((entry, weights[entry]) for entry in entries)
     persist_steps = persist.make_steps(
         snapshot,
         entries,
@@ -62,8 +58,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         undo_proof=HasWeight(before),
     )
     return Plan(
-        title=f"Set the weight of {target} to "
-        + ("that of the other servers" if wanted == AUTO_WEIGHT else str(wanted)),
+        title=f"Set the weight of {target} to {label}",
         checks=(
             *check_backends(snapshot, server),
             *((check_capacity(snapshot, server),) if wanted == 0 else ()),
@@ -90,18 +85,14 @@ def read_settings(snapshot: Snapshot, target: str, _: Mapping[str, Value]) -> Cu
     return {"weight": CurrentSetting(value=weights[0], range_hint=hint, display_text=join_names(map(str, weights)))}
 
 
-def _list_notes(server: AppServer, after: Mapping[BackendServer, int]) -> tuple[str, ...]:
-    notes = []
+def _list_notes(server: AppServer, after: Mapping[BackendServer, int]) -> Iterator[str]:
     if agents := [entry for entry in server.entries if entry.agent]:
-        notes.append(
-            f"The agent check of {server.name} may change its weight in {join_backends(agents)} again within seconds."
-        )
+        yield f"The agent check of {server.name} may change its weight in {join_backends(agents)} again within seconds."
     if 0 in after.values():
-        notes.append(
+        yield (
             f"With weight 0, {server.name} gets no new clients but is still shown as ready. `drain {server.name}` also "
             "shows that it is out of service."
         )
-    return tuple(notes)
 
 
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:

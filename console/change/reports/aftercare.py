@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable
 from enum import StrEnum
-from statistics import median
+from statistics import fmean, median
 
 from console.change.model.action import Reversal
 from console.change.model.plan import Plan
@@ -90,62 +90,39 @@ def _judge(metrics: tuple[MetricChange, ...], before_s: float, after_s: float) -
     if before_s < MIN_WINDOW_S or after_s < MIN_WINDOW_S:
         data = f"{format_span(before_s)} before the change and {format_span(after_s)} after it"
         return ChangeVerdict.UNKNOWN, f"effect unknown, because there is too little data: {data}"
+    period = f"in the {format_span(after_s)} after the change"
     if worse := [metric for metric in metrics if metric.worse]:
-        return (
-            ChangeVerdict.WORSE,
-            f"worse in the {format_span(after_s)} after the change: {', '.join(map(str, worse))}",
-        )
+        return ChangeVerdict.WORSE, f"worse {period}: {', '.join(map(str, worse))}"
     if missing := [metric.name for metric in metrics if metric.before is not None and metric.after is None]:
-        return (
-            ChangeVerdict.UNKNOWN,
-            f"effect unknown, because there is no data after the change on {join_names(missing)}",
-        )
+        names = join_names(missing)
+        return ChangeVerdict.UNKNOWN, f"effect unknown, because there is no data after the change on {names}"
     if all(metric.worse is None for metric in metrics):
         return ChangeVerdict.UNKNOWN, "effect unknown, because nothing was measured"
     compared = ", ".join(str(metric) for metric in metrics if metric.worse is not None)
-    return ChangeVerdict.SAME, f"nothing got worse in the {format_span(after_s)} after the change: {compared}"
+    return ChangeVerdict.SAME, f"nothing got worse {period}: {compared}"
 
 
 def _compare_metrics(before: list[Sample], after: list[Sample]) -> tuple[MetricChange, ...]:
+    def compare(
+        name: str,
+        unit: str,
+        read: Callable[[Sample], float | None],
+        aggregate: Callable[[list[float]], float],
+        limit: Callable[[float], float],
+    ) -> MetricChange:
+        series = ([value for value in map(read, samples) if value is not None] for samples in (before, after))
+        old, new = (aggregate(values) if values else None for values in series)
+        worse = None if old is None or new is None else new > limit(old)
+        return MetricChange(name=name, before=old, after=new, unit=unit, worse=worse)
+
     return (
-        _compare(
-            "errors", "/s", lambda s: s.errors_per_s, before, after, _mean, lambda old: 2 * old + ERROR_RATE_MARGIN
-        ),
-        _compare(
-            "latency", " ms", lambda s: s.latency_ms, before, after, median, lambda old: old * 1.5 + LATENCY_MARGIN_MS
-        ),
-        _compare("lag", " s", lambda s: s.lag_s, before, after, max, lambda old: old + LAG_LIMIT_S),
-        _compare("elections", "", _read_term, before, after, _count_elections, lambda _: 0.0),
+        compare("errors", "/s", lambda sample: sample.errors_per_s, fmean, lambda old: 2 * old + ERROR_RATE_MARGIN),
+        compare("latency", " ms", lambda sample: sample.latency_ms, median, lambda old: old * 1.5 + LATENCY_MARGIN_MS),
+        compare("lag", " s", lambda sample: sample.lag_s, max, lambda old: old + LAG_LIMIT_S),
+        compare("elections", "", lambda sample: sample.term, _count_elections, lambda _: 0.0),
     )
-
-
-def _compare(
-    name: str,
-    unit: str,
-    value: Callable[[Sample], float | None],
-    before: list[Sample],
-    after: list[Sample],
-    aggregate: Callable[[list[float]], float],
-    limit: Callable[[float], float],
-) -> MetricChange:
-    old, new = ([v for sample in samples if (v := value(sample)) is not None] for samples in (before, after))
-    return MetricChange(
-        name=name,
-        before=aggregate(old) if old else None,
-        after=aggregate(new) if new else None,
-        unit=unit,
-        worse=aggregate(new) > limit(aggregate(old)) if old and new else None,
-    )
-
-
-def _read_term(sample: Sample) -> float | None:
-    return None if sample.term is None else float(sample.term)
 
 
 def _count_elections(terms: list[float]) -> float:
     """Elections within these samples, which exclude that of the change itself."""
-    return max(terms) - terms[0]
-
-
-def _mean(values: list[float]) -> float:
-    return sum(values) / len(values)
+    return float(max(terms) - terms[0])

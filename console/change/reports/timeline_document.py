@@ -18,12 +18,7 @@ CLOCK_NOTE = (
 
 def render_markdown(cluster: str, incidents: Sequence[Incident], now: datetime, since: str) -> str:
     """One document, newest incident first; the same incidents give the same text."""
-    head = [
-        f"# Timeline of {escape(clean(cluster))}",
-        "",
-        f"Created at {format_time(now)}. {since} {CLOCK_NOTE}",
-        "",
-    ]
+    head = [f"# Timeline of {escape(clean(cluster))}", "", f"Created at {format_time(now)}. {since} {CLOCK_NOTE}", ""]
     parts = [line for incident in incidents for line in _render_incident(incident)]
     return "\n".join([*head, *(parts or ["No incidents.", ""])])
 

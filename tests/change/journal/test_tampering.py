@@ -11,8 +11,7 @@ from pathlib import Path
 import pytest
 
 from console.change.journal import JOURNAL_FILE, Journal, JournalError, export_records, verify_chain
-from console.change.journal.anchor import ANCHOR_FILE as ANCHOR
-from console.change.journal.anchor import Anchor
+from console.change.journal.anchor import ANCHOR_FILE, Anchor
 from console.change.journal.database import iter_rows
 from console.change.journal.files import RESERVE_FILE
 from console.change.journal.record import hash_record
@@ -31,7 +30,7 @@ def untouched(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def path(untouched: Path, tmp_path: Path) -> Path:
-    for name in (JOURNAL_FILE, ANCHOR, RESERVE_FILE):
+    for name in (JOURNAL_FILE, ANCHOR_FILE, RESERVE_FILE):
         shutil.copy(untouched / name, tmp_path)
     assert verify_chain(tmp_path / JOURNAL_FILE).ok
     return tmp_path / JOURNAL_FILE
@@ -122,7 +121,7 @@ def test_an_anchor_behind_the_journal_is_no_break(path: Path) -> None:
     """A kill between the commit and the anchor leaves it so; the next record takes it along."""
     *_, (seq, _, _, digest) = list(iter_rows(path))[:-1]
     journal_id = json.loads(next(iter(export_records(path))))["journal_id"]
-    (path.parent / ANCHOR).write_text(f"{journal_id} {seq} {digest.hex()}\n")
+    (path.parent / ANCHOR_FILE).write_text(f"{journal_id} {seq} {digest.hex()}\n")
     assert verify_chain(path).ok
     write_on(path, 1)
     anchor = Anchor.read(path.parent)
@@ -138,7 +137,7 @@ def test_an_older_head_does_not_replace_a_newer_one(path: Path) -> None:
 
 
 def test_a_garbled_anchor_is_none(path: Path) -> None:
-    (path.parent / ANCHOR).write_bytes(b"\xff\x00 what")
+    (path.parent / ANCHOR_FILE).write_bytes(b"\xff\x00 what")
     assert verify_chain(path).exit_code == 3
 
 
@@ -192,7 +191,7 @@ def test_no_flipped_bit_goes_unseen_and_none_breaks_the_verifier(path: Path, tmp
         flipped = bytearray(written)
         flipped[chance.randrange(len(flipped))] ^= 1 << chance.randrange(8)
         copy.write_bytes(flipped)
-        shutil.copy(path.parent / ANCHOR, copy.parent)
+        shutil.copy(path.parent / ANCHOR_FILE, copy.parent)
         if verify_chain(copy).ok:
             assert list(iter_rows(copy)) == whole, f"flip {number}"
         else:
