@@ -140,7 +140,7 @@ TABLE = (
     Question("maint", "server", reference.maint),
     Question("ready", "server", reference.ready),
     Question("remove-server", "server", reference.maint),
-    Question("set-weight", "server", reference.zero_weight, {"weight": 0}),
+    Question("set-weight", "server", reference.drain, {"weight": 0}),
     Question("remove-member", "member", reference.remove_member),
     Question("set-priority", "member", reference.never_primary, {"priority": 0}),
     Question("freeze", "member", reference.freeze),

@@ -96,14 +96,6 @@ def step_down(state: State, _: int) -> str:
 
 
 def drain(state: State, target: int) -> str:
-    """Can the server safely be drained on all load balancers?"""
-    pinned_clients_return = any(place.sticky and place.admin == "maint" for place in _list_places(state, target))
-    if pinned_clients_return and state.servers[target].says == "down":
-        return "pinned clients would return to a server that is down"
-    return zero_weight(state, target)
-
-
-def zero_weight(state: State, target: int) -> str:
     """Can the server safely get no new clients?"""
     return _balancers(state, target) or _others_left(state, target, _takes_new)
 

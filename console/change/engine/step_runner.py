@@ -217,7 +217,7 @@ class StepRunner:
         await run.emit(EventKind.DOING, number, f"{result.message} after {step.timeout_s:g} s", step.timeout_choices)
         while run.choice is None or run.choice not in step.timeout_choices:
             result = await reader.evaluate()
-            if run.stopped_by or result.holds or result.final:
+            if self._should_end_wait(reader.snapshot) or result.holds or result.final:
                 return "extend"  # a stop ends the wait; without sessions there is nothing to choose
             await asyncio.sleep(POLL_INTERVAL_S)
         return run.choice

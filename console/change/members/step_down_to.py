@@ -42,8 +42,10 @@ def with_successor(plan: Plan, snapshot: Snapshot, chosen: str, candidates: list
     rivals = [m for m in replica_set.members if m.configured and m.voting and m is not successor and m is not primary]
     highest = max((m.priority for m in rivals), default=0.0)
     steps = tuple(_require_successor(step, chosen) for step in plan.steps)
+    reconfig_checks: tuple[Check, ...] = ()
     if steps and successor.priority <= highest:
         steps = _raise_priority_around(steps, snapshot, successor, highest + 1)
+        reconfig_checks = (*members.check_reconfig_permission(replica_set), members.check_config_versions(replica_set))
     return replace(
         plan,
         title=f"{plan.title} in favour of {chosen}",
@@ -52,7 +54,8 @@ def with_successor(plan: Plan, snapshot: Snapshot, chosen: str, candidates: list
             _check_eligible(candidates, chosen, soon),
             _check_stays_primary(successor, rivals),
             _check_priority_limit(highest),
-            _check_election_timeout(snapshot.replica_set.election_timeout_s),
+            _check_election_timeout(replica_set.election_timeout_s),
+            *(check for check in reconfig_checks if not check.ok),
         ),
         steps=steps,
         fingerprint=(*plan.fingerprint, *members.make_fingerprint(snapshot)),

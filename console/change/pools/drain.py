@@ -2,14 +2,17 @@
 
 from collections.abc import Mapping
 
+from msgspec.structs import replace
+
 from console.change.model.action import Action, Value, make_deadline_parameters
 from console.change.model.plan import Plan, PlannedHold
 from console.change.pools import abilities, reload, until
 from console.change.pools import servers as pool
-from console.change.pools.checks import check_backends, check_capacity, check_health
+from console.change.pools.checks import check_backends, check_capacity
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.analysis.simulation import with_server_in_maint
 from console.cluster.analysis.whatif import assess_impact
+from console.cluster.diagnoses.pools import join_backends
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin
@@ -23,8 +26,11 @@ PARAMETERS = (*DEADLINE_PARAMETERS, until.PARAMETER)
 def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
     """Drain on all load balancers or on none, then wait until no session is left."""
     server = pool.find_server(snapshot, target)
-    drain_step = pool.make_drain_step(snapshot, server, server.entries)
-    clients_return = any(entry.sticky and entry.admin is Admin.MAINT for entry in server.entries)
+    in_maint = [entry for entry in server.entries if entry.admin is Admin.MAINT]
+    kept = in_maint if server.health is Health.DOWN and any(entry.sticky for entry in in_maint) else []
+    kept_note = f"{target} is down and stays in maintenance in {join_backends(kept)}, or sticky clients would return."
+    drained = replace(server, entries=tuple(entry for entry in server.entries if entry not in kept))
+    drain_step = pool.make_drain_step(snapshot, server, drained.entries)
     wait_step = pool.make_session_wait(snapshot, server, server.entries, float(parameters["deadline"]))
     return Plan(
         title=f"Drain {target}",
@@ -32,13 +38,13 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
             *check_backends(snapshot, server),
             *abilities.check_drain_support(snapshot, server),
             check_capacity(snapshot, server),
-            *([check_health(server)] if clients_return and server.health is Health.DOWN else ()),
         ),
         steps=tuple(step for step in (drain_step, wait_step) if step) if drain_step else (),
         impact=assess_impact(snapshot, with_server_in_maint(snapshot, target)),
         fingerprint=pool.make_fingerprint(server),
         notes=(
-            *pool.list_drain_notes(server, then_maint=False),
+            *([kept_note] if kept else ()),
+            *pool.list_drain_notes(drained, then_maint=False),
             *until.list_notes(str(parameters["until"])),
             *reload.list_state_notes(snapshot, server, Admin.DRAIN, parameters),
         ),

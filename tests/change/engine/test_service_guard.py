@@ -130,3 +130,15 @@ async def test_an_interruption_is_tolerated_until_service_has_recovered(
             if guard.find_regression(replace(snapshot, service=service)):
                 reports.append(second)
     assert min(reports, default=None) == reported_at
+
+
+async def test_errors_stop_a_run_that_waits_for_an_answer(tmp_path: Path) -> None:
+    is_asking = False
+    async with memory_session(tmp_path) as (session, world), send_traffic(session, world, lambda _: is_asking):
+        world.set_sessions("app2", 3)
+        run = session.start(session.make_plan("restart", "app2", {"deadline": 1}), YES)
+        async with asyncio.timeout(20):
+            async for event in run.follow():
+                is_asking |= bool(event.choices)
+        assert (run.outcome, run.stopped_by_guard) == (Outcome.PARTIAL, True)
+        assert world.get_admin_states("app2") == {Admin.DRAIN}

@@ -92,3 +92,18 @@ def test_an_unknown_successor_is_refused_with_the_closest_name() -> None:
 def test_without_a_choice_it_is_the_plain_step_down() -> None:
     [step] = plan(calm(), "").steps
     assert step.proof == HasNewPrimary(old_primary="db1", term=7)
+
+
+@pytest.mark.parametrize(
+    ("snapshot", "check"),
+    [
+        (
+            replace(calm(), replica_set=replace(calm().replica_set, can_reconfigure=False)),
+            "permission to change the configuration",
+        ),
+        (with_member(calm(), "db2", config_version=1), "configuration version of the members"),
+    ],
+)
+def test_only_a_raised_priority_needs_the_checks_of_a_reconfiguration(snapshot: Snapshot, check: str) -> None:
+    assert [failed.name for failed in plan(snapshot).refusals] == [check]
+    assert not plan(with_member(snapshot, "db3", priority=2.0)).refusals

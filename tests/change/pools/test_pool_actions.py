@@ -283,3 +283,21 @@ def test_a_passed_check_shows_no_fix() -> None:
     check = Check(name="Primary", ok=True, value="none", limit="none", fix="run `step-down db1` first")
     assert check.expected == "none"
     assert replace(check, ok=False).expected == check.requirement == "none; run `step-down db1` first"
+
+
+@pytest.mark.parametrize(
+    ("health", "sticky", "stays"), [(Health.DOWN, True, True), (Health.DOWN, False, False), (Health.UP, True, False)]
+)
+def test_a_drain_sends_no_sticky_clients_to_a_server_that_is_down(health: Health, sticky: bool, stays: bool) -> None:
+    made = plan(with_server(with_pools(calm(), "app2", admin=Admin.MAINT, sticky=sticky), "app2", health=health))
+    assert not made.refusals
+    assert bool(made.steps) is not stays
+    assert any("stays in maintenance" in note for note in made.notes) is stays
+
+
+def test_a_server_that_is_down_is_drained_where_it_is_not_in_maintenance() -> None:
+    entries = calm().app_server("app2").entries
+    mixed = tuple(replace(e, admin=Admin.MAINT, sticky=True) if e.balancer == "lb1" else e for e in entries)
+    made = plan(with_server(calm(), "app2", health=Health.DOWN, entries=mixed))
+    assert not made.refusals
+    assert {(entry.balancer, admin) for entry, admin in made.steps[0].op.states} == {("lb2", Admin.DRAIN)}
