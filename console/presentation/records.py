@@ -30,9 +30,9 @@ DETAIL_LABELS = {
 
 def summarize_change(change: PastChange) -> str:
     """When, who, what, the outcome and why, in one line."""
-    problem = f": {change.says}" if change.outcome in ("refused", "CORRUPT") else ""
+    problem = f": {change.message}" if change.outcome in ("refused", "CORRUPT") else ""
     outcome = f"{change.outcome or 'running'}{problem}"
-    return "  ".join(filter(None, (format_time(change.at), change.who, change.what, outcome, change.why)))
+    return "  ".join(filter(None, (format_time(change.at), change.operator, change.subject, outcome, change.reason)))
 
 
 def summarize_record(record: Record) -> str:

@@ -65,8 +65,8 @@ def _make_entry(record: Record, change: PastChange) -> TimelineEntry:
         after="CORRUPT" if record.corruption else clean(record.outcome or state) if kind == "plan" else state,
         operator=clean(record.operator) or "?",
         run=change.run,
-        title=clean(change.what),
+        title=clean(change.subject),
         activity=Activity(clean(change.action), clean(change.target), change.effect),
-        reason=clean(change.why),
+        reason=clean(change.reason),
         outcome=clean(change.outcome),
     )

@@ -31,32 +31,31 @@ class PastChange(Immutable, kw_only=True):
 
     at: datetime
     """Start of the run."""
-    who: str
+    operator: str
     action: str
     effect: Effect = Effect.OTHER
     target: str = ""
     title: str = ""
     """The title of its plan, with the new values: `Resize db2 to 3 GiB`; empty if the journal has none."""
-    why: str
-    """The operator's reason."""
+    reason: str
     outcome: str
     """done, rolled back, failed, partial, unknown, refused, closed, interrupted; empty while it runs.
 
     Of a record outside a run: recorded or CORRUPT.
     """
-    says: str = ""
+    message: str = ""
     """How it ended."""
     run: str
     cluster: str = ""
     records: tuple[Record, ...] = ()
 
     @property
-    def reason(self) -> str:
+    def explanation(self) -> str:
         """The operator's reason, or why the change was refused."""
-        return (self.says if self.outcome == "refused" else "") or self.why
+        return (self.message if self.outcome == "refused" else "") or self.reason
 
     @property
-    def what(self) -> str:
+    def subject(self) -> str:
         """The action and its target: `drain app2`."""
         return f"{self.action} {self.target}".strip()
 
@@ -105,14 +104,14 @@ def _make_change(records: list[Record]) -> PastChange:
     runbook = str(first.detail.get("runbook") or "") if first.kind.startswith("runbook.") else ""
     return PastChange(
         at=first.at,
-        who=first.operator,
+        operator=first.operator,
         action=f"runbook {runbook}" if runbook else main.action or first.kind,
         effect=main.effect,
         target=main.target or "",
         title="" if runbook else next((str(r.detail["title"]) for r in records if r.detail.get("title")), ""),
-        why=next((record.reason for record in records if record.reason), ""),
+        reason=next((record.reason for record in records if record.reason), ""),
         outcome=_determine_outcome(records, start, end),
-        says=first.corruption or str((end or records[-1]).detail.get("says") or ""),
+        message=first.corruption or str((end or records[-1]).detail.get("says") or ""),
         run=_read_run_id(first),
         cluster=str(first.body.get("cluster", "")),
         records=tuple(records),

@@ -60,14 +60,14 @@ def _iter_lasting_changes(changes: Iterable[PastChange], snapshot: Snapshot, sto
             continue
         since = format_time(change.at, "minutes", snapshot.at)
         unfinished = change.outcome in ("interrupted", "unknown") or change.run in stopped
-        if unfinished and change.who == identify_operator():
-            yield f"{change.what} of {since} is not finished ({change.outcome})"
+        if unfinished and change.operator == identify_operator():
+            yield f"{change.subject} of {since} is not finished ({change.outcome})"
         state, ends_state = change.effect.lasting_state, change.effect.puts_back or change.effect is Effect.UNFREEZE
         if change.outcome != "done" or not (state or ends_state) or change.target in seen:
             continue
         seen.add(change.target)
         hold = next((hold for hold in snapshot.holds if hold.target == change.target), None)
-        is_own = change.who == identify_operator() and (hold is None or hold.owner == format_owner())
+        is_own = change.operator == identify_operator() and (hold is None or hold.owner == format_owner())
         if is_own and state and _is_in_effect(change, snapshot):
             until = _find_expiry(change, hold, snapshot)
             ends = f", until {format_time(until, 'minutes', snapshot.at)}" if until else ""

@@ -241,7 +241,8 @@ def _print_record(record: Record, as_json: bool) -> None:
 
 def _print_change(change: PastChange, as_json: bool) -> None:
     if as_json:
-        names = ("at", "who", "what", "why", "outcome", "says", "run", "cluster")
-        echo_json({name: getattr(change, name) for name in names})
+        request = {"at": change.at, "who": change.operator, "what": change.subject, "why": change.reason}
+        result = {"outcome": change.outcome, "says": change.message, "run": change.run, "cluster": change.cluster}
+        echo_json(request | result)
     else:
         echo(clean(summarize_change(change), limit=1000))

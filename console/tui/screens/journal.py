@@ -111,10 +111,10 @@ class JournalScreen(ListView[PastChange]):
 
     def draw_item(self, item: PastChange, width: int) -> list[Content]:
         """Who made the change, why, and how it ended."""
-        return [heading(item.title or item.what, width), *draw_change(item, width)]
+        return [heading(item.title or item.subject, width), *draw_change(item, width)]
 
     def _draw_status(self, width: int) -> list[Content]:
-        interrupted = [change.what for change in self.items.values() if change.outcome == "interrupted"]
+        interrupted = [change.subject for change in self.items.values() if change.outcome == "interrupted"]
         text = f"{', '.join(interrupted)}. Press u to resume, roll back or close."
         lines = [paragraph((Cell(" ▲ interrupted  ", WARN),), text, width)] if interrupted else []
         result = self._verification
@@ -130,6 +130,6 @@ class JournalScreen(ListView[PastChange]):
 def _make_cells(change: PastChange, cluster: str, today: datetime | None) -> tuple[Cell, ...]:
     when = format_time(change.at, "minutes", today, zone=False)
     suffix = f" on {change.cluster}" if change.cluster not in ("", cluster) else ""
-    texts = when, change.who, f"{change.title or change.what}{suffix}"
-    reason = change.reason if change.outcome == "refused" else change.why or change.says
+    texts = when, change.operator, f"{change.title or change.subject}{suffix}"
+    reason = change.explanation if change.outcome == "refused" else change.reason or change.message
     return (*(Cell(clean(text)) for text in texts), format_outcome(change.outcome), Cell(clean(reason, limit=400)))

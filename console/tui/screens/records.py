@@ -54,7 +54,7 @@ class RecordsScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """The change, then its records, the oldest first."""
-        yield from compose_head(self._feed, self._change.title or self._change.what)
+        yield from compose_head(self._feed, self._change.title or self._change.subject)
         yield TextBlock(lambda width: draw_change(self._change, width), id="whole")
         yield Table(id="records")
         yield from self.compose_footer()
@@ -86,11 +86,11 @@ class RecordsScreen(View[None]):
 def draw_change(change: PastChange, width: int) -> list[Content]:
     """A change in full: who and when, why, and how it ended."""
     run = f", run {change.run}" if change.run else ""
-    when = f"{format_time(change.at)} by {change.who or 'unknown'}{run}"
-    facts = ((Cell(" when  ", MUTED), when), (Cell(" why   ", MUTED), change.why))
+    when = f"{format_time(change.at)} by {change.operator or 'unknown'}{run}"
+    facts = ((Cell(" when  ", MUTED), when), (Cell(" why   ", MUTED), change.reason))
     lines = [paragraph((name,), clean(text, 1000), width) for name, text in facts if text]
     result = format_outcome(change.outcome)
-    return [*lines, paragraph((Cell(f" {result.text}  ", result.style),), clean(change.says, 1000), width)]
+    return [*lines, paragraph((Cell(f" {result.text}  ", result.style),), clean(change.message, 1000), width)]
 
 
 def _make_cells(record: Record) -> tuple[Cell, ...]:

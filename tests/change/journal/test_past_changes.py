@@ -28,7 +28,7 @@ def test_a_run_is_one_deed_with_its_reason_and_its_end_and_the_newest_stands_fir
         "prod",
         "app2",
     )
-    assert [(one.action, one.outcome, one.reason) for one in found] == [
+    assert [(one.action, one.outcome, one.explanation) for one in found] == [
         ("ready", "interrupted", "done"),
         ("maint", "refused", "another server must serve"),
         ("drain", "done", "kernel"),
@@ -57,7 +57,7 @@ def test_what_was_abandoned_is_closed() -> None:
 
 
 def results(*records: Record) -> list[tuple[str, str, str]]:
-    return [(one.what, one.outcome, one.why) for one in list_past_changes(records)]
+    return [(one.subject, one.outcome, one.reason) for one in list_past_changes(records)]
 
 
 def test_each_run_has_one_row_with_its_result() -> None:
@@ -92,7 +92,7 @@ def test_a_runbook_and_records_outside_a_run_have_a_row_each() -> None:
 
 def test_the_login_behind_sudo_is_named() -> None:
     one = replace(record(1, "refused", target="app2"), user="root", body={"user.sudo": "ann"})
-    assert list_past_changes([one])[0].who == "root (ann)"
+    assert list_past_changes([one])[0].operator == "root (ann)"
 
 
 async def test_only_the_newest_records_of_a_journal_are_read(tmp_path: Path) -> None:
@@ -115,4 +115,4 @@ async def test_a_session_that_only_looks_reads_the_file_and_without_one_there_is
 def test_a_run_that_begins_with_a_record_about_its_lease_has_its_action() -> None:
     confirmed = record(2, "plan.confirmed", run="1a", action="stop", target="db2")
     [change] = list_past_changes([record(1, "lease.taken_over", run="1a"), confirmed])
-    assert (change.what, change.effect.stops_service) == ("stop db2", True)
+    assert (change.subject, change.effect.stops_service) == ("stop db2", True)

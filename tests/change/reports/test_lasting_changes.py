@@ -24,7 +24,7 @@ HOLD = Hold(
 
 
 def past(does: str, target: str, minutes: int = 42, **changes: Any) -> PastChange:
-    about: dict[str, Any] = {"who": identify_operator(), "why": "kernel", "outcome": "done", "run": "1a"} | changes
+    about = {"operator": identify_operator(), "reason": "kernel", "outcome": "done", "run": "1a"} | changes
     at = AT - timedelta(minutes=minutes)
     return PastChange(
         at=at, action=does, effect=find_action(does).effect, target=target, cluster=calm().cluster, **about
@@ -66,7 +66,7 @@ def test_a_change_that_is_still_in_effect_remains(changes: list[PastChange], sna
     [
         ([], draining()),
         ([past("drain", "app2")], calm()),
-        ([past("drain", "app2", who="bob")], draining()),
+        ([past("drain", "app2", operator="bob")], draining()),
         ([past("drain", "app2", outcome="refused")], draining()),
         ([past("drain", "app2", outcome="rolled back")], draining()),
         ([past("drain", "app2")], replace(draining(), holds=(replace(HOLD, owner="bob@bastion2"),))),

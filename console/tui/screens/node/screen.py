@@ -172,8 +172,8 @@ class DetailScreen(View[None]):
     def _draw_change(self, change: PastChange, width: int) -> list[Content]:
         now = self._feed.snapshot.at if self._feed.snapshot else change.at
         when = f"  {format_with_age(change.at, now)}  "
-        head = line(Cell(when, MUTED), format_outcome(change.outcome), Cell(f"  {change.action} by {change.who}"))
-        return [head, paragraph((Cell("    "),), change.reason, width, MUTED)] if change.reason else [head]
+        head = line(Cell(when, MUTED), format_outcome(change.outcome), Cell(f"  {change.action} by {change.operator}"))
+        return [head, paragraph((Cell("    "),), change.explanation, width, MUTED)] if change.explanation else [head]
 
 
 def _draw_axis(snapshot: Snapshot, period_s: float, chart_width: int, width: int) -> list[Content]:
