@@ -291,7 +291,7 @@ class Console(NavigationApp):
         if self._saves_last_state:
             self._save_last_state()
         if self.feed.interrupted_notices and not isinstance(self.screen, Dashboard):  # which lists them
-            self.show_notice(self.feed.interrupted_notices[0], "warning")
+            self.show_notice(self.feed.interrupted_notices[0].text, "warning")
 
     async def _find_interrupted(self) -> None:
         from console.tui.unfinished_work import describe_interrupted_runs

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 from textual.dom import DOMNode
 from textual.signal import Signal
 
+from console.cluster.base.immutable import Immutable
 from console.cluster.events.grouping import EventLog
 from console.ports.system.error import OperatorError
 from console.tui.terminal.internals import get_time
@@ -23,6 +24,17 @@ TICK_DUE_FRACTION = 0.95
 """A snapshot is due after this part of the interval, because timers are not exact."""
 
 
+class InterruptedNotice(Immutable):
+    """A change or runbook that can be resumed, and the key that shows it."""
+
+    title: str
+    key: str
+
+    @property
+    def text(self) -> str:
+        return f"{self.title} is not finished: press {self.key}"
+
+
 class Feed:
     """Publishes snapshots and events to the screens."""
 
@@ -37,8 +49,7 @@ class Feed:
         """Whether changes are recorded as events; False during the first read of all sources."""
         self.paused = False
         """Whether the screens keep their snapshot; the cluster is still read, and events are still recorded."""
-        self.interrupted_notices: tuple[str, ...] = ()
-        """One line for each change and runbook that was interrupted and can be resumed."""
+        self.interrupted_notices: tuple[InterruptedNotice, ...] = ()
         self.verdict: Verdict | None = None
         """The state of the whole cluster in the newest snapshot, also while the screens are paused."""
         self.verdict_since: datetime | None = None

@@ -54,7 +54,7 @@ class Keymap:
         except FileNotFoundError:
             return cls({})
         except (OSError, ValueError) as error:
-            return cls({}, (f"{path}: {error}; the default keys are used",))
+            return cls({}, (f"{path}: {getattr(error, 'strerror', None) or error}; the default keys are used",))
         return cls.from_table(table)
 
     @classmethod
@@ -89,8 +89,7 @@ DEFAULT_KEYMAP = Keymap({})
 
 def get_keymap(app: object) -> Keymap:
     """The keymap of an app, or the default keys if it has none."""
-    keymap: Keymap = getattr(app, "keymap", DEFAULT_KEYMAP)
-    return keymap
+    return getattr(app, "keymap", DEFAULT_KEYMAP)
 
 
 def _join_keys(keys: list[str]) -> str:
@@ -104,16 +103,14 @@ def _parse_keys(id: str, value: object) -> str:
         raise ValueError(f"no command '{id}'; {suggest_name(id, ids)}`watchkeeper keys` lists all ids")
     keys = value if isinstance(value, list) else [value]
     if not keys or not all(isinstance(key, str) and key.strip() for key in keys):
-        raise ValueError(f"{id}: expected a key or a list of keys, got {value!r}")
+        raise ValueError(f'{id}: expected a key or a list of keys, such as "x" or ["x", "f5"]')
     return ",".join(_parse_key(id, str(key).strip()) for key in keys)
 
 
 def _parse_key(id: str, key: str) -> str:
     name = character_to_key(key) if len(key) == 1 else key.lower()
-    if name in RESERVED_KEYS:
-        raise ValueError(
-            f"{id}: {key} is used by {RESERVED_KEYS[name]} and does not reach the console; choose another key"
-        )
+    if program := RESERVED_KEYS.get(name):
+        raise ValueError(f"{id}: {key} is used by {program} and does not reach the console; choose another key")
     base_key = name.rpartition("+")[2]
     known = {member.value for member in Keys}
     if len(base_key) > 1 and base_key not in known and key_to_character(base_key) is None:
@@ -131,10 +128,8 @@ def _find_conflicts(keys: Mapping[str, str]) -> Iterable[tuple[str, str]]:
         for first in sharing:
             others = (o for o in sharing if o is not first and _has_conflict(first, o, key))
             if first.id in keys and (other := next(others, None)) is not None:
-                yield (
-                    first.id,
-                    f"{first.id}: {format_keys(key)} is already used by {other.title} ({other.id}); choose another key",
-                )
+                owner = f"{other.title} ({other.id})"
+                yield first.id, f"{first.id}: {format_keys(key)} is already used by {owner}; choose another key"
 
 
 def _has_conflict(first: Command, other: Command, key: str) -> bool:

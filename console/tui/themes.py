@@ -47,8 +47,8 @@ class ThemeLibrary(Immutable):
         for path in (path for folder in folders for path in sorted(folder.glob("*.toml"))):
             try:
                 theme = read_theme(path)
-            except (OSError, ValueError, TypeError, AttributeError) as error:
-                errors.append(f"theme file {path} ignored: {error}")
+            except (OSError, ValueError) as error:
+                errors.append(f"theme file {path} ignored: {getattr(error, 'strerror', None) or error}")
             else:
                 themes.setdefault(theme.name, theme)
         return cls(tuple(themes.values()), tuple(errors))
@@ -80,9 +80,13 @@ def read_theme(path: Path) -> Theme:
             raise ValueError(f"unknown field '{key}'; {suggest_name(key, known)}available: {', '.join(known)}")
     if missing := [key for key in ("name", "primary") if key not in table]:
         raise ValueError(f"'{missing[0]}' is missing")
+    if not isinstance(variables := table.get("variables", {}), dict):
+        raise ValueError("'variables' must be a table")
     colours = {key: value for key, value in table.items() if key not in NON_COLOUR_FIELDS}
-    for key, value in {**colours, **table.get("variables", {})}.items():
-        if not key.endswith("-style"):
+    for key, value in (("name", table["name"]), *(colours | variables).items()):
+        if not isinstance(value, str):
+            raise ValueError(f"'{key}' must be a text in quotes")
+        if key != "name" and not key.endswith("-style"):
             _check_colour(key, value)
     return Theme(**table)
 
@@ -118,8 +122,8 @@ def get_variable_defaults(theme: Theme) -> dict[str, str]:
     return {name: generated[default] for name, default in VARIABLE_FALLBACKS.items()}
 
 
-def _check_colour(key: str, value: object) -> None:
+def _check_colour(key: str, value: str) -> None:
     try:
-        Color.parse(str(value))
+        Color.parse(value)
     except ColorParseError:
-        raise ValueError(f"'{key}' is not a colour: {value!r}") from None
+        raise ValueError(f"'{key}' is not a colour: '{value}'") from None

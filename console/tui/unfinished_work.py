@@ -11,19 +11,19 @@ from console.change.model.events import Outcome
 from console.change.reports.lasting_changes import list_lasting_changes
 from console.ports.system.error import OperatorError
 from console.session import Session
-from console.tui.feed import Feed
+from console.tui.feed import Feed, InterruptedNotice
 
 JOURNAL_READ_TIMEOUT_S = 3.0
 """The journal may be on a disk that does not answer: the console must close nevertheless."""
 MAX_LISTED_CHANGES = 6
 
 
-async def describe_interrupted_runs(feed: Feed) -> tuple[str, ...]:
-    """One line for each interrupted change and runbook, with the key that shows it. Raises JournalError."""
+async def describe_interrupted_runs(feed: Feed) -> tuple[InterruptedNotice, ...]:
+    """A notice for each interrupted change and runbook. Raises JournalError."""
     changes, runbooks = await asyncio.to_thread(feed.session.list_interrupted)
     return (
-        *(f"{run.action} {run.target} by {run.user} is not finished: press u" for run in changes),
-        *(f"runbook {run.runbook.name} by {run.operator} is not finished: press r" for run in runbooks),
+        *(InterruptedNotice(f"{run.action} {run.target} by {run.user}", "u") for run in changes),
+        *(InterruptedNotice(f"runbook {run.runbook.name} by {run.operator}", "r") for run in runbooks),
     )
 
 
@@ -36,7 +36,7 @@ async def describe_remaining_changes(feed: Feed, folder: Path) -> tuple[str, ...
         async with asyncio.timeout(JOURNAL_READ_TIMEOUT_S):
             records = await asyncio.to_thread(read_newest_records, session.journal, folder, session.cluster)
     except (JournalError, TimeoutError) as problem:
-        return (f"It is unknown what you have left changed: {problem or 'the journal does not answer'}",)
+        return (f"It is unknown what you have left changed: {str(problem) or 'the journal does not answer'}",)
     stopped = {change.run for change in list_unfinished_runs(records) if change.outcome == "partial"}
     changes = list_lasting_changes(list_past_changes(records), session.snapshot, stopped)
     more = len(changes) - MAX_LISTED_CHANGES

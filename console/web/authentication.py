@@ -44,14 +44,14 @@ class Authenticator:
         """Seconds until logins are allowed again after too many wrong passwords."""
         return max(0.0, self._locked_until_s - self._clock())
 
-    def log_in_with_token(self, token: str, address: str) -> str | None:
+    def log_in_with_token(self, token: str, address: str | None) -> str | None:
         """The new session's cookie; None for a wrong or used token."""
         if not self.token or not hmac.compare_digest(token.encode(), self.token.encode()):
             return None
         self.token = ""
-        return self._create_session(f"link from {address}")
+        return self._create_session("link", address)
 
-    def log_in_with_password(self, password: str, address: str) -> str | None:
+    def log_in_with_password(self, password: str, address: str | None) -> str | None:
         """The new session's cookie; None for a wrong password, and while logins are blocked."""
         if self._password is None or self.lockout_remaining_s:
             return None
@@ -61,7 +61,7 @@ class Authenticator:
                 self._failed_attempts, self._locked_until_s = 0, self._clock() + LOCKOUT_S
             return None
         self._failed_attempts = 0
-        return self._create_session(f"password from {address}")
+        return self._create_session("password", address)
 
     def find_session(self, cookie: str) -> LoginSession | None:
         """The session with that cookie; None if there is none or it has expired."""
@@ -75,9 +75,9 @@ class Authenticator:
         if session := self.find_session(cookie):
             session.last_active_s = self._clock()
 
-    def _create_session(self, name: str) -> str:
+    def _create_session(self, method: str, address: str | None) -> str:
         for cookie in list(self._sessions):
             self.find_session(cookie)  # removes expired sessions
         cookie = secrets.token_urlsafe(32)
-        self._sessions[cookie] = LoginSession(name, self._clock())
+        self._sessions[cookie] = LoginSession(f"{method} from {address or 'an unknown address'}", self._clock())
         return cookie

@@ -10,7 +10,7 @@ SECURITY_HEADERS = {
     ),
     "Cross-Origin-Opener-Policy": "same-origin",
     "Cross-Origin-Resource-Policy": "same-origin",
-    "Referrer-Policy": "no-referrer",
+    "Referrer-Policy": "strict-origin",  # with `no-referrer`, a browser posts the login form with `Origin: null`
     "X-Content-Type-Options": "nosniff",
     "X-Frame-Options": "DENY",
 }
@@ -42,9 +42,9 @@ $body
 """
 
 FOCUS_SCRIPT = """addEventListener("load", () => {
-  const look = setInterval(() => {
+  const timer = setInterval(() => {
     const keys = document.querySelector(".xterm-helper-textarea");
-    if (keys) { keys.focus(); clearInterval(look); }
+    if (keys) { keys.focus(); clearInterval(timer); }
   }, 50);
 });
 """
@@ -64,9 +64,8 @@ def render_login(message: str, *, form: bool) -> str:
 def render_login_redirect() -> str:
     """The page after a login: redirects from this site, because a SameSite=Strict cookie is not sent otherwise."""
     head = '<meta http-equiv="refresh" content="0; url=/">'
-    return Template(_PAGE_TEMPLATE).substitute(
-        head=head, body='<main><p>Logged in. <a href="/">Continue</a></p></main>'
-    )
+    body = '<main><p>Logged in. <a href="/">Continue</a></p></main>'
+    return Template(_PAGE_TEMPLATE).substitute(head=head, body=body)
 
 
 def render_terminal(websocket_url: str, font_size: int) -> str:

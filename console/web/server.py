@@ -72,7 +72,7 @@ class WebConsole(Server):
         self._address = address
         self._authenticator = authenticator
         self._environ = environ
-        self._consoles: dict[PseudoTerminal, web.WebSocketResponse] = {}
+        self._consoles: set[web.WebSocketResponse] = set()
         self._closing_tasks: set[asyncio.Task[int]] = set()
 
     @property
@@ -81,16 +81,12 @@ class WebConsole(Server):
 
     async def _make_app(self) -> web.Application:
         app = web.Application(middlewares=[self._guard], client_max_size=MAX_BODY_BYTES)
-        app.add_routes(
-            [
-                web.get("/", self.handle_index),
-                web.get("/login", self.handle_login_link),
-                web.post("/login", self.handle_password),
-                web.get("/ws", self.handle_websocket),
-                web.get("/focus.js", self.handle_focus_script),
-                web.static("/static", self.statics_path),
-            ]
-        )
+        app.router.add_get("/", self.handle_index)
+        app.router.add_get("/login", self.handle_login_link)
+        app.router.add_post("/login", self.handle_password)
+        app.router.add_get("/ws", self.handle_websocket)
+        app.router.add_get("/focus.js", self.handle_focus_script)
+        app.router.add_static("/static", self.statics_path)
         app.on_shutdown.append(self.on_shutdown)
         return app
 
@@ -110,7 +106,7 @@ class WebConsole(Server):
 
     async def on_shutdown(self, app: web.Application) -> None:
         """Close every console; one with a running step finishes it first, if needed after the server has ended."""
-        for websocket in list(self._consoles.values()):
+        for websocket in [websocket for websocket in self._consoles if websocket.prepared]:
             await websocket.close(message=b"the server has stopped")
         if self._closing_tasks:
             await asyncio.wait(self._closing_tasks, timeout=SHUTDOWN_TIMEOUT_S)
@@ -128,9 +124,7 @@ class WebConsole(Server):
         return web.Response(text=pages.FOCUS_SCRIPT, content_type="text/javascript")
 
     async def handle_login_link(self, request: web.Request) -> web.Response:
-        cookie = self._authenticator.log_in_with_token(
-            request.query.get("token", ""), request.remote or "an unknown address"
-        )
+        cookie = self._authenticator.log_in_with_token(request.query.get("token", ""), request.remote)
         return self._accept_login(cookie) if cookie else self._refuse("This link is invalid or was already used.")
 
     async def handle_password(self, request: web.Request) -> web.Response:
@@ -138,9 +132,7 @@ class WebConsole(Server):
         if wait_s := self._authenticator.lockout_remaining_s:
             return self._refuse(f"Too many wrong passwords: wait {wait_s:.0f} s.", 429)
         password = (await request.post()).get("password", "")
-        cookie = self._authenticator.log_in_with_password(
-            password if isinstance(password, str) else "", request.remote or "an unknown address"
-        )
+        cookie = self._authenticator.log_in_with_password(password if isinstance(password, str) else "", request.remote)
         return self._accept_login(cookie) if cookie else self._refuse("Wrong password.")
 
     async def handle_websocket(self, request: web.Request) -> web.WebSocketResponse:
@@ -151,24 +143,30 @@ class WebConsole(Server):
         if len(self._consoles) >= MAX_CONSOLES:
             raise web.HTTPServiceUnavailable(text=f"{MAX_CONSOLES} consoles are already open; close one")
         websocket = web.WebSocketResponse(heartbeat=15, max_msg_size=MAX_MESSAGE_BYTES)
-        await websocket.prepare(request)
-        width, height = (
-            parse_number(request.query.get(name, ""), TerminalDimension, default)
-            for name, default in (("width", 80), ("height", 24))
-        )
+        self._consoles.add(websocket)  # before the first await: tabs that open at the same time count too
+        try:
+            await websocket.prepare(request)
+            await self._run_console(request, websocket, session)
+        finally:
+            self._consoles.remove(websocket)
+        return websocket
+
+    async def _run_console(self, request: web.Request, websocket: web.WebSocketResponse, session: LoginSession) -> None:
+        width = parse_number(request.query.get("width", ""), TerminalDimension, 80)
+        height = parse_number(request.query.get("height", ""), TerminalDimension, 24)
         browser = {"TERM": "xterm-256color", "COLORTERM": "truecolor", "LC_ALL": "C.UTF-8"}
         environ = {**self._environ, **browser, LOGIN_ENV_VAR: session.name}
         for name in ("COLUMNS", "LINES"):  # the size of the terminal in which the server was started
             environ.pop(name, None)
         terminal = await PseudoTerminal.open(self._argv, environ, width, height)
-        self._consoles[terminal] = websocket
         output_task = asyncio.create_task(_forward_output(terminal, websocket))
         try:
             await self._forward_input(websocket, terminal, request.cookies[COOKIE_NAME])
         finally:
             output_task.cancel()
-            self._close_console(terminal)
-        return websocket
+            closing_task = asyncio.create_task(terminal.hang_up())
+            self._closing_tasks.add(closing_task)
+            closing_task.add_done_callback(self._closing_tasks.discard)
 
     async def _forward_input(self, websocket: web.WebSocketResponse, terminal: PseudoTerminal, cookie: str) -> None:
         """Handle messages of the browser until it disconnects or the login expires."""
@@ -192,20 +190,12 @@ class WebConsole(Server):
                 return
         await websocket.close(message=b"logged out after inactivity")
 
-    def _close_console(self, terminal: PseudoTerminal) -> None:
-        del self._consoles[terminal]
-        task = asyncio.create_task(terminal.hang_up())
-        self._closing_tasks.add(task)
-        task.add_done_callback(self._closing_tasks.discard)
-
     def _find_session(self, request: web.Request) -> LoginSession | None:
         return self._authenticator.find_session(request.cookies.get(COOKIE_NAME, ""))
 
     def _accept_login(self, cookie: str) -> web.Response:
         response = _make_response(pages.render_login_redirect())
-        response.set_cookie(
-            COOKIE_NAME, cookie, httponly=True, samesite="Strict", secure=self._address.is_https, path="/"
-        )
+        response.set_cookie(COOKIE_NAME, cookie, httponly=True, samesite="Strict", secure=self._address.is_https)
         return response
 
     def _refuse(self, message: str, status: int = 401) -> web.Response:
@@ -216,15 +206,12 @@ class WebConsole(Server):
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """Refuse requests with a foreign `Host` or `Origin`, and add the security headers."""
-        origin = request.headers.get("Origin")
-        needs_origin = request.method == "POST" or request.path == "/ws"
+        origin_host = request.headers.get("Origin", "").partition("://")[2]
+        checks_origin = "Origin" in request.headers or request.method == "POST" or request.path == "/ws"
         if request.host.lower() not in self._address.allowed_hosts:
-            response: web.StreamResponse = web.Response(
-                status=421, text="unknown host name: use the address that `watchkeeper serve` printed"
-            )
-        elif (origin is not None or needs_origin) and (origin or "").partition("://")[
-            2
-        ].lower() not in self._address.allowed_hosts:
+            text = "unknown host name: use the address that `watchkeeper serve` printed"
+            response: web.StreamResponse = web.Response(status=421, text=text)
+        elif checks_origin and origin_host.lower() not in self._address.allowed_hosts:
             response = web.Response(status=403, text="refused: the request came from another site")
         else:
             try:

@@ -51,10 +51,9 @@ class PseudoTerminal:
 
     async def read_output(self) -> AsyncIterator[bytes]:
         """The program's output until it ends; the program blocks if the output is not read."""
+        loop = asyncio.get_running_loop()
         while True:
-            await self._wait_until_ready(
-                asyncio.get_running_loop().add_reader, asyncio.get_running_loop().remove_reader
-            )
+            await self._wait_until_ready(loop.add_reader, loop.remove_reader)
             try:
                 data = os.read(self._master, CHUNK_BYTES)
             except BlockingIOError:
@@ -71,9 +70,8 @@ class PseudoTerminal:
             try:
                 data = data[os.write(self._master, data) :]
             except BlockingIOError:
-                await self._wait_until_ready(
-                    asyncio.get_running_loop().add_writer, asyncio.get_running_loop().remove_writer
-                )
+                loop = asyncio.get_running_loop()
+                await self._wait_until_ready(loop.add_writer, loop.remove_writer)
 
     def resize(self, width: int, height: int) -> None:
         """Set the size in columns and lines."""

@@ -91,7 +91,7 @@ class ScriptedRun:
     said: list[str] = field(default_factory=list)
     """What it was told to do."""
 
-    async def go(self) -> AsyncGenerator[RunbookEvent]:
+    async def execute(self) -> AsyncGenerator[RunbookEvent]:
         for after_s, moment in self.told:
             self.clock.at_s += after_s
             if moment.task is not None and moment.kind in ("done", "skipped", "left out"):
@@ -108,13 +108,13 @@ class ScriptedRun:
     def pause(self) -> None:
         self.paused = True
 
-    def carry_on(self) -> None:
+    def unpause(self) -> None:
         self.paused = False
 
     def stop(self, why: str) -> None:
         self.said.append(f"stop: {why}")
 
-    def unwind(self, why: str) -> None:
+    def roll_back(self, why: str) -> None:
         self.said.append(f"unwind: {why}")
 
 

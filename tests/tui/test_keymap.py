@@ -44,7 +44,7 @@ def test_the_key_of_a_screen_overrides_the_same_key_of_all_views() -> None:
         ("dashboard.actions", "ctrl+b", "ctrl+b is used by tmux"),
         ("dashboard.actions", "ctrl+a", "ctrl+a is used by GNU screen"),
         ("dashboard.actions", "escpe", "did you mean 'escape'?"),
-        ("dashboard.actions", 7, "expected a key or a list of keys, got 7"),
+        ("dashboard.actions", 7, 'expected a key or a list of keys, such as "x" or'),
         ("dashboard.actions", [], "expected a key or a list of keys"),
         ("dashboard.actions", "f", "f is already used by findings (view.findings)"),
         ("view.findings", "a", "a is already used by actions (dashboard.actions)"),

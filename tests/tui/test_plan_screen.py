@@ -17,6 +17,7 @@ from console.cluster.snapshot import Admin, Health, Lease, SetChange, Snapshot
 from console.tui.app import Console
 from console.tui.screens.plan.run import RunScreen
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput, PlanScreen
+from console.tui.screens.runbooks.pending_plan import PendingPlan
 from console.tui.shell_command import format_run
 from tests.change.memory_session import memory_session
 from tests.cluster.pictures import calm, with_member, with_pools, with_server
@@ -319,6 +320,16 @@ async def test_an_impact_that_grew_while_reading_must_be_read_again() -> None:
         assert "The impact has changed to degraded" in shown(pilot, "state")
         await pilot.press("enter", "enter")
         assert started(session) == []
+
+
+async def test_the_plan_of_a_runbook_is_stale_if_its_impact_grew_but_not_if_it_became_safe() -> None:
+    session = StillSession(calm())
+    safe = PendingPlan(session, session.make_plan("drain", "app2", {}), can_replan=True)
+    session.picture = ONE_IN_MAINT
+    assert "The impact has changed to degraded" in safe.stale_reason
+    degraded = PendingPlan(session, session.make_plan("drain", "app2", {}), can_replan=True)
+    session.picture = calm()
+    assert degraded.stale_reason == ""
 
 
 async def test_checks_are_live_while_the_plan_is_read() -> None:

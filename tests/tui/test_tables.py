@@ -12,13 +12,14 @@ from textual.keys import _character_to_key
 from console.change.engine.run import Confirmation
 from console.change.runbook.batch import make_batch_runbook
 from console.cluster.base.row_filter import find_pattern_error, make_matcher
+from console.tui.screens.dashboard.tables import format_meter
 from console.tui.screens.node.actions import ActionMenu, find_refusal
 from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from console.tui.terminal.app import make_clipboard_sequence
 from console.tui.widgets.common import Prompt
 from console.tui.widgets.styled_text import Cell
 from console.tui.widgets.table import HEADER_HEIGHT, Table
-from console.tui.widgets.table_data import LazyRows, Row, SortOrder, sort_rows
+from console.tui.widgets.table_data import Column, LazyRows, Row, SortOrder, TableData, sort_rows
 from tests.cluster.pictures import calm, crowd, large, primary_lost
 from tests.tui.fakes import StillSession, checking, connected, console_on, opened, shown
 
@@ -65,6 +66,20 @@ def test_numbers_are_sorted_by_value_and_unknown_values_come_last(least_first: l
     rows = [Row(text, (Cell(text),)) for text in sorted(least_first)]
     assert [row.key for row in sort_rows(rows, SortOrder(0, descending=False))] == least_first
     assert [row.key for row in sort_rows(rows, SortOrder(0, descending=True))] == down
+
+
+def test_meters_are_sorted_by_their_percentage() -> None:
+    rows = [Row(str(used), (format_meter(used, 100),)) for used in (50, 5, 120, 10, 90)]
+    assert [row.key for row in sort_rows(rows, SortOrder(0, descending=False))] == ["5", "10", "50", "90", "120"]
+
+
+async def test_sorting_ends_when_its_column_disappears() -> None:
+    async with opened(StillSession(calm())) as pilot:
+        table = pilot.app.screen.query_one("#app", Table)
+        table.show(TableData("", Cell(""), (Column("name"), Column("seen")), [Row("a", (Cell("a"), Cell("9 s")))]))
+        table.action_sort("s")
+        table.show(TableData("", Cell(""), (Column("name"),), [Row("b", (Cell("b"),))]))
+        assert (table.order, table.selected_key) == (None, "b")
 
 
 async def test_a_letter_sorts_by_its_column_then_in_reverse_then_resets() -> None:

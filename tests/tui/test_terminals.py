@@ -150,8 +150,9 @@ def test_the_symbols_of_states_also_differ_in_ascii() -> None:
 
 
 def test_every_symbol_of_the_screens_has_an_ascii_replacement() -> None:
-    room = Path(sys.modules["console.tui.terminal.glyphs"].__file__ or "").parent
-    drawn = {c for path in (*room.glob("*.py"), *room.glob("*.tcss")) for c in path.read_text("utf-8") if c > "\x7f"}
+    folder = Path(sys.modules["console.tui"].__file__ or "").parent
+    paths = (*folder.rglob("*.py"), *folder.rglob("*.tcss"), *folder.with_name("presentation").rglob("*.py"))
+    drawn = {c for path in paths for c in path.read_text("utf-8") if c > "\x7f"}
     assert drawn - ASCII_FALLBACKS.keys() == set()
     assert all(twin.isascii() for twin in ASCII_FALLBACKS.values())
     assert ASCII_FALLBACKS.keys() >= LINUX_CONSOLE_GLYPHS

@@ -197,6 +197,16 @@ def test_an_invalid_theme_is_reported_and_the_others_are_available(tmp_path: Pat
     assert "'primary' is not a colour: 'bleu'" in shelf.errors[1]
 
 
+@pytest.mark.parametrize(
+    ("entry", "problem"),
+    [("variables = 7", "'variables' must be a table"), ("accent = {a = true}", "'accent' must be a text in quotes")],
+)
+def test_a_value_of_the_wrong_type_is_reported_in_plain_words(tmp_path: Path, entry: str, problem: str) -> None:
+    path = tmp_path / "a.toml"
+    path.write_text(f'name = "mine"\nprimary = "#005faf"\n{entry}\n')
+    assert ThemeLibrary.from_folders([tmp_path]).errors == (f"theme file {path} ignored: {problem}",)
+
+
 def test_an_unknown_theme_is_reported_with_the_nearest_name() -> None:
     with pytest.raises(ValueError, match="did you mean 'high-contrast'"):
         ThemeLibrary.from_folders([find_bundled_dir("themes")]).find("high-contrst")

@@ -265,6 +265,23 @@ async def test_more_consoles_than_there_may_be_are_refused() -> None:
             await tab.close()
 
 
+async def test_the_console_limit_applies_to_tabs_that_open_at_the_same_time() -> None:
+    async with site() as server:
+        await server.log_in()
+        results = await asyncio.gather(*(server.tab() for _ in range(6)), return_exceptions=True)
+        for tab in results:
+            if isinstance(tab, ClientWebSocketResponse):
+                await told(tab, "size")
+                await tab.close()
+        assert [error.status for error in results if isinstance(error, WSServerHandshakeError)] == [503, 503]
+
+
+async def test_the_login_page_lets_the_browser_send_its_origin() -> None:
+    """With `no-referrer`, a form is posted with `Origin: null`, which is refused."""
+    async with site(password="open sesame") as server:
+        assert (await server.get("/")).headers["Referrer-Policy"] == "strict-origin"
+
+
 async def test_the_end_of_the_server_ends_every_console() -> None:
     async with site() as there:
         await there.log_in()

@@ -93,6 +93,8 @@ class Table(ScrollView, can_focus=True):
         """Show other contents; only the differences are drawn."""
         old, rows, key = self._data, self._rows, self.selected_key
         self._data = data
+        if self.order is not None and self.order.column >= len(data.columns):  # `seen` exists only for old data
+            self.set_reactive(Table.order, None)
         self._rows = self._filter_rows(data)
         self._highlight_changes(old, rows)
         keys = list_row_keys(self._rows)

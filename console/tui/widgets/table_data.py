@@ -123,7 +123,7 @@ def _make_sort_key(text: str) -> tuple[tuple[int, float, str], ...]:
     """The sort key of a cell: numbers and times by value; names by their digits, so that app10 follows app9."""
     if time := DURATION_PATTERN.fullmatch(text.strip()):
         return ((0, float(time[1]) * SECONDS_PER_UNIT[time[2]], ""),)
-    if amount := NUMBER_PATTERN.match(text):
+    if amount := NUMBER_PATTERN.match(text.lstrip("█░ ")):  # a meter has a bar before its number
         return ((0, float(amount[0]), ""),)
     parts = [part for part in DIGITS_PATTERN.split(text.lower()) if part]
     return tuple((0, float(part), "") if part.isdigit() else (1, 0.0, part) for part in parts)

@@ -173,7 +173,7 @@ def draw_activity(feed: Feed, driver: RunbookDriver, width: int) -> PanelContent
     """What is running, by whom, and what is out of service by plan."""
     snapshot = feed.snapshot
     lines = draw_current_run(feed, driver, width)
-    lines += [paragraph((Cell(" ▲ ", WARN),), notice, width, WARN) for notice in feed.interrupted_notices]
+    lines += [paragraph((Cell(" ▲ ", WARN),), notice.text, width, WARN) for notice in feed.interrupted_notices]
     holds = {hold.target: hold for hold in snapshot.holds} if snapshot else {}
     for server in _list_out_of_service(snapshot) if snapshot else ():
         admins = sorted({str(pool.admin) for pool in server.entries if pool.admin is not Admin.READY})

@@ -62,7 +62,7 @@ def _describe_activity(feed: Feed, driver: RunbookDriver) -> list[Cell]:
     lease = snapshot.lease if snapshot else None
     if lease and not lease.ours:
         return [Cell(f"  ► {lease.owner}: {lease.says}", CHANGING)]
-    notices, keys = feed.interrupted_notices, sorted({notice[-1] for notice in feed.interrupted_notices})
+    notices, keys = feed.interrupted_notices, sorted({notice.key for notice in feed.interrupted_notices})
     return [Cell(f"  ▲ {len(notices)} not finished ({', '.join(keys)})", WARN)] if notices else []
 
 

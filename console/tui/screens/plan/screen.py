@@ -14,7 +14,7 @@ from textual.widgets import Button, Input
 
 from console.change.engine.run import Confirmation, Run
 from console.change.model.action import Value
-from console.change.model.plan import PlanError
+from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Snapshot
@@ -37,6 +37,17 @@ PLAN_EXPIRY_S = 120.0
 CONFIRM_DELAY_S = 0.3
 """Enter is ignored for this time after the button or the confirmation field gets the focus."""
 PRESS_AGAIN_PREFIX = "Press Enter again: "
+
+
+def find_stale_reason(reviewed: Plan, latest: Plan, *, expired: bool) -> str:
+    """Why a plan must be read again before it can be confirmed; empty when it is still current."""
+    if latest.hash != reviewed.hash:
+        return f"The cluster has changed: {reviewed.describe_difference(latest)}."
+    if latest.refusals:
+        return f"This plan would now be refused: {latest.refusals[0].describe()}."
+    if latest.confirm_text not in (None, reviewed.confirm_text):
+        return f"The impact has changed to {latest.impact.grade}: {latest.impact.summary}."
+    return f"This plan is more than {PLAN_EXPIRY_S:g} s old." if expired else ""
 
 
 def _can_confirm(focused_s: float) -> bool:
@@ -208,12 +219,7 @@ class PlanScreen(Form[Run | None]):
 
     @property
     def _stale_reason(self) -> str:
-        """Why the plan must be read again; empty when it is still current."""
-        if self._latest.hash != self._reviewed.hash:
-            return f"The cluster has changed: {self._reviewed.describe_difference(self._latest)}."
-        if self._latest.confirm_text != self._reviewed.confirm_text:
-            return f"The impact has changed to {self._latest.impact.grade}: {self._latest.impact.summary}."
-        return f"This plan is more than {PLAN_EXPIRY_S:g} s old." if self._expired else ""
+        return find_stale_reason(self._reviewed, self._latest, expired=self._expired)
 
     def _recheck_plan(self, _: Snapshot) -> None:
         if not self._error:

@@ -5,7 +5,7 @@ import time
 from console.change.model.plan import Plan, PlanError
 from console.change.runbook.operator import StageQuestion
 from console.session import Session
-from console.tui.screens.plan.screen import PLAN_EXPIRY_S
+from console.tui.screens.plan.screen import PLAN_EXPIRY_S, find_stale_reason
 
 
 class PendingPlan:
@@ -21,11 +21,7 @@ class PendingPlan:
     @classmethod
     def from_question(cls, session: Session, question: StageQuestion | None) -> "PendingPlan | None":
         """The plan to confirm; None when there is none."""
-        return (
-            cls(session, question.plan, "again" in question.choices)
-            if question is not None and question.plan is not None
-            else None
-        )
+        return cls(session, question.plan, "again" in question.choices) if question and question.plan else None
 
     @property
     def stale_reason(self) -> str:
@@ -35,15 +31,7 @@ class PendingPlan:
         latest = self._latest
         if latest is None:
             return "The cluster has changed: this plan is no longer possible."
-        if latest.hash != self.plan.hash:
-            return f"The cluster has changed: {self.plan.describe_difference(latest)}."
-        if latest.refusals:
-            return f"This plan would now be refused: {latest.refusals[0].describe()}."
-        return (
-            f"This plan is more than {PLAN_EXPIRY_S:g} s old."
-            if time.monotonic() - self._since_s > PLAN_EXPIRY_S
-            else ""
-        )
+        return find_stale_reason(self.plan, latest, expired=time.monotonic() - self._since_s > PLAN_EXPIRY_S)
 
     @property
     def _latest(self) -> Plan | None:

@@ -177,7 +177,7 @@ class RunbookRunScreen(Screen[None]):
         self._driver.reply(question, Answer(choice=CONTINUE, confirmation=confirmation))
 
     def _show(self) -> None:
-        if not self.is_mounted:
+        if not self.is_attached:
             return
         if self._driver.question is not self._question:
             self._question = self._driver.question
