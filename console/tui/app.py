@@ -28,7 +28,6 @@ from console.tui.screens.text import QuestionDialog, TooSmallScreen, is_large_en
 from console.tui.shutdown import ShutdownHandler, stop_run
 from console.tui.themes import DEFAULT_THEME, ThemeLibrary, get_variable_defaults
 from console.tui.view import View
-from console.tui.widgets.common import TextBlock
 
 if TYPE_CHECKING:
     from console.change.engine.run import Run
@@ -112,7 +111,6 @@ class Console(NavigationApp):
         if self.tour is not None:
             self.set_interval(TOUR_CHECK_INTERVAL_S, self._advance_tour)
         self.run_worker(self._follow_session(), name="follow")
-        self.feed.change_signal.subscribe(self, lambda _: self._redraw_title())
         self.set_keymap(self.keymap.keys)
         if self.first_view != "dashboard":
             self.action_view(self.first_view)
@@ -173,7 +171,7 @@ class Console(NavigationApp):
         """The commands that break and heal nodes in the demo."""
         return tuple(self.tour.fault_commands) if self.tour is not None else ()
 
-    async def on_fleet_screen_chosen(self, message: "FleetScreen.Chosen") -> None:
+    async def on_fleet_screen_cluster_selected(self, message: "FleetScreen.ClusterSelected") -> None:
         await self.go_to_cluster(message.name)
 
     async def go_to_cluster(self, name: str) -> None:
@@ -236,11 +234,8 @@ class Console(NavigationApp):
 
             return await close_demo_run(self.feed.session, run)
         title, message = run.plan.title, run.events[-1].message if run.events else ""
-        return "\n".join(
-            filter(
-                None, [message if message.startswith(title) else f"{title}: {message}", self._describe_leftovers(run)]
-            )
-        )
+        summary = message if message.startswith(title) else f"{title}: {message}"
+        return "\n".join(filter(None, [summary, self._describe_leftovers(run)]))
 
     def _describe_leftovers(self, run: "Run") -> str:
         from console.change.reports.lasting_changes import describe_leftovers
@@ -255,11 +250,8 @@ class Console(NavigationApp):
     def list_completions(self) -> list[str]:
         from console.tui.commandline import list_completions
 
-        if self.feed.snapshot is None:
-            return []
-        return list_completions(
-            self.feed.session, self.feed.snapshot, [theme.name for theme in self.theme_library.themes]
-        )
+        themes = [theme.name for theme in self.theme_library.themes]
+        return list_completions(self.feed.session, self.feed.snapshot, themes) if self.feed.snapshot else []
 
     async def _follow_session(self) -> None:
         try:
@@ -307,11 +299,6 @@ class Console(NavigationApp):
             snapshot = self.feed.session.snapshot
             self.run_worker(partial(last_state.write, self.journal_folder, snapshot), thread=True, group="last-state")
 
-    def _redraw_title(self) -> None:
-        """Update the title of the current screen, which ends with the state of the cluster."""
-        for title in self.screen.query("#title").results(TextBlock):
-            title.redraw_text()
-
     def _advance_tour(self) -> None:
         run = self.feed.session.run if self.feed.connected else None
         if self.tour is not None and self.tour.advance(getattr(self.screen, "key_scope", ""), run):
@@ -326,7 +313,5 @@ class Console(NavigationApp):
                 self.show_notice(run.events[-1].message if run.events else str(run.outcome))
         if run is not None and run.id != self._warned_run and self.feed.regression_warning:
             self._warned_run = run.id
-            reversal = self.feed.reversal
-            self.show_notice(
-                f"{self.feed.regression_warning}.{f' To reverse the change: {reversal}' if reversal else ''}", "warning"
-            )
+            hint = f" To reverse the change: {reversal}" if (reversal := self.feed.reversal) else ""
+            self.show_notice(f"{self.feed.regression_warning}.{hint}", "warning")

@@ -24,6 +24,7 @@ SORT_HELP = "Sort by the column that starts with this letter; press again to rev
 RAW_HELP = "Show raw output from HAProxy, nginx or MongoDB"
 LOGS_HELP = "Show the last lines of the service log"
 TO_DASHBOARD_HELP = "Return to the dashboard"
+PREVIOUS_FIELD_HELP = "Go to the previous field or button"
 BACK_HELP = "Return to the previous screen"
 CANCEL_HELP = "Close without changing anything"
 
@@ -62,11 +63,11 @@ def _make_view_command(name: str, keys: str, help: str, *, title: str = "", show
 COMMANDS = (
     Command("dashboard.actions", "a", "actions", "Choose an action for the selected or marked rows", "screen.actions"),
     Command("dashboard.detail", "enter,d", "details", "Show everything about the selected row", "screen.detail"),
-    Command("dashboard.raw", "y", "raw", RAW_HELP, "screen.wanted('raw')", False),
-    Command("dashboard.logs", "l", "logs", LOGS_HELP, "screen.wanted('logs')"),
+    Command("dashboard.raw", "y", "raw", RAW_HELP, "screen.open_page('raw')", False),
+    Command("dashboard.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')"),
     Command("dashboard.next", "tab", "next", "Go to the next table", "app.focus_next", False),
     Command("dashboard.previous", "shift+tab", "previous", "Go to the previous table", "app.focus_previous", False),
-    Command("dashboard.wayback", "b", "reverse", "Plan the action that reverses the last change", "app.way_back"),
+    Command("dashboard.wayback", "b", "reverse", "Plan the action that reverses the last change", "app.reverse"),
     Command("dashboard.run", "R", "run", "Show the running change", "app.progress"),
     Command("dashboard.pause", "p", "pause", "Pause or resume live updates", "app.pause", False),
     Command("dashboard.clear", "escape", "clear", "Clear filters and marks", "screen.clear", False),
@@ -106,50 +107,44 @@ COMMANDS = (
     _make_view_command("fleet", "9", "Show all known clusters, the worst first"),
     _make_view_command("connections", "0", "Test every connection in the cluster file, and show how to fix failures"),
     Command("view.themes", "T", "themes", "Preview and choose a colour theme", "app.view('themes')", False),
-    Command("themes.keep", "enter", "use", "Use this theme until the console closes", "screen.keep(False)"),
-    Command("themes.remember", "k", "save", "Save this theme for this cluster", "screen.keep(True)"),
+    Command("themes.keep", "enter", "use", "Use this theme until the console closes", "screen.use_theme(False)"),
+    Command("themes.remember", "k", "save", "Save this theme for this cluster", "screen.use_theme(True)"),
     Command("themes.back", "escape", "cancel", "Restore the previous theme", "screen.back"),
     Command("view.earlier", "left_square_bracket,minus", "go back", "Go to the previous view", "app.visit(-1)", False),
     Command("view.later", "right_square_bracket", "go forward", "Go to the next view", "app.visit(1)", False),
-    Command("view.look", "ctrl+r", "refresh", "Read every source again now", "app.look", False),
-    Command("view.faults", "exclamation_mark", "faults", "Show only rows with problems", "screen.faults", False),
+    Command("view.look", "ctrl+r", "refresh", "Read every source again now", "app.read_sources", False),
+    Command(
+        "view.faults", "exclamation_mark", "faults", "Show only rows with problems", "screen.toggle_problems", False
+    ),
     Command("view.copy", "c", "copy", "Copy to your terminal's clipboard (OSC 52)", "app.copy", False),
-    Command("detail.actions", "a", "actions", "Choose an action", "screen.wanted('actions')"),
-    Command("detail.raw", "y", "raw", RAW_HELP, "screen.wanted('raw')"),
-    Command("detail.logs", "l", "logs", LOGS_HELP, "screen.wanted('logs')"),
+    Command("detail.actions", "a", "actions", "Choose an action", "screen.open_page('actions')"),
+    Command("detail.raw", "y", "raw", RAW_HELP, "screen.open_page('raw')"),
+    Command("detail.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')"),
     Command("detail.back", "escape", "back", BACK_HELP, "screen.back"),
     Command("raw.search", "slash", "search", "Search for text", "screen.search"),
-    Command("raw.next", "n", "next match", "Go to the next match", "screen.seek(1)"),
-    Command("raw.previous", "N", "previous match", "Go to the previous match", "screen.seek(-1)", False),
+    Command("raw.next", "n", "next match", "Go to the next match", "screen.go_to_match(1)"),
+    Command("raw.previous", "N", "previous match", "Go to the previous match", "screen.go_to_match(-1)", False),
     Command("raw.wrap", "w", "wrap", "Wrap long lines, or scroll sideways", "screen.wrap"),
-    Command("raw.again", "ctrl+r", "refresh", "Read it again now", "screen.again"),
+    Command("raw.again", "ctrl+r", "refresh", "Read it again now", "screen.reload"),
     Command("raw.back", "escape", "back", BACK_HELP, "screen.back"),
-    Command("logs.record", "enter", "record", "Show the complete record", "screen.record"),
+    Command("logs.record", "enter", "record", "Show the complete record", "screen.open_record"),
     Command("logs.follow", "f", "follow", "Start or stop reading the log every 2 s", "screen.follow"),
-    Command("logs.faults", "exclamation_mark", "warnings", "Show only errors and warnings", "screen.faults"),
-    Command("logs.more", "m", "more", "Read the last 1,000 lines instead of 200", "screen.more"),
+    Command("logs.faults", "exclamation_mark", "warnings", "Show only errors and warnings", "screen.toggle_problems"),
+    Command("logs.more", "m", "more", "Read the last 1,000 lines instead of 200", "screen.read_more"),
     Command("logs.search", "slash", "search", "Search for text", "screen.search"),
-    Command("logs.next", "n", "next match", "Go to the next match", "screen.seek(1)"),
-    Command("logs.previous", "N", "previous match", "Go to the previous match", "screen.seek(-1)", False),
+    Command("logs.next", "n", "next match", "Go to the next match", "screen.go_to_match(1)"),
+    Command("logs.previous", "N", "previous match", "Go to the previous match", "screen.go_to_match(-1)", False),
     Command("logs.wrap", "w", "wrap", "Wrap long lines, or scroll sideways", "screen.wrap"),
-    Command("logs.again", "ctrl+r", "refresh", "Read it again now", "screen.again"),
+    Command("logs.again", "ctrl+r", "refresh", "Read it again now", "screen.reload"),
     Command("logs.back", "escape", "back", BACK_HELP, "screen.back"),
     Command("menu.choose", "enter", "plan", "Show the plan; nothing is changed yet", "screen.choose"),
     Command("menu.back", "escape", "back", CANCEL_HELP, "screen.back"),
     Command("plan.next", "tab", "next field", "Go to the next field or button", NEXT_FIELD),
-    Command(
-        "plan.previous", "shift+tab", "previous field", "Go to the previous field or button", PREVIOUS_FIELD, False
-    ),
-    Command("plan.again", "ctrl+r", "refresh", "Plan again from the current state of the cluster", "screen.again"),
+    Command("plan.previous", "shift+tab", "previous field", PREVIOUS_FIELD_HELP, PREVIOUS_FIELD, False),
+    Command("plan.again", "ctrl+r", "refresh", "Plan again from the current state of the cluster", "screen.reload"),
     Command("plan.copy", "c", "copy", "Copy the shell command that does the same", "app.copy", False),
-    *(
-        Command(f"{scope}.page-down", "pagedown", "page down", "Show the next page", "screen.turn(1)")
-        for scope in FORM_SCREENS
-    ),
-    *(
-        Command(f"{scope}.page-up", "pageup", "page up", "Show the previous page", "screen.turn(-1)", False)
-        for scope in FORM_SCREENS
-    ),
+    Command("plan.page-down", "pagedown", "page down", "Show the next page", "screen.scroll_pages(1)"),
+    Command("plan.page-up", "pageup", "page up", "Show the previous page", "screen.scroll_pages(-1)", False),
     Command("plan.back", "escape", "cancel", CANCEL_HELP, "screen.back"),
     Command(
         "progress.wait", "w", "wait", "Wait for the remaining sessions without a time limit", "screen.decide('wait')"
@@ -168,14 +163,14 @@ COMMANDS = (
         "enter",
         "next step",
         "Open the next step: a plan, a runbook or details; nothing is changed yet",
-        "screen.mend",
+        "screen.open_next_step",
     ),
     Command("findings.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
     Command("fleet.open", "enter", "open", "Close this cluster and open the selected one", "screen.open"),
     Command("fleet.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
     Command("connections.detail", "enter", "details", "Show the full result and how to fix it", "screen.detail"),
     Command(
-        "connections.again", "ctrl+r", "test again", "Read the cluster file again and repeat all tests", "screen.again"
+        "connections.again", "ctrl+r", "test again", "Read the cluster file again and repeat all tests", "screen.reload"
     ),
     Command("connections.back", "escape", "back", "Stop testing and return to the dashboard", "screen.back"),
     Command("connections.copy", "c", "copy", "Copy the fix, or its command", "app.copy"),
@@ -186,35 +181,39 @@ COMMANDS = (
     Command("unfinished.close", "c", "close", "Close the run without changing the cluster", "screen.close"),
     Command("unfinished.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
     Command("runbooks.open", "enter", "read", "Show the stages and a dry run; nothing is changed yet", "screen.open"),
-    Command("runbooks.agree", "y", "approve", "Approve another operator's runbook", "screen.agree(True)"),
+    Command("runbooks.agree", "y", "approve", "Approve another operator's runbook", "screen.approve(True)"),
     Command(
         "runbooks.refuse",
         "n",
         "reject",
         "Reject another operator's runbook; it does not continue",
-        "screen.agree(False)",
+        "screen.approve(False)",
     ),
     Command("runbooks.next", "tab", "next", "Go to the other table", "app.focus_next"),
     Command("runbooks.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
+    Command("reading.page-down", "pagedown", "page down", "Show the next page", "screen.scroll_pages(1)"),
+    Command("reading.page-up", "pageup", "page up", "Show the previous page", "screen.scroll_pages(-1)", False),
     Command("reading.next", "tab", "next field", "Go to the next field or button", NEXT_FIELD),
+    Command("reading.previous", "shift+tab", "previous field", PREVIOUS_FIELD_HELP, PREVIOUS_FIELD, False),
     Command(
-        "reading.previous", "shift+tab", "previous field", "Go to the previous field or button", PREVIOUS_FIELD, False
-    ),
-    Command(
-        "reading.again", "ctrl+r", "refresh", "Repeat the dry run on the current state of the cluster", "screen.again"
+        "reading.again", "ctrl+r", "refresh", "Repeat the dry run on the current state of the cluster", "screen.reload"
     ),
     Command("reading.copy", "c", "copy", "Copy the shell command that does the same", "app.copy", False),
     Command("reading.back", "escape", "cancel", CANCEL_HELP, "screen.back"),
-    Command("guided.again", "r", "retry", "Read the cluster again and repeat this stage", "screen.way('again')"),
+    Command("guided.again", "r", "retry", "Read the cluster again and repeat this stage", "screen.answer('again')"),
     Command(
-        "guided.accept", "g", "accept", "Accept the current state of the cluster and continue", "screen.way('go on')"
+        "guided.accept", "g", "accept", "Accept the current state of the cluster and continue", "screen.answer('go on')"
     ),
-    Command("guided.skip", "s", "skip", "Skip this stage; a reason is required", "screen.way('skip')"),
+    Command("guided.skip", "s", "skip", "Skip this stage; a reason is required", "screen.answer('skip')"),
     Command("guided.pause", "p", "pause", "Finish this stage, then pause", "screen.pause"),
-    Command("guided.carry-on", "c", "continue", "End the pause", "screen.carry_on"),
-    Command("guided.stop", "x", "stop runbook", "Stop the runbook; it can be resumed later", "screen.way('stop')"),
+    Command("guided.carry-on", "c", "continue", "End the pause", "screen.unpause"),
+    Command("guided.stop", "x", "stop runbook", "Stop the runbook; it can be resumed later", "screen.answer('stop')"),
     Command(
-        "guided.unwind", "u", "roll back", "Stop, and roll back all changes, the newest first", "screen.way('unwind')"
+        "guided.unwind",
+        "u",
+        "roll back",
+        "Stop, and roll back all changes, the newest first",
+        "screen.answer('unwind')",
     ),
     Command("guided.run", "R", "change", "Show the running change, step by step", "app.progress"),
     Command("guided.next", "tab", "next", "Go to the next field or button", "app.focus_next", False),
@@ -267,6 +266,5 @@ def make_bindings(*scopes: str) -> list[BindingType]:
 
 
 def _has_priority(command: Command) -> bool:
-    return command.action in PRIORITY_ACTIONS or (
-        command.scope in FORM_SCREENS and command.action in (NEXT_FIELD, PREVIOUS_FIELD)
-    )
+    changes_field = command.scope in FORM_SCREENS and command.action in (NEXT_FIELD, PREVIOUS_FIELD)
+    return changes_field or command.action in PRIORITY_ACTIONS

@@ -73,11 +73,8 @@ class FailSafeApp(TerminalApp):
         if line not in self._reported_errors:
             self._reported_errors.add(line)
             LOG.error("%s\n%s", line, hide_secrets("".join(traceback.format_exception(error))))
-            self.show_notice(
-                f"{line}. The console and any running change continue. "
-                f"Details: {ERROR_LOG_FILE} in the state directory",
-                "error",
-            )
+            details = f"Details: {ERROR_LOG_FILE} in the state directory"
+            self.show_notice(f"{line}. The console and any running change continue. {details}", "error")
 
     def _fatal_error(self) -> None:
         """End with one line: textual's own report shows all local variables, including secrets."""

@@ -154,10 +154,8 @@ class Feed:
 
     def refresh_if_due(self) -> None:
         """Refresh, unless a snapshot was published within the current interval."""
-        if (
-            self._session is not None
-            and get_time() - self._published_s >= TICK_DUE_FRACTION * self._session.watch.metrics_interval_s
-        ):
+        elapsed_s = get_time() - self._published_s
+        if self._session is not None and elapsed_s >= TICK_DUE_FRACTION * self._session.watch.metrics_interval_s:
             self.refresh()
 
     def record_activity(self) -> None:

@@ -78,7 +78,7 @@ class Form(Screen[ScreenResultType]):
         """The shell command that does the same."""
         raise NotImplementedError
 
-    def action_turn(self, pages: int) -> None:
+    def action_scroll_pages(self, pages: int) -> None:
         """Scroll the text by pages; this works wherever the focus is."""
         page = self.query_one("#page", VerticalScroll)
         page.scroll_relative(y=pages * max(1, page.size.height - 1), animate=False)
@@ -123,3 +123,7 @@ class Form(Screen[ScreenResultType]):
 
 def draw_reason_hint(_: int) -> list[Content]:
     return [line(Cell("saved in the journal", MUTED))]
+
+
+def draw_confirm_prompt(confirm_text: str | None) -> list[Content]:
+    return [] if confirm_text is None else [line(Cell(f"type {confirm_text} to confirm", WARN))]

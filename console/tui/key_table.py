@@ -18,8 +18,6 @@ def format_default_keys() -> str:
     """The default keys as Markdown, with one table for each screen."""
     parts = []
     for scope, title in SCREEN_TITLES.items():
-        rows = [
-            f"| `{keys}` | {command.title} | {command.help} |" for keys, command in DEFAULT_KEYMAP.list_commands(scope)
-        ]
+        rows = [f"| `{keys}` | {cmd.title} | {cmd.help} |" for keys, cmd in DEFAULT_KEYMAP.list_commands(scope)]
         parts.append("\n".join([f"**{title}**", "", "| key | | |", "|---|---|---|", *rows, ""]))
     return "\n".join(parts)

@@ -92,6 +92,6 @@ def draw_last_state(state: LastState, width: int) -> list[Content]:
     message = f"Last known state, {format_duration(state.age_s)} old; it may have changed. The cluster is being read."
     rows = [(title, ", ".join(f"{name} {status}" for name, status in tier.items())) for title, tier in state.tiers]
     return [
-        paragraph((Cell(" "),), message, width, MUTED),
-        *(paragraph((Cell(f" {title:<13}", MUTED),), row, width, MUTED) for title, row in rows),
+        paragraph(" ", message, width, MUTED),
+        *(paragraph(Cell(f" {title:<13}", MUTED), row, width, MUTED) for title, row in rows),
     ]

@@ -7,7 +7,7 @@ from textual.app import ComposeResult
 from textual.content import Content
 
 from console.tui.view import View
-from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
 from console.tui.widgets.table import Table
 
 Item = TypeVar("Item")
@@ -36,7 +36,7 @@ class ListView(View[None], Generic[Item]):
 
     def on_table_moved(self) -> None:
         """Describe the selected item, and offer its keys."""
-        self.query_one("#whole", TextBlock).redraw_text()
+        redraw_blocks(self, "whole")
         self.query_one(KeyBar).redraw()
 
     async def on_table_opened(self) -> None:

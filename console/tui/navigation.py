@@ -99,18 +99,17 @@ class NavigationApp(FailSafeApp):
 
     def action_visit(self, step: int) -> None:
         """Go back or forward through the visited views."""
-        if 0 <= self._view_index + step < len(self._view_history) and self._open_view(
-            self._view_history[self._view_index + step]
-        ):
-            self._view_index += step
+        index = self._view_index + step
+        if 0 <= index < len(self._view_history) and self._open_view(self._view_history[index]):
+            self._view_index = index
 
     def action_pause(self) -> None:
         self.feed.set_paused(not self.feed.paused)
 
-    def action_look(self) -> None:
+    def action_read_sources(self) -> None:
         """Read all sources again."""
         if self.feed.connected:
-            self.run_worker(self._read_sources(), group="look", exclusive=True)
+            self.run_worker(self._read_sources(), group="read_sources", exclusive=True)
 
     async def _read_sources(self) -> None:
         await self.feed.session.refresh()
@@ -123,23 +122,12 @@ class NavigationApp(FailSafeApp):
         if not text:
             self.show_notice("Nothing to copy here")
         elif len(text) > MAX_CLIPBOARD_LENGTH:
-            self.show_notice(
-                f"Too long for the terminal's clipboard: {len(text)} characters (limit: {MAX_CLIPBOARD_LENGTH})",
-                "warning",
-            )
+            size = f"{len(text)} characters (limit: {MAX_CLIPBOARD_LENGTH})"
+            self.show_notice(f"Too long for the terminal's clipboard: {size}", "warning")
         else:
-            self.copy_text(text)
-
-    def copy_text(self, text: str) -> None:
-        """Send a text to the terminal's clipboard; terminals do not report whether they accepted it."""
-        self.copy_to_clipboard(text)
-        first = text.splitlines()[0]
-        preview = (
-            first
-            if first == text and len(first) <= CLIPBOARD_PREVIEW_LENGTH
-            else f"{first[:CLIPBOARD_PREVIEW_LENGTH]}…"
-        )
-        self.show_notice(f"Sent to your terminal's clipboard: {preview}")
+            self.copy_to_clipboard(text)  # terminals do not report whether they accepted it
+            preview = text.splitlines()[0][:CLIPBOARD_PREVIEW_LENGTH]
+            self.show_notice(f"Sent to your terminal's clipboard: {preview}{'' if preview == text else '…'}")
 
     def _open_view(self, name: str) -> bool:
         """Show a view; returns False, and leaves the screen as it is, if the view is not available now."""
@@ -205,10 +193,10 @@ class NavigationApp(FailSafeApp):
         if not isinstance(self.screen, HelpScreen):
             self.push_screen(HelpScreen(self.keymap, self.feed))
 
-    def on_nodes_view_chosen(self, message: "NodesView.Chosen") -> None:
+    def on_nodes_view_actions_requested(self, message: "NodesView.ActionsRequested") -> None:
         self.open_actions(message.names)
 
-    def on_findings_screen_chosen(self, message: "FindingsScreen.Chosen") -> None:
+    def on_findings_screen_next_step_requested(self, message: "FindingsScreen.NextStepRequested") -> None:
         """Open the next step of a finding."""
         self.run_worker(self._open_next_step(message.finding), group="next step", exclusive=True)
 
@@ -238,14 +226,14 @@ class NavigationApp(FailSafeApp):
         else:
             self.show_notice(f"Do this by hand: {step.label}")
 
-    def action_way_back(self) -> None:
+    def action_reverse(self) -> None:
         """Show the plan of the action that reverses the last change."""
         if reversal := self.feed.reversal:
             self.open_plan(reversal.action, reversal.target, dict(reversal.parameters))
         else:
             self.show_notice("There is no change of this console that a single action reverses")
 
-    def on_themes_screen_kept(self, message: "ThemesScreen.Kept") -> None:
+    def on_themes_screen_theme_selected(self, message: "ThemesScreen.ThemeSelected") -> None:
         """Use a theme, and save it for this cluster if requested."""
         self.theme = message.name
         if not message.save:
@@ -257,13 +245,13 @@ class NavigationApp(FailSafeApp):
         else:
             self.show_notice(f"Theme {message.name} saved for {self.cluster} in {path}")
 
-    def on_runbooks_screen_chosen(self, message: "RunbooksScreen.Chosen") -> None:
+    def on_runbooks_screen_runbook_selected(self, message: "RunbooksScreen.RunbookSelected") -> None:
         """Show the preview of a runbook."""
         from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 
         self.push_screen(RunbookPreviewScreen(self.feed, message.runbook, message.resumed_run))
 
-    async def on_runbook_preview_screen_begun(self, message: "RunbookPreviewScreen.Begun") -> None:
+    async def on_runbook_preview_screen_start_requested(self, message: "RunbookPreviewScreen.StartRequested") -> None:
         """Start or resume the runbook of the preview."""
         from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 

@@ -1,5 +1,7 @@
 """The base of views that list nodes: selected and marked rows, and the commands for them."""
 
+from dataclasses import dataclass
+
 from textual.message import Message
 
 from console.tui.view import View
@@ -9,12 +11,11 @@ from console.tui.widgets.common import RowActionRequested
 class NodesView(View[None]):
     """A view with one table for each tier; the id of a table is the tier."""
 
-    class Chosen(Message):
+    @dataclass
+    class ActionsRequested(Message):
         """The user requests the actions for one or more rows."""
 
-        def __init__(self, names: tuple[str, ...]) -> None:
-            super().__init__()
-            self.names = names
+        names: tuple[str, ...]
 
     @property
     def selected_node(self) -> tuple[str, str] | None:
@@ -30,16 +31,16 @@ class NodesView(View[None]):
     def action_actions(self) -> None:
         """Request the actions for the marked rows, or for the selected one."""
         if names := self.marked_names or (self.selected_node[1:] if self.selected_node else ()):
-            self.post_message(self.Chosen(names))
+            self.post_message(self.ActionsRequested(names))
 
     def action_mark(self) -> None:
         if self.current_table is not None:
             self.current_table.toggle_mark()
 
     def action_detail(self) -> None:
-        self.action_wanted("detail")
+        self.action_open_page("detail")
 
-    def action_wanted(self, page: str) -> None:
+    def action_open_page(self, page: str) -> None:
         """Request a screen for the selected row: `detail`, `raw` or `logs`."""
         if self.selected_node:
             self.post_message(RowActionRequested(page, *self.selected_node))

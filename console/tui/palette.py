@@ -1,6 +1,7 @@
 """The command palette: the commands of this screen, all actions for all targets, and the themes."""
 
 from collections.abc import Callable, Iterator
+from functools import partial
 from typing import Protocol, cast
 
 from rich.text import Text
@@ -37,12 +38,8 @@ class Palette(Provider):
                 yield Hit(score, Text(name), callback, text=name, help=help_text)
 
     def _list_entries(self) -> Iterator[PaletteEntry]:
-        view = ("view",) if isinstance(self.screen, View) else ()
-        for keys, command in get_keymap(self.app).list_commands(
-            getattr(self.screen, "key_scope", ""), *view, "everywhere"
-        ):
-            yield f"{command.title} ({keys})", command.help, self._make_callback(command.action)
+        scopes = [getattr(self.screen, "key_scope", ""), *(["view"] if isinstance(self.screen, View) else [])]
+        for keys, command in get_keymap(self.app).list_commands(*scopes, "everywhere"):
+            callback = partial(self.app.call_later, self.screen.run_action, command.action)
+            yield f"{command.title} ({keys})", command.help, callback
         yield from cast(PaletteSource, self.app).list_palette_entries()
-
-    def _make_callback(self, action: str) -> Callable[[], object]:
-        return lambda: self.app.call_later(self.screen.run_action, action)

@@ -33,7 +33,7 @@ class RunbookDriver:
     """The runbook of this console: its events, its open question, and the answers."""
 
     def __init__(self, owner: DOMNode) -> None:
-        self.change_signal: Signal[RunbookDriver] = Signal(owner, "guide")
+        self.change_signal: Signal[RunbookDriver] = Signal(owner, "runbook")
         self.events: deque[tuple[datetime, RunbookEvent]] = deque(maxlen=MAX_EVENTS)
         """Newest first."""
         self.run: RunbookRun | None = None

@@ -19,7 +19,7 @@ REASON_PLACEHOLDER = "TEXT"
 
 def draw_wrapped(command: str, width: int) -> Content:
     """A command after a shell prompt, wrapped to a width."""
-    return paragraph((Cell("  $ ", MUTED),), command, width)
+    return paragraph(Cell("  $ ", MUTED), command, width)
 
 
 def draw_truncated(command: str, width: int) -> Content:
@@ -39,7 +39,7 @@ def format_run(plan: Plan, reason: str, confirm_text: str | None = None, flags: 
     values = {name: value for name, value in plan.parameters.items() if value != by_name[name].default}
     options = [f"--{name}={by_name[name].format_value(value)}" for name, value in values.items()]
     target = [plan.target] if plan.target else []
-    confirmed = _list_confirm_options(reason, confirm_text or plan.confirm_text)
+    confirmed = ["--reason", reason or REASON_PLACEHOLDER, *_list_confirm_options(confirm_text or plan.confirm_text)]
     return _format_command("run", plan.action, *target, *options, *confirmed, *flags, "--plan", plan.hash)
 
 
@@ -68,22 +68,16 @@ def format_approval(run: str, approve: bool) -> str:
 
 
 def format_recovery(verb: Literal["resume", "undo", "close"], run: str, confirm_text: str | None, reason: str) -> str:
-    confirmed = (
-        ["--reason", reason or REASON_PLACEHOLDER] if verb == "close" else _list_confirm_options(reason, confirm_text)
-    )
-    return _format_command("journal", verb, run, *confirmed)
+    confirmed = [] if verb == "close" else _list_confirm_options(confirm_text)
+    return _format_command("journal", verb, run, "--reason", reason or REASON_PLACEHOLDER, *confirmed)
 
 
 def format_connection_test() -> str:
     return _format_command("config", "test")
 
 
-def _list_confirm_options(reason: str, confirm_text: str | None) -> list[str]:
-    return [
-        "--reason",
-        reason or REASON_PLACEHOLDER,
-        *(["--yes"] if confirm_text is None else ["--confirm", confirm_text]),
-    ]
+def _list_confirm_options(confirm_text: str | None) -> list[str]:
+    return ["--yes"] if confirm_text is None else ["--confirm", confirm_text]
 
 
 def _format_command(*args: str) -> str:

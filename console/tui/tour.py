@@ -45,9 +45,8 @@ def _has_made_change(state: TourState) -> bool:
 
 
 def _has_repaired(state: TourState) -> bool:
-    return "heal" in state.used_faults or (
-        _has_made_change(state) and state.run is not None and state.run.plan.action == "start"
-    )
+    has_started_node = _has_made_change(state) and state.run is not None and state.run.plan.action == "start"
+    return has_started_node or "heal" in state.used_faults
 
 
 TOUR_STEPS = (
@@ -85,10 +84,8 @@ class Tour:
         state = TourState(screen, run, self.used_faults)
         done = [
             index
-            for index, step in enumerate(TOUR_STEPS)
-            if index >= self.step_index
-            and (step.skips_earlier_steps or index == self.step_index)
-            and step.is_done(state)
+            for index, step in enumerate(TOUR_STEPS[self.step_index :], self.step_index)
+            if (step.skips_earlier_steps or index == self.step_index) and step.is_done(state)
         ]
         self.step_index = max(done, default=self.step_index - 1) + 1
         return bool(done)
@@ -97,6 +94,5 @@ class Tour:
         """The current instruction as one line; no line if the tour is hidden or the terminal is too small."""
         if self.hidden or height < MIN_TERMINAL_HEIGHT:
             return []
-        return [
-            line(Cell(f" TOUR {self.step_index + 1}/{len(TOUR_STEPS)}  ", KEY_STYLE), TOUR_STEPS[self.step_index].text)
-        ]
+        position = Cell(f" TOUR {self.step_index + 1}/{len(TOUR_STEPS)}  ", KEY_STYLE)
+        return [line(position, TOUR_STEPS[self.step_index].text)]

@@ -1,6 +1,7 @@
 """The base of all views: filter, command prompt and copying; `commands.py` has the keys."""
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import Any, ClassVar, Protocol, cast
 
 from textual.app import ComposeResult
@@ -25,12 +26,11 @@ class View(Screen[ScreenResultType]):
 
     key_scope: ClassVar[str]
 
+    @dataclass
     class CommandEntered(Message):
         """The user entered a command."""
 
-        def __init__(self, text: str) -> None:
-            super().__init__()
-            self.text = text
+        text: str
 
     def __init__(self) -> None:
         super().__init__()
@@ -68,7 +68,7 @@ class View(Screen[ScreenResultType]):
         self._prompt_table = self.current_table
         self.query_one(Prompt).open(":")
 
-    def action_faults(self) -> None:
+    def action_toggle_problems(self) -> None:
         """Show only rows with problems, or all rows again, in all tables, including those hidden for lack of room."""
         enabled = not any(table.problems_only for table in self.visible_tables)
         for table in self.query(Table):
@@ -99,11 +99,7 @@ class View(Screen[ScreenResultType]):
 
     def on_input_changed(self, event: Input.Changed) -> None:
         """Apply a filter while it is typed."""
-        if (
-            self._prompt_table is not None
-            and event.input is self.query_one(Prompt)
-            and self.query_one(Prompt).mode == "/"
-        ):
+        if self._prompt_table is not None and isinstance(event.input, Prompt) and event.input.mode == "/":
             self._prompt_table.filter_text = event.value
 
     def on_input_submitted(self, event: Input.Submitted) -> None:

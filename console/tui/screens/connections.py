@@ -11,8 +11,7 @@ from textual.content import Content
 from textual.timer import Timer
 
 from console.cluster.base.times import format_with_age
-from console.ports.connections import ConnectionRow as ConnectionTest
-from console.ports.connections import RowStatus
+from console.ports.connections import ConnectionRow, RowStatus
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
@@ -20,7 +19,7 @@ from console.tui.list_view import ListView
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_head
 from console.tui.screens.verdict import LiveLine
-from console.tui.widgets.common import TextBlock
+from console.tui.widgets.common import redraw_blocks
 from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, INACTIVE, MUTED, UP, Cell, heading, line, paragraph
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
@@ -42,7 +41,7 @@ COLUMNS = (
 )
 
 
-class ConnectionsScreen(ListView[ConnectionTest]):
+class ConnectionsScreen(ListView[ConnectionRow]):
     """Tests every connection when it is opened, and again on request; one test at a time."""
 
     BINDINGS = make_bindings("connections", "view")
@@ -52,7 +51,7 @@ class ConnectionsScreen(ListView[ConnectionTest]):
         super().__init__()
         self._feed = feed
         self._state_dir = state_dir
-        self._tests: list[ConnectionTest] = []
+        self._tests: list[ConnectionRow] = []
         self._pending: dict[tuple[str, str], list[int]] = {}
         """The tests in progress with their rows: a host and a member may have the same name."""
         self._finished_at: datetime | None = None
@@ -70,7 +69,7 @@ class ConnectionsScreen(ListView[ConnectionTest]):
     def on_mount(self) -> None:
         """Start the test when the layout is complete."""
         self._show()
-        self.call_after_refresh(self.action_again)
+        self.call_after_refresh(self.action_reload)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enable `detail` only while a row is selected."""
@@ -80,11 +79,9 @@ class ConnectionsScreen(ListView[ConnectionTest]):
         """Open the complete text of the selected row."""
         if test := self.selected_item:
             draw = partial(_draw_result, test)
-            self.app.push_screen(
-                TextScreen(f"{test.subject}: {test.test}", draw, self._feed, clipboard_text=self.clipboard_text)
-            )
+            self.app.push_screen(TextScreen(f"{test.subject}: {test.test}", draw, self._feed, self.clipboard_text))
 
-    def action_again(self) -> None:
+    def action_reload(self) -> None:
         """Start the test again; a running test is stopped first."""
         self.run_worker(self._run_tests(), group="connections", exclusive=True)
 
@@ -104,7 +101,7 @@ class ConnectionsScreen(ListView[ConnectionTest]):
             self._finished_at = self._feed.session.snapshot.at
             self._show()
 
-    def _add_row(self, row: ConnectionTest) -> None:
+    def _add_row(self, row: ConnectionRow) -> None:
         """Add a row, or replace the row of a test that has ended."""
         key = row.subject, row.test
         pending = self._pending.setdefault(key, [])
@@ -127,7 +124,7 @@ class ConnectionsScreen(ListView[ConnectionTest]):
         table.show(TableData("CONNECTIONS", self._summarize(), COLUMNS, self._make_rows(), "starting…"))
         if at_top:  # no other row was selected: stay on the worst
             table.cursor = 0
-        self.query_one("#standing", TextBlock).redraw_text()
+        redraw_blocks(self, "standing")
         self.on_table_moved()
 
     def _make_rows(self) -> tuple[Row, ...]:
@@ -135,25 +132,21 @@ class ConnectionsScreen(ListView[ConnectionTest]):
         worst = list(RESULT_CELLS)[:2]
         subjects = {subject: index for index, subject in enumerate(dict.fromkeys(test.subject for test in self._tests))}
 
-        def sort_key(numbered: tuple[int, ConnectionTest]) -> tuple[int, int, int]:
+        def sort_key(numbered: tuple[int, ConnectionRow]) -> tuple[int, int, int]:
             number, test = numbered
             rank = worst.index(test.status) if test.status in worst else len(worst)
             return rank, subjects[test.subject], number
 
-        return tuple(
-            Row(str(number), _make_cells(test)) for number, test in sorted(enumerate(self._tests), key=sort_key)
-        )
+        tests = sorted(enumerate(self._tests), key=sort_key)
+        return tuple(Row(str(number), _make_cells(test)) for number, test in tests)
 
     def _summarize(self) -> Cell:
         counts = {verdict: sum(test.status is verdict for test in self._tests) for verdict in RESULT_CELLS}
         parts = [f"{number} {'in progress' if v is RowStatus.TRYING else v}" for v, number in counts.items() if number]
+        text = ", ".join(parts)
         if counts[RowStatus.FAILED]:
-            return Cell(", ".join(parts), DOWN)
-        return (
-            Cell(", ".join(parts), CHANGING)
-            if self._finished_at is None
-            else Cell(f"● no failures: {', '.join(parts)}", UP)
-        )
+            return Cell(text, DOWN)
+        return Cell(text, CHANGING) if self._finished_at is None else Cell(f"● no failures: {text}", UP)
 
     def _draw_status(self, width: int) -> Content:
         if self._finished_at is None:
@@ -161,7 +154,7 @@ class ConnectionsScreen(ListView[ConnectionTest]):
         now = self._feed.snapshot.at if self._feed.snapshot else self._finished_at
         return line(Cell(f" tested {format_with_age(self._finished_at, now)}", MUTED))
 
-    def draw_item(self, test: ConnectionTest, width: int) -> list[Content]:
+    def draw_item(self, test: ConnectionRow, width: int) -> list[Content]:
         """Its message, its fix, and the equivalent command."""
         message, *fix = _draw_result(test, width)
         rows, other_lines = message.split("\n"), 2 + sum(1 + part.plain.count("\n") for part in fix)
@@ -172,27 +165,22 @@ class ConnectionsScreen(ListView[ConnectionTest]):
         return [heading(f"{test.subject}: {test.test}", width), message, *fix, command]
 
 
-def _draw_result(test: ConnectionTest, width: int) -> list[Content]:
+def _draw_result(test: ConnectionRow, width: int) -> list[Content]:
     """The message and the fix."""
     status = RESULT_CELLS[test.status]
-    lines = [paragraph((Cell(f" {status.text:<10}", status.style),), test.message or "waiting for the result", width)]
+    lines = [paragraph(Cell(f" {status.text:<10}", status.style), test.message or "waiting for the result", width)]
     if test.fix:
-        lines.append(paragraph((Cell(" fix       ", BOLD),), test.fix, width, CHANGING))
+        lines.append(paragraph(Cell(" fix       ", BOLD), test.fix, width, CHANGING))
     return lines
 
 
-def _make_cells(test: ConnectionTest) -> tuple[Cell, ...]:
+def _make_cells(test: ConnectionRow) -> tuple[Cell, ...]:
     message = Cell(test.message, DOWN if test.status is RowStatus.FAILED else "")
-    return (
-        RESULT_CELLS[test.status],
-        Cell(test.subject, BOLD),
-        Cell(test.test),
-        message,
-        Cell(_format_duration(test), MUTED),
-    )
+    duration = Cell(_format_duration(test), MUTED)
+    return RESULT_CELLS[test.status], Cell(test.subject, BOLD), Cell(test.test), message, duration
 
 
-def _format_duration(test: ConnectionTest) -> str:
+def _format_duration(test: ConnectionRow) -> str:
     if test.status in (RowStatus.TRYING, RowStatus.SKIPPED):
         return "-"
     return f"{test.duration_s:.1f} s" if test.duration_s >= 1 else f"{test.duration_s * 1000:.0f} ms"

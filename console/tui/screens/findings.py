@@ -1,5 +1,6 @@
 """Findings and unmet requirements, worst first; Enter opens the next step of the selected one."""
 
+from dataclasses import dataclass
 from itertools import groupby
 
 from textual.app import ComposeResult
@@ -8,7 +9,7 @@ from textual.message import Message
 
 from console.cluster.assessment.next_step import suggest_next_step
 from console.cluster.diagnoses.finding import NextStep
-from console.cluster.diagnoses.requirements import check_requirements as requirements
+from console.cluster.diagnoses.requirements import check_requirements
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.text import pluralize
 from console.presentation.states import present_finding, present_service
@@ -16,7 +17,7 @@ from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.list_view import ListView
 from console.tui.screens.title import compose_head
-from console.tui.widgets.common import TextBlock
+from console.tui.widgets.common import TextBlock, redraw_blocks
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UP, WARN, Cell, heading, paragraph
 from console.tui.widgets.symbols import SEVERITY_CELLS
@@ -37,14 +38,13 @@ class FindingsScreen(ListView[Finding]):
 
     BINDINGS = make_bindings("findings", "view")
     key_scope = "findings"
-    open_action = "mend"
+    open_action = "open_next_step"
 
-    class Chosen(Message):
+    @dataclass
+    class NextStepRequested(Message):
         """The operator opens the next step of a finding."""
 
-        def __init__(self, finding: Finding) -> None:
-            super().__init__()
-            self.finding = finding
+        finding: Finding
 
     def __init__(self, feed: Feed) -> None:
         super().__init__()
@@ -64,14 +64,14 @@ class FindingsScreen(ListView[Finding]):
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enable the key only if there is a finding."""
-        if action == "mend":
+        if action == "open_next_step":
             return self.selected_item is not None
         return super().check_action(action, parameters)
 
-    def action_mend(self) -> None:
+    def action_open_next_step(self) -> None:
         """Open the next step; this changes nothing."""
         if self.selected_item:
-            self.post_message(self.Chosen(self.selected_item))
+            self.post_message(self.NextStepRequested(self.selected_item))
 
     @property
     def clipboard_text(self) -> str:
@@ -79,11 +79,11 @@ class FindingsScreen(ListView[Finding]):
         return self.selected_item.message if self.selected_item else ""
 
     def _show(self, snapshot: Snapshot) -> None:
-        unmet = requirements(snapshot)
+        unmet = check_requirements(snapshot)
         # Not by message: its numbers change, and the cursor must stay on the finding.
         groups = groupby((*snapshot.findings, *unmet), lambda item: f"{item.code} {item.severity} {item.subject}")
         self.items = {f"{key} {index}": item for key, group in groups for index, item in enumerate(group)}
-        self.query_one("#evidence", TextBlock).redraw_text()
+        redraw_blocks(self, "evidence")
         self._steps = {finding: suggest_next_step(finding, snapshot) for finding in self.items.values()}
         rows = tuple(Row(key, _make_cells(finding, self._steps[finding])) for key, finding in self.items.items())
         counts = f"{pluralize(len(snapshot.findings), 'finding')}, {pluralize(len(unmet), 'unmet requirement')}"
@@ -96,16 +96,12 @@ class FindingsScreen(ListView[Finding]):
 
     def draw_item(self, item: Finding, width: int) -> list[Content]:
         """Its complete message, and its next step."""
-        step = paragraph((Cell(" ► next      ", CHANGING),), self._steps[item].label, width, CHANGING)
+        step = paragraph(Cell(" ► next      ", CHANGING), self._steps[item].label, width, CHANGING)
         return [heading(item.code, width), *draw_rows([present_finding(item)], width, 1), step]
 
 
 def _make_cells(finding: Finding, step: NextStep) -> tuple[Cell, ...]:
     severity = SEVERITY_CELLS[finding.severity]
     style = CHANGING if step.action or step.runbook else ""
-    return (
-        severity,
-        Cell(finding.subject),
-        Cell(finding.message, DOWN if severity.style == DOWN else ""),
-        Cell(step.label, style),
-    )
+    message = Cell(finding.message, DOWN if severity.style == DOWN else "")
+    return severity, Cell(finding.subject), message, Cell(step.label, style)

@@ -1,6 +1,7 @@
 """All clusters of the configuration directory, worst first; Enter opens one."""
 
 from contextlib import aclosing
+from dataclasses import dataclass
 
 from textual.app import ComposeResult
 from textual.content import Content
@@ -39,12 +40,11 @@ class FleetScreen(ListView[ClusterStatus]):
     key_scope = "fleet"
     open_action = "open"
 
-    class Chosen(Message):
+    @dataclass
+    class ClusterSelected(Message):
         """The operator selected a cluster to open."""
 
-        def __init__(self, name: str) -> None:
-            super().__init__()
-            self.name = name
+        name: str
 
     def __init__(self, fleet: Fleet, current: str) -> None:
         super().__init__()
@@ -53,9 +53,8 @@ class FleetScreen(ListView[ClusterStatus]):
 
     def compose(self) -> ComposeResult:
         """The clusters, and the findings of the selected one."""
-        yield TextBlock(
-            lambda _: [line(" Fleet, worst first   read every 10 s, no changes possible")], id="title", fixed=True
-        )
+        title = line(" Fleet, worst first   read every 10 s, no changes possible")
+        yield TextBlock(lambda _: [title], id="title", fixed=True)
         yield from self.compose_list()
 
     def on_mount(self) -> None:
@@ -71,7 +70,7 @@ class FleetScreen(ListView[ClusterStatus]):
 
     def action_open(self) -> None:
         if self.selected_item is not None:
-            self.post_message(self.Chosen(self.selected_item.name))
+            self.post_message(self.ClusterSelected(self.selected_item.name))
 
     async def _follow(self) -> None:
         async with aclosing(self._fleet.follow()) as rounds:
@@ -82,21 +81,17 @@ class FleetScreen(ListView[ClusterStatus]):
         self.items = {state.name: state for state in states}
         rows = tuple(Row(state.name, _make_cells(state, self._current)) for state in states)
         failing = sum(state.sort_key[0] == 0 for state in states)
-        text = (
-            f"{failing} of {pluralize(len(rows), 'cluster')} need attention"
-            if failing
-            else pluralize(len(rows), "cluster")
-        )
+        total = pluralize(len(rows), "cluster")
         empty_text = "no cluster files in clusters/ of the configuration directory"
-        summary = Cell(text, DOWN if failing else MUTED)
+        summary = Cell(f"{failing} of {total} need attention", DOWN) if failing else Cell(total, MUTED)
         self.query_one(Table).show(TableData("CLUSTERS", summary, COLUMNS, rows, empty_text))
         self.on_table_moved()
 
     def draw_item(self, state: ClusterStatus, width: int) -> list[Content]:
         """Its file, what its clients get, and its worst findings."""
-        lines = [heading(state.name, width), paragraph((Cell("  file  ", MUTED),), str(state.path), width)]
+        lines = [heading(state.name, width), paragraph(Cell("  file  ", MUTED), str(state.path), width)]
         if state.problem:
-            return [*lines, paragraph((Cell("  ■ ", DOWN),), clean(state.problem, limit=1000), width)]
+            return [*lines, paragraph(Cell("  ■ ", DOWN), clean(state.problem, limit=1000), width)]
         if state.snapshot is None:
             return [*lines, line(Cell("  loading…", CHANGING))]
         lines += draw_rows(present_service(state.snapshot.service), width)

@@ -5,8 +5,7 @@ from textual.content import Content
 from console.cluster.advice import advise
 from console.cluster.advice.headroom import measure_headroom
 from console.tui.feed import Feed
-from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, MUTED, UP, Cell, heading, line
-from console.tui.widgets.styled_text import paragraph as wrapped
+from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, MUTED, UP, Cell, heading, line, paragraph
 
 MIN_WIDTH_FOR_FULL_TITLES = 65
 
@@ -18,7 +17,7 @@ def draw_headroom(feed: Feed, width: int) -> list[Content]:
         return [line(Cell("connecting…", CHANGING))]
     if not snapshot.has_been_read:
         message = "Reading the state of every node for the first time. The headroom is unknown until then."
-        return [heading("HEADROOM", width), wrapped((Cell("  "),), message, width, CHANGING)]
+        return [heading("HEADROOM", width), paragraph("  ", message, width, CHANGING)]
     enough, now, lost = (13, 10, 15) if width >= MIN_WIDTH_FOR_FULL_TITLES else (12, 8, 10)
     lost_title = "with one lost" if width >= MIN_WIDTH_FOR_FULL_TITLES else "one lost"
     titles = Cell(f"  {'enough':<{enough}}{'now':<{now}}{lost_title:<{lost}}resource", MUTED)
@@ -26,11 +25,11 @@ def draw_headroom(feed: Feed, width: int) -> list[Content]:
     for row in measure_headroom(snapshot):
         status = {True: Cell("● yes", UP), False: Cell("■ no", DOWN), None: Cell("? unknown", MUTED)}[row.sufficient]
         cells = Cell(f"  {status.text:<{enough}}", status.style), Cell(f"{row.current:<{now}}{row.after_loss:<{lost}}")
-        lines.append(wrapped(cells, row.label, width))
+        lines.append(paragraph(cells, row.label, width))
     lines += [Content(""), heading("ADVICE", width)]
     for advice in advise(snapshot, feed.session.sizing):
-        lines.append(wrapped((Cell(f"  {advice.subject}: ", BOLD),), advice.message, width, BOLD, indent=4))
-        lines += [wrapped((Cell("    because ", MUTED),), reason, width) for reason in advice.reasons]
+        lines.append(paragraph(Cell(f"  {advice.subject}: ", BOLD), advice.message, width, BOLD, indent=4))
+        lines += [paragraph(Cell("    because ", MUTED), reason, width) for reason in advice.reasons]
         if advice.action:
             lines.append(line(Cell("    next: ", MUTED), Cell(advice.action, CHANGING)))
     return lines

@@ -18,7 +18,7 @@ from console.tui.feed import Feed
 from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.title import compose_head
 from console.tui.view import View
-from console.tui.widgets.common import TextBlock
+from console.tui.widgets.common import TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
@@ -76,7 +76,7 @@ class InterruptedRunsScreen(View[Run | None]):
 
     def on_table_moved(self) -> None:
         """Read the current state of the selected run."""
-        self.query_one("#whole", TextBlock).show(self._draw_state)
+        redraw_blocks(self, "whole")
         run = self.query_one(Table).selected_key
         if run and run not in (*self._observations, self._requested_run):
             self._requested_run = run
@@ -117,7 +117,7 @@ class InterruptedRunsScreen(View[Run | None]):
             self._problem = ""
         except (PlanError, JournalError) as error:
             self._problem = str(error)
-        self.query_one("#whole", TextBlock).show(self._draw_state)
+        redraw_blocks(self, "whole")
 
     def _confirm(self, choice: Recovery) -> None:
         run = self.query_one(Table).selected_key
@@ -128,7 +128,7 @@ class InterruptedRunsScreen(View[Run | None]):
             confirm_text = None if choice == "close" else self._feed.session.load_interrupted_plan(run).confirm_text
         except (PlanError, JournalError) as error:
             self._problem = str(error)
-            self.query_one("#whole", TextBlock).show(self._draw_state)
+            redraw_blocks(self, "whole")
             return
 
         label, description = RECOVERY_TEXTS[choice]
@@ -138,10 +138,8 @@ class InterruptedRunsScreen(View[Run | None]):
                 self.run_worker(self._recover(choice, run, confirmation))
 
         make_command = partial(shell.format_recovery, choice, run, confirm_text)
-        self.app.push_screen(
-            ConfirmDialog(f"{description}: {change.action} {change.target}.", label, confirm_text, make_command),
-            on_answer,
-        )
+        question = f"{description}: {change.action} {change.target}."
+        self.app.push_screen(ConfirmDialog(question, label, confirm_text, make_command), on_answer)
 
     async def _recover(self, choice: Recovery, run: str, confirmation: Confirmation) -> None:
         session = self._feed.session
@@ -153,14 +151,14 @@ class InterruptedRunsScreen(View[Run | None]):
                 self.dismiss((session.resume if choice == "resume" else session.undo)(run, confirmation))
         except (PlanError, JournalError) as error:
             self._problem = str(error)
-            self.query_one("#whole", TextBlock).show(self._draw_state)
+            redraw_blocks(self, "whole")
 
     def _draw_state(self, width: int) -> list[Content]:
         run = self.query_one(Table).selected_key if self.is_mounted else None
-        lines = [paragraph((Cell(" ■ ", DOWN),), self._problem, width, DOWN)] if self._problem else []
+        lines = [paragraph(Cell(" ■ ", DOWN), self._problem, width, DOWN)] if self._problem else []
         if run is None or run not in self._runs:
             return lines
-        lines = [heading("CURRENT STATE", width), paragraph((Cell("  "),), self._runs[run].summary, width), *lines]
+        lines = [heading("CURRENT STATE", width), paragraph("  ", self._runs[run].summary, width), *lines]
         if run not in self._observations:
             return [*lines, line(Cell("  reading the state of the cluster…", CHANGING))]
         for observed in self._observations[run]:

@@ -25,7 +25,7 @@ from console.tui.feed import Feed
 from console.tui.list_view import ListView
 from console.tui.screens.records import RecordsScreen, draw_change
 from console.tui.screens.title import compose_head
-from console.tui.widgets.common import TextBlock
+from console.tui.widgets.common import TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import format_outcome
 from console.tui.widgets.table import Table
@@ -73,7 +73,7 @@ class JournalScreen(ListView[PastChange]):
     async def action_verify(self) -> None:
         """Verify every record against the hash chain."""
         self._verification = await asyncio.to_thread(verify_chain, self._folder / JOURNAL_FILE)
-        self.query_one("#verdict", TextBlock).show(self._draw_status)
+        redraw_blocks(self, "verdict")
 
     def action_detail(self) -> None:
         """Open the records of the change."""
@@ -98,7 +98,7 @@ class JournalScreen(ListView[PastChange]):
         today = self._feed.snapshot.at if self._feed.snapshot else None
         rows = tuple(Row(key, _make_cells(change, self._cluster, today)) for key, change in self.items.items())
         self.query_one(Table).show(TableData("CHANGES", summary, COLUMNS, rows, problem or EMPTY_TEXT))
-        self.query_one("#verdict", TextBlock).show(self._draw_status)
+        redraw_blocks(self, "verdict")
         self.on_table_moved()
 
     def _load_changes(self) -> tuple[PastChange, ...]:
@@ -116,7 +116,7 @@ class JournalScreen(ListView[PastChange]):
     def _draw_status(self, width: int) -> list[Content]:
         interrupted = [change.subject for change in self.items.values() if change.outcome == "interrupted"]
         text = f"{', '.join(interrupted)}. Press u to resume, roll back or close."
-        lines = [paragraph((Cell(" ▲ interrupted  ", WARN),), text, width)] if interrupted else []
+        lines = [paragraph(Cell(" ▲ interrupted  ", WARN), text, width)] if interrupted else []
         result = self._verification
         if result is None:
             return [*lines, line(Cell(" not verified: press v to verify every record", MUTED))]
@@ -124,7 +124,7 @@ class JournalScreen(ListView[PastChange]):
             head = result.head_hash[:16] or "none"
             text = f" ● verified: {pluralize(result.record_count, 'record')}, all unchanged; head {head}"
             return [*lines, line(Cell(text, UP))]
-        return lines + [paragraph((Cell(f" ■ {p.kind}  ", DOWN),), p.message, width, DOWN) for p in result.problems[:5]]
+        return lines + [paragraph(Cell(f" ■ {p.kind}  ", DOWN), p.message, width, DOWN) for p in result.problems[:5]]
 
 
 def _make_cells(change: PastChange, cluster: str, today: datetime | None) -> tuple[Cell, ...]:

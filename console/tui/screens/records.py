@@ -68,9 +68,7 @@ class RecordsScreen(View[None]):
         """Open the complete record."""
         if record := self._records.get(self.query_one(Table).selected_key or ""):
             draw = partial(draw_sections, present_record(record))
-            self.app.push_screen(
-                TextScreen(f"Record {record.seq}", draw, self._feed, clipboard_text=self.clipboard_text)
-            )
+            self.app.push_screen(TextScreen(f"Record {record.seq}", draw, self._feed, self.clipboard_text))
 
     def on_table_opened(self) -> None:
         """Open the record on a second click."""
@@ -88,9 +86,9 @@ def draw_change(change: PastChange, width: int) -> list[Content]:
     run = f", run {change.run}" if change.run else ""
     when = f"{format_time(change.at)} by {change.operator or 'unknown'}{run}"
     facts = ((Cell(" when  ", MUTED), when), (Cell(" why   ", MUTED), change.reason))
-    lines = [paragraph((name,), clean(text, 1000), width) for name, text in facts if text]
+    lines = [paragraph(name, clean(text, 1000), width) for name, text in facts if text]
     result = format_outcome(change.outcome)
-    return [*lines, paragraph((Cell(f" {result.text}  ", result.style),), clean(change.message, 1000), width)]
+    return [*lines, paragraph(Cell(f" {result.text}  ", result.style), clean(change.message, 1000), width)]
 
 
 def _make_cells(record: Record) -> tuple[Cell, ...]:

@@ -15,7 +15,7 @@ from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.keymap import Keymap
 from console.tui.view import View
-from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock
+from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import KEY_STYLE, MUTED, Cell, heading, line, paragraph
 from console.tui.widgets.table import CHANGED_SYMBOL, CURSOR_SYMBOL, MARKED_SYMBOL
 
@@ -72,7 +72,7 @@ class TextScreen(View[None]):
         yield from self.compose_footer()
 
     def on_mount(self) -> None:
-        self._feed.change_signal.subscribe(self, lambda _: self.query_one("#text", TextBlock).show(self._draw))
+        self._feed.change_signal.subscribe(self, lambda _: redraw_blocks(self, "text"))
 
     @property
     def clipboard_text(self) -> str:
@@ -90,9 +90,7 @@ class HelpScreen(TextScreen):
 class TooSmallScreen(ModalScreen[None]):
     """Covers the screen and takes all keys while the terminal is too small."""
 
-    def __init__(self) -> None:
-        super().__init__()
-        self._dismissed = False
+    _dismissed = False
 
     def compose(self) -> ComposeResult:
         """The current and the minimum size."""
@@ -100,21 +98,16 @@ class TooSmallScreen(ModalScreen[None]):
 
     def on_resize(self, event: Resize) -> None:
         """Close when the terminal is large enough."""
-        if is_large_enough(event.size):
-            if not self._dismissed:
-                self._dismissed = True  # the next resize may arrive before this screen is closed
-                self.dismiss()
-        else:
-            self.query_one(TextBlock).show(self._draw_message)
+        if not is_large_enough(event.size):
+            self.query_one(TextBlock).redraw_text()
+        elif not self._dismissed:
+            self._dismissed = True  # the next resize may arrive before this screen is closed
+            self.dismiss()
 
     def _draw_message(self, _: int) -> list[Content]:
         width, height = self.app.size
-        return [
-            line("too small:"),
-            line(f"{width}x{height};"),
-            line("at least"),
-            line(f"{MIN_TERMINAL_SIZE[0]}x{MIN_TERMINAL_SIZE[1]}"),
-        ]
+        min_width, min_height = MIN_TERMINAL_SIZE
+        return [line("too small:"), line(f"{width}x{height};"), line("at least"), line(f"{min_width}x{min_height}")]
 
 
 class QuestionDialog(ModalScreen[bool]):
@@ -134,7 +127,7 @@ class QuestionDialog(ModalScreen[bool]):
         with Vertical(id="box"):
             yield TextBlock(self._draw_question, id="asks")
             if self._command:
-                yield TextBlock(lambda width: [Content(""), paragraph((Cell("$ ", MUTED),), self._command, width)])
+                yield TextBlock(lambda width: [Content(""), paragraph(Cell("$ ", MUTED), self._command, width)])
             with Horizontal(id="buttons"):
                 yield Button(Content(self._no), id="no", compact=True)
                 yield Button(Content(self._yes), id="yes", compact=True)
@@ -164,7 +157,7 @@ def is_large_enough(size: Size) -> bool:
 def draw_help(width: int, keymap: Keymap) -> list[Content]:
     """The signs in tables, and all commands by screen."""
     legend = f"Before a row: {CURSOR_SYMBOL} selected, {MARKED_SYMBOL} marked, {CHANGED_SYMBOL} just changed."
-    lines = [paragraph((Cell("  "),), legend, width, MUTED), Content("")]
+    lines = [paragraph("  ", legend, width, MUTED), Content("")]
     for scope, title in SCREEN_TITLES.items():
         lines.append(heading(title, width))
         for keys, command in keymap.list_commands(scope):

@@ -1,6 +1,7 @@
 """The list of themes, with a preview of the selected one."""
 
 from collections.abc import Iterator
+from dataclasses import dataclass
 from typing import ClassVar
 
 from textual.app import ComposeResult
@@ -33,14 +34,13 @@ class ThemesScreen(View[None]):
     BINDINGS = make_bindings("themes", "view")
     key_scope: ClassVar[str] = "themes"
 
-    class Kept(Message):
+    @dataclass
+    class ThemeSelected(Message):
         """The operator selected a theme."""
 
-        def __init__(self, name: str, *, save: bool) -> None:
-            super().__init__()
-            self.name = name
-            self.save = save
-            """Save the theme for this cluster."""
+        name: str
+        save: bool
+        """Save the theme for this cluster."""
 
     def __init__(self, feed: Feed, library: ThemeLibrary, cluster: str) -> None:
         super().__init__()
@@ -61,9 +61,7 @@ class ThemesScreen(View[None]):
     def on_mount(self) -> None:
         """Select the current theme."""
         self._previous_theme = self.app.theme
-        rows = tuple(
-            Row(theme.name, (Cell(theme.name, BOLD), Cell(_describe_theme(theme)))) for theme in self._library.themes
-        )
+        rows = [Row(theme.name, (Cell(theme.name, BOLD), Cell(_describe(theme)))) for theme in self._library.themes]
         table = self.query_one(Table)
         table.show(TableData("THEMES", Cell(pluralize(len(rows), "theme"), MUTED), COLUMNS, rows, "no themes"))
         names = [row.key for row in rows]
@@ -79,10 +77,10 @@ class ThemesScreen(View[None]):
         if (name := self.query_one(Table).selected_key) and self.app.theme != name and self._previous_theme:
             self.app.theme = name
 
-    def action_keep(self, save: bool) -> None:
+    def action_use_theme(self, save: bool) -> None:
         if name := self.query_one(Table).selected_key:
             self._is_chosen = True
-            self.post_message(self.Kept(name, save=save))
+            self.post_message(self.ThemeSelected(name, save=save))
             self.dismiss()
 
     def _draw_preview(self, width: int) -> list[Content]:
@@ -90,27 +88,15 @@ class ThemesScreen(View[None]):
         health = [HEALTH_CELLS[state] for state in Health]
         pools = [format_server_state(admin, check) for admin in Admin for check in (Health.UP, Health.DOWN)]
         severity = [SEVERITY_CELLS[level] for level in Severity]
-        rows = [
-            [Cell("  health    ", MUTED), *_add_gaps(health), SPARE_CELL],
-            [Cell("  pools     ", MUTED), *_add_gaps(pools)],
-            [
-                Cell("  members   ", MUTED),
-                *_add_gaps([format_status(Status(*state)) for state in MEMBER_LEVELS.items()]),
-            ],
-            [
-                Cell("  findings  ", MUTED),
-                *_add_gaps(severity),
-                format_environment("production"),
-                Cell("  "),
-                format_environment("test"),
-            ],
-            [
-                Cell("  text      ", MUTED),
-                Cell("► changing  ", CHANGING),
-                Cell("warning  ", WARN),
-                Cell("a key", KEY_STYLE),
-            ],
-        ]
+        members = [format_status(Status(*state)) for state in MEMBER_LEVELS.items()]
+        examples = {
+            "health": [*_add_gaps(health), SPARE_CELL],
+            "pools": _add_gaps(pools),
+            "members": _add_gaps(members),
+            "findings": [*_add_gaps([*severity, format_environment("production")]), format_environment("test")],
+            "text": [Cell("► changing  ", CHANGING), Cell("warning  ", WARN), Cell("a key", KEY_STYLE)],
+        }
+        rows = [[Cell(f"  {label:<10}", MUTED), *cells] for label, cells in examples.items()]
         return [heading("PREVIEW", width), *(part for row in rows for part in _wrap_cells(row, width))]
 
 
@@ -129,7 +115,7 @@ def _add_gaps(cells: list[Cell]) -> list[Cell]:
     return [part for cell in cells for part in (cell, Cell("  "))]
 
 
-def _describe_theme(theme: Theme) -> str:
+def _describe(theme: Theme) -> str:
     if theme.ansi:
         return "the terminal's own 16 colours"
     return "light text on dark" if theme.dark else "dark text on light"

@@ -19,7 +19,7 @@ from console.tui.feed import MAX_EVENTS, Feed
 from console.tui.list_view import ListView
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_head
-from console.tui.widgets.common import TextBlock
+from console.tui.widgets.common import TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import DOWN, INACTIVE, MUTED, WARN, Cell, format_duration, heading, paragraph
 from console.tui.widgets.symbols import format_outcome
 from console.tui.widgets.table import Table
@@ -67,10 +67,8 @@ class TimelineScreen(ListView[Incident]):
         """Open the complete incident or change, with each of its events."""
         if incident := self.selected_item:
             lines = _describe_incident(incident)
-            draw = lambda width: [paragraph((Cell(" "),), text, width, indent=4) for text in lines]  # noqa: E731
-            self.app.push_screen(
-                TextScreen(incident.title, draw, self._feed, clipboard_text="\n".join([incident.title, *lines]))
-            )
+            draw = lambda width: [paragraph(" ", text, width, indent=4) for text in lines]  # noqa: E731
+            self.app.push_screen(TextScreen(incident.title, draw, self._feed, "\n".join([incident.title, *lines])))
 
     async def action_export(self) -> None:
         """Export the timeline as Markdown to the directory of the journal."""
@@ -116,35 +114,28 @@ class TimelineScreen(ListView[Incident]):
         empty_text = "no events since this console was started, and no changes in the journal"
         if self._problem:
             empty_text = "no events since this console was started; the journal cannot be read"
-        failures, changed = (
-            sum(item.is_failure for item in self._incidents),
-            sum(bool(item.change) for item in self._incidents),
-        )
-        summary = (
-            Cell(f"{pluralize(failures, 'incident')}, {pluralize(changed, 'change')}", MUTED) if rows else Cell("")
-        )
+        failures = pluralize(sum(item.is_failure for item in self._incidents), "incident")
+        changed = pluralize(sum(bool(item.change) for item in self._incidents), "change")
+        summary = Cell(f"{failures}, {changed}", MUTED) if rows else Cell("")
         self.query_one(Table).show(TableData("TIMELINE", summary, COLUMNS, rows, empty_text))
-        self.query_one("#since", TextBlock).show(self._draw_period)
+        redraw_blocks(self, "since")
         self.on_table_moved()
 
     def draw_item(self, item: Incident, width: int) -> list[Content]:
         """Its start, and its complete message."""
-        return [heading(format_time(item.started_at), width), paragraph((Cell("  "),), item.summary, width)]
+        return [heading(format_time(item.started_at), width), paragraph("  ", item.summary, width)]
 
     def _describe_period(self) -> str:
         since = self._feed.recording_since
         if since is None:
             return "Not connected yet: only changes from the journal are shown."
-        limit_note = (
-            f" Only the newest {MAX_EVENTS} events are kept." if len(self._feed.events.changes) >= MAX_EVENTS else ""
-        )
+        is_full = len(self._feed.events.changes) >= MAX_EVENTS
+        limit_note = f" Only the newest {MAX_EVENTS} events are kept." if is_full else ""
         return f"Events since {format_clock(since)}; before that, only changes from the journal.{limit_note}"
 
     def _draw_period(self, width: int) -> list[Content]:
-        lines = [
-            paragraph((Cell(" ", MUTED),), f"{self._describe_period()} Times use this host's clock.", width, MUTED)
-        ]
-        return [*lines, paragraph((Cell(" ▲ ", WARN),), self._problem, width, WARN)] if self._problem else lines
+        lines = [paragraph(Cell(" ", MUTED), f"{self._describe_period()} Times use this host's clock.", width, MUTED)]
+        return [*lines, paragraph(Cell(" ▲ ", WARN), self._problem, width, WARN)] if self._problem else lines
 
 
 def _make_cells(incident: Incident, today: datetime | None) -> tuple[Cell, ...]:

@@ -93,9 +93,8 @@ def _describe_answer(name: str, answer: Answer, figures: bool = False) -> Cell:
         case Result.YES:
             return Cell(f"{name} ok {answer.headline_value * figures}".rstrip(), UP)
         case Result.PARTLY:
-            return Cell(
-                f"{answer.headline_value} of {name} fail" if answer.headline_value else f"some {name} fail", DOWN
-            )
+            share = f"{answer.headline_value} of" if answer.headline_value else "some"
+            return Cell(f"{share} {name} fail", DOWN)
         case Result.NO:
             return Cell(f"{name} fail", DOWN)
         case Result.NOT_MEASURED:
@@ -110,10 +109,8 @@ def _describe_service(service: Service, figures: bool) -> list[Cell]:
 
 def _describe_losses(limit: FaultTolerance) -> tuple[str, ...]:
     """The longest form first."""
-    tiers = (
-        f"{pluralize(limit.balancers, 'balancer')}, "
-        f"{pluralize(limit.app_servers, 'server')}, {pluralize(limit.members, 'member')}"
-    )
+    counts = {"balancer": limit.balancers, "server": limit.app_servers, "member": limit.members}
+    tiers = ", ".join(pluralize(count, noun) for noun, count in counts.items())
     return f"can lose now: {tiers}", f"can lose: {tiers}", f"can lose: {limit.short_description}"
 
 

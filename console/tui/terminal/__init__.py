@@ -1,1 +1,1 @@
-""""""
+"""Output to the terminal: driver, frame buffer and filters."""

@@ -112,17 +112,14 @@ class TerminalApp(App[int]):
         self.screen.refresh()
 
     def _display(self, screen: Screen[Any], renderable: RenderableType | None) -> None:
-        if (
-            isinstance(self._driver, NonBlockingDriver)
-            and isinstance(renderable, CompositorUpdate)
-            and not self._batch_count
-        ):
-            if self._driver.is_lagging:
+        driver = self._driver
+        if isinstance(driver, NonBlockingDriver) and isinstance(renderable, CompositorUpdate) and not self._batch_count:
+            if driver.is_lagging:
                 if not self._skipped_frame:
                     self._skipped_frame = True
                     self.set_timer(FRAME_RETRY_DELAY_S, self._catch_up)
                 return
-            codes = self._driver.get_framebuffer(self.size, self.console).draw(renderable)
+            codes = driver.get_framebuffer(self.size, self.console).draw(renderable)
             renderable = DiffUpdate(codes) if codes else None
         super()._display(screen, renderable)
 

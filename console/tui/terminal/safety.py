@@ -49,9 +49,8 @@ class NoColourFilter(LineFilter):
         return [Segment(text, style and self._remove_colour(style)) for text, style, _ in segments]
 
     def _remove_colour(self, style: Style) -> Style:
-        return style.without_color + Style(
-            reverse=bool(style.reverse) or style.bgcolor in self._highlights, meta=style.meta
-        )
+        reverse = bool(style.reverse) or style.bgcolor in self._highlights
+        return style.without_color + Style(reverse=reverse, meta=style.meta)
 
 
 def make_printable(text: str) -> str:

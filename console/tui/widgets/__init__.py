@@ -1,1 +1,1 @@
-""""""
+"""The widgets and text styles that the screens share."""

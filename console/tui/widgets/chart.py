@@ -20,31 +20,20 @@ SCROLL_INTERVAL_S = 60.0
 EVENT_MARK = "▲"
 SPARKLINE_BLOCKS = "▁▂▃▄▅▆▇█"
 
-MinValue = float
-MaxValue = float
-ValueRange = tuple[MinValue, MaxValue] | None
-"""The range of values in one column; None is a gap (unknown)."""
+ValueRange = tuple[float, float] | None
+"""The lowest and highest value in one column; None is a gap (unknown)."""
 
 
 def draw_chart(series: Series, now_s: float, width: int, height: int, braille: bool) -> list[list[Cell]]:
-    """A title with the current value, then `height` lines for the last KEPT_S seconds, all `width` columns wide.
+    """A title with the current value, then `height` lines for the last RETENTION_S seconds, all `width` columns wide.
 
     `braille` selects braille, with two columns and four lines in each character, instead of blocks.
     """
-    values = series.known_values
-    top = series.maximum or round_axis_max(max(values, default=0.0))
-    columns = (width - AXIS_LABEL_WIDTH - 1) * (2 if braille else 1)
-    lines = (_plot_braille if braille else _plot_blocks)(
-        compute_column_ranges(series.points, now_s, columns), top, height
-    )
-    labels = [format_number(top), *[""] * (height - 2), "0"]
-    return [
-        _draw_title(series, width),
-        *(
-            [Cell(f"{label:>{AXIS_LABEL_WIDTH}}┤", MUTED), Cell(row, "$primary")]
-            for label, row in zip(labels, lines, strict=True)
-        ),
-    ]
+    top = _find_axis_max(series)
+    ranges = compute_column_ranges(series.points, now_s, (width - AXIS_LABEL_WIDTH - 1) * (2 if braille else 1))
+    rows = (_plot_braille if braille else _plot_blocks)(ranges, top, height)
+    axis = [Cell(f"{label:>{AXIS_LABEL_WIDTH}}┤", MUTED) for label in (format_number(top), *[""] * (height - 2), "0")]
+    return [_draw_title(series, width), *([tick, Cell(row, "$primary")] for tick, row in zip(axis, rows, strict=True))]
 
 
 def draw_trend(
@@ -58,9 +47,7 @@ def draw_trend(
     now_s = _align_time(now_s, columns)
     ranges = [None if span is None else (0.0, span[1]) for span in compute_column_ranges(series.points, now_s, columns)]
     values = series.known_values
-    rows = (_plot_braille if braille else _plot_blocks)(
-        ranges, series.maximum or round_axis_max(max(values, default=0.0)), height
-    )
+    rows = (_plot_braille if braille else _plot_blocks)(ranges, _find_axis_max(series), height)
     value = format_latest_value(series)
     title = f"{series.title:<{max(1, width - len(value.text))}}"[: max(0, width - len(value.text))]
     peak = f"most {format_number(max(values))}" if values else "no data yet"
@@ -72,12 +59,10 @@ def draw_trend(
 
 
 def draw_sparkline(series: Series, now_s: float, width: int) -> str:
-    """The last KEPT_S seconds in one line; a space is a gap."""
+    """The last RETENTION_S seconds in one line; a space is a gap."""
     ranges = compute_column_ranges(series.points, _align_time(now_s, width), width)
-    top = series.maximum or round_axis_max(max(series.known_values, default=0.0))
-    return "".join(
-        " " if span is None else SPARKLINE_BLOCKS[_to_level(span[1], top, len(SPARKLINE_BLOCKS))] for span in ranges
-    )
+    top, levels = _find_axis_max(series), len(SPARKLINE_BLOCKS)
+    return "".join(" " if span is None else SPARKLINE_BLOCKS[_to_level(span[1], top, levels)] for span in ranges)
 
 
 def draw_bar(share: float, width: int) -> str:
@@ -91,9 +76,15 @@ def format_latest_value(series: Series) -> Cell:
     value = series.points[-1][1] if series.points else None
     if value is None:
         return Cell("unknown" if series.known_values else "-", "$unknown bold" if series.known_values else MUTED)
-    return Cell(
-        f"{format_number(round(value, 1))}{series.unit if series.unit in ('', '%', '/s') else f' {series.unit}'}", BOLD
-    )
+    return Cell(_format_with_unit(round(value, 1), series.unit), BOLD)
+
+
+def _format_with_unit(value: float, unit: str) -> str:
+    return format_number(value) + (unit if unit in ("", "%", "/s") else f" {unit}")
+
+
+def _find_axis_max(series: Series) -> float:
+    return series.maximum or round_axis_max(max(series.known_values, default=0.0))
 
 
 def _add_marks(text: str, columns: Sequence[int]) -> list[Cell]:
@@ -109,7 +100,7 @@ def _align_time(now_s: float, columns: int) -> float:
 
 
 def compute_column_ranges(points: Sequence[Point], now_s: float, columns: int) -> list[ValueRange]:
-    """The lowest and highest value in each column, for the last KEPT_S seconds.
+    """The lowest and highest value in each column, for the last RETENTION_S seconds.
 
     A column is a gap if all its samples are unknown. A column without samples is interpolated if the samples on both
     sides are known and at most MAX_SAMPLE_GAP_S seconds apart.
@@ -147,10 +138,9 @@ def format_number(value: float) -> str:
 
 
 def _draw_title(series: Series, width: int) -> list[Cell]:
-    unit = f" {series.unit}" if series.unit not in ("", "%", "/s") else series.unit
     values = series.known_values
     latest = series.points[-1][1] if series.points else None
-    text = "unknown" if latest is None else f"{format_number(latest)}{unit}"
+    text = "unknown" if latest is None else _format_with_unit(latest, series.unit)
     cells = [Cell(f"{series.title}  ", BOLD), Cell(text, "" if latest is not None else "$unknown bold")]
     if values:
         span = f"   min {format_number(min(values))}, max {format_number(max(values))}"
@@ -186,16 +176,9 @@ def _plot_braille(columns: Sequence[ValueRange], top: float, height: int) -> lis
 
 def _plot_blocks(columns: Sequence[ValueRange], top: float, height: int) -> list[str]:
     """Draw bars; 0 is half a block high, to differ from a gap."""
-    tops = [None if span is None else _to_level(span[1], top, 2 * height) for span in columns]
-    rows = []
-    for row in range(height):
-        floor_level = 2 * (height - 1 - row)
-        rows.append(
-            "".join(
-                " " if level is None or level < floor_level else "▄" if level == floor_level else "█" for level in tops
-            )
-        )
-    return rows
+    levels = [-1 if span is None else _to_level(span[1], top, 2 * height) for span in columns]
+    bases = reversed(range(0, 2 * height, 2))
+    return ["".join(" " if level < base else "▄" if level == base else "█" for level in levels) for base in bases]
 
 
 def _to_level(value: float, top: float, levels: int) -> int:

@@ -26,9 +26,7 @@ class ColumnLayout:
     ) -> bool:
         """Set the columns and their widths; return whether they have changed."""
         before = (self.widths, self.gap)
-        widths = {
-            index: self._measure(index, columns[index], headings[index], rows, visible) for index in range(len(columns))
-        }
+        widths = {n: self._measure(n, column, headings[n], rows, visible) for n, column in enumerate(columns)}
         shown = list(widths)
         self.gap = 2 if sum(widths.values()) + 2 * len(shown) <= room else 1
         while len(shown) > 1 and sum(widths[n] + self.gap for n in shown) - self.gap > room:

@@ -1,6 +1,7 @@
 """Widgets of all screens: text blocks, the key bar, and the prompt."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, ClassVar, Protocol
 
 from msgspec.structs import replace
@@ -33,12 +34,13 @@ NOTICE_PREFIXES = {"information": Cell(" ► ", CHANGING), "warning": Cell(" ▲
 """What is before a notice, by severity."""
 
 
+@dataclass
 class RowActionRequested(Message):
     """The user requests the `detail`, `actions`, `raw` output or `logs` of one row."""
 
-    def __init__(self, page: str, tier: str, name: str) -> None:
-        super().__init__()
-        self.page, self.tier, self.name = page, tier, name
+    page: str
+    tier: str
+    name: str
 
 
 class TextBlock(Widget):
@@ -83,6 +85,12 @@ class TextBlock(Widget):
         except Exception as error:  # noqa: BLE001 - any mistake must leave the rest of the screen usable
             self.app._handle_exception(error)
             return [line(Cell(" ■ internal error: this part cannot be shown", DOWN))]
+
+
+def redraw_blocks(parent: Widget, *ids: str) -> None:
+    """Draw the text blocks with these ids again."""
+    for id in ids:
+        parent.query_one(f"#{id}", TextBlock).redraw_text()
 
 
 class LazyVisual(Visual):
@@ -170,10 +178,8 @@ class KeyBar(TextBlock):
         keymap = get_keymap(self.app)
         typing = isinstance(self.screen.focused, Input)
         titles: Mapping[str, str] = getattr(self.screen, "key_titles", {})  # those that depend on the selected row
-        enabled = [
-            replace(c, title=titles.get(c.id, c.title)) for c in self._commands if is_command_enabled(self.screen, c)
-        ]
-        shown = [(_choose_key(keymap.format_keys(c), typing), c) for c in enabled]
+        commands = [replace(c, title=titles.get(c.id, c.title)) for c in self._commands]
+        shown = [(_choose_key(keymap.format_keys(c), typing), c) for c in commands if is_enabled(self.screen, c)]
         while sum(len(key) + len(c.title) + 3 for key, c in shown) > width:
             optional = [pair for pair in shown[1:] if not pair[1].always_in_key_bar]
             if not optional:
@@ -193,7 +199,7 @@ def draw_notices(notices: Iterable[Notification], width: int, max_lines: int) ->
     """The newest notices that fit in so many lines, the newest last; of the newest one at least the beginning."""
     lines: list[Content] = []
     for severity, message in reversed(dict.fromkeys((notice.severity, notice.message) for notice in notices)):
-        text = paragraph((NOTICE_PREFIXES[severity],), message, width).split("\n")
+        text = paragraph(NOTICE_PREFIXES[severity], message, width).split("\n")
         if lines and len(text) + len(lines) > max_lines:
             break
         if len(text) > max_lines:
@@ -208,7 +214,7 @@ def _choose_key(keys: str, typing: bool) -> str:
     return next((key for key in (first, *others) if len(key) > 1), first) if typing else first
 
 
-def is_command_enabled(screen: Screen[Any], command: Command) -> bool:
+def is_enabled(screen: Screen[Any], command: Command) -> bool:
     """Whether a command is available on this screen now."""
     _, name, parameters = parse(command.action)
     return screen.check_action(name, parameters) is not False

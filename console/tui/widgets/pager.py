@@ -88,11 +88,7 @@ class Pager(ScrollView, can_focus=True):
     def find_matches(self) -> list[int]:
         """The indexes of the lines that contain the search text."""
         query = self.search_text.lower()
-        return (
-            [n for n, line in enumerate(self._lines) if query in f"{line.severity} {line.text}".lower()]
-            if query
-            else []
-        )
+        return [n for n, line in enumerate(self._lines) if query and query in f"{line.severity} {line.text}".lower()]
 
     def go_to_match(self, step: int) -> tuple[int, int]:
         """Go to the next or previous match; returns its number and the number of matches, 0 if there are none."""
@@ -161,12 +157,7 @@ class Pager(ScrollView, can_focus=True):
 
     def _arrange(self) -> None:
         room = max(10, self.size.width - self._gutter_width - 1)  # leaves room for a scrollbar
-        rows: list[tuple[int, str]] = []
-        for number, line in enumerate(self._lines):
-            rows += [(number, part) for part in self._split_line(line, room)]
-        self._rows = rows
-        widest = (
-            0 if self.wrap_lines else max((cell_len(line.text) for line in self._lines), default=0) + self._gutter_width
-        )
-        self.virtual_size = Size(widest, len(rows))
+        self._rows = [(n, part) for n, line in enumerate(self._lines) for part in self._split_line(line, room)]
+        widths = (cell_len(line.text) + self._gutter_width for line in self._lines)
+        self.virtual_size = Size(0 if self.wrap_lines else max(widths, default=0), len(self._rows))
         self.refresh()

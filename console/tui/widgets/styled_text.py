@@ -39,9 +39,11 @@ def pad_to_width(text: str, width: int) -> str:
     return text + " " * (width - cell_len(text))
 
 
-def paragraph(prefix: Iterable[Cell], text: str, width: int, style: str = "", *, indent: int | None = None) -> Content:
+def paragraph(
+    prefix: str | Cell | Iterable[Cell], text: str, width: int, style: str = "", *, indent: int | None = None
+) -> Content:
     """Wrap a text after a prefix; further lines are indented to the width of the prefix."""
-    cells = list(prefix)
+    cells = [Cell(prefix)] if isinstance(prefix, str) else [prefix] if isinstance(prefix, Cell) else list(prefix)
     prefix_width = sum(len(cell.text) for cell in cells)
     margin = prefix_width if indent is None else indent
     rows = textwrap.wrap(

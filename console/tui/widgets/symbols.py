@@ -84,6 +84,5 @@ def format_outcome(outcome: str) -> Cell:
 def format_server_state(admin: Admin, check: Health) -> Cell:
     """The state of a server on a load balancer, for a narrow column."""
     level = classify_entry(admin, check)
-    return Cell(
-        f"{admin} {'?' if check is Health.UNKNOWN else check}", "" if level is Level.OK else LEVEL_SYMBOLS[level].style
-    )
+    style = "" if level is Level.OK else LEVEL_SYMBOLS[level].style
+    return Cell(f"{admin} {'?' if check is Health.UNKNOWN else check}", style)

@@ -22,9 +22,7 @@ from console.tui.widgets.changed_rows import RecentChanges
 from console.tui.widgets.columns import ColumnLayout
 from console.tui.widgets.panel import has_frame
 from console.tui.widgets.styled_text import Cell, line
-from console.tui.widgets.table_data import Column, Row, SortOrder, TableData, list_row_keys, sort_rows
-
-__all__ = ["HEADER_HEIGHT", "Column", "Row", "Table", "TableData"]
+from console.tui.widgets.table_data import Row, SortOrder, TableData, list_row_keys, sort_rows
 
 HEADER_HEIGHT = 2
 CURSOR_SYMBOL = "▌"
@@ -140,18 +138,6 @@ class Table(ScrollView, can_focus=True):
             rows = [row for row in rows if row.is_unusual or row.key in self.marks]
         return rows if self.order is None else sort_rows(rows, self.order)
 
-    def watch_filter_text(self) -> None:
-        self._redraw_rows()
-
-    def watch_problems_only(self) -> None:
-        self._redraw_rows()
-
-    def watch_order(self) -> None:
-        self._redraw_rows()
-
-    def watch_marks(self) -> None:
-        self._redraw_rows()
-
     def action_sort(self, letter: str) -> None:
         """Sort by the column that starts with the letter; again: in reverse; a third time: in the original order."""
         columns = [n for n, column in enumerate(self._data.columns) if column.title.lower().startswith(letter)]
@@ -192,6 +178,8 @@ class Table(ScrollView, can_focus=True):
         self._strips.clear()
         self.show(self._data)
         self.refresh()
+
+    watch_filter_text = watch_problems_only = watch_order = watch_marks = _redraw_rows
 
     def watch_cursor(self, old: int, new: int) -> None:
         """Draw the previously and the newly selected row."""

@@ -1,1 +1,1 @@
-""""""
+"""The dashboard: the whole cluster on one screen."""

@@ -3,6 +3,8 @@
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+TIERS = ("balancer", "app", "replica_set")
+"""The path of a request."""
 FRAME_HEIGHT = 2
 MIN_GRAPH_HEIGHT = 4
 SHRINK_DELAY_S = 10.0
@@ -40,26 +42,23 @@ def compute_wide_layout(room: int, lines: Mapping[str, int], findings: int, grid
 
     `findings` and `grid` are the numbers of their lines; 0: there are none.
     """
-    tiers = max(lines[tier] for tier in ("balancer", "app", "replica_set"))
-    heights = allocate_heights(
-        room,
-        [
-            PartSize("tiers", min(tiers, 7), min(tiers, max(7, room // 2))),
-            *([PartSize("findings", min(findings, 3) + FRAME_HEIGHT, findings + FRAME_HEIGHT)] if findings else []),
-            *([PartSize("grid", min(grid, 5) + FRAME_HEIGHT, min(grid + FRAME_HEIGHT, room // 3))] if grid else []),
-            PartSize("below", 7, max(9, min(lines["node"], room // 3))),
-            PartSize("trends", 7, 9, expands=True),
-            PartSize("domains", 3 + FRAME_HEIGHT, 3 + FRAME_HEIGHT),
-        ],
-    )
-    return {"findings": 0, "grid": 0} | heights | dict.fromkeys(("balancer", "app", "replica_set"), heights["tiers"])
+    tiers = max(lines[tier] for tier in TIERS)
+    parts = [
+        PartSize("tiers", min(tiers, 7), min(tiers, max(7, room // 2))),
+        *([PartSize("findings", min(findings, 3) + FRAME_HEIGHT, findings + FRAME_HEIGHT)] if findings else []),
+        *([PartSize("grid", min(grid, 5) + FRAME_HEIGHT, min(grid + FRAME_HEIGHT, room // 3))] if grid else []),
+        PartSize("below", 7, max(9, min(lines["node"], room // 3))),
+        PartSize("trends", 7, 9, expands=True),
+        PartSize("domains", 3 + FRAME_HEIGHT, 3 + FRAME_HEIGHT),
+    ]
+    heights = allocate_heights(room, parts)
+    return {"findings": 0, "grid": 0} | heights | dict.fromkeys(TIERS, heights["tiers"])
 
 
 def compute_narrow_layout(
     room: int, lines: Mapping[str, int], findings: int, grid: int, focused: str = ""
 ) -> dict[str, int]:
     """The parts one below the other, without frames; the table with the focus is hidden last, as keys act on it."""
-    tiers = ("balancer", "app", "replica_set")
     parts = [
         PartSize("replica_set", lines["replica_set"], lines["replica_set"]),
         *([PartSize("findings", 2, max(2, 1 + min(findings, room // 4)))] if findings else []),
@@ -73,7 +72,7 @@ def compute_narrow_layout(
     if 1 < heights["trends"] < MIN_GRAPH_HEIGHT:  # one line, as there is no room for graphs
         heights["below"] += heights["trends"] - 1
         heights["trends"] = 1
-    return {"findings": 0, "grid": 0, "domains": 0} | heights | {"tiers": sum(heights[tier] for tier in tiers)}
+    return {"findings": 0, "grid": 0, "domains": 0} | heights | {"tiers": sum(heights[tier] for tier in TIERS)}
 
 
 def allocate_heights(room: int, parts: Sequence[PartSize]) -> dict[str, int]:

@@ -65,9 +65,7 @@ def fill_panels(
         "domains": (*sample_key, snapshot.tolerance, feed.verdict),
     }
     parts: dict[str, Callable[[int], PanelContent]] = {
-        "findings": lambda width: (findings if width == findings.width else FindingsText(snapshot, width)).draw_panel(
-            max(1, findings_height)
-        ),
+        "findings": lambda width: findings.with_width(width).draw_panel(max(1, findings_height)),
         "grid": lambda width: (GRID_TITLE if frame else "", draw_grid(snapshot, width, heights["grid"] - frame)),
         "trends": lambda width: draw_trends(feed, width, heights["trends"] - frame, braille),
         "now": lambda width: running if width == now_width else draw_activity(feed, driver, width),
@@ -97,9 +95,8 @@ def draw_trends(feed: Feed, width: int, height: int, braille: bool) -> PanelCont
         title += f"   {EVENT_MARK} {format_clock(changed[0][0], 'minutes', zone=False)} {changed[0][1].message}"
     columns = [draw_trend(curve, now_s, graph_width, height - 2, braille, marks) for curve in curves]
     gap = Cell(" " * GRAPH_GAP)
-    return title if height != MIN_GRAPH_HEIGHT else "", [
-        line(*[cell for part in row for cell in (*part, gap)][:-1]) for row in zip(*columns, strict=True)
-    ]
+    lines = [line(*[cell for part in row for cell in (*part, gap)][:-1]) for row in zip(*columns, strict=True)]
+    return title if height != MIN_GRAPH_HEIGHT else "", lines
 
 
 def _draw_sparklines(curves: Sequence[Series], now_s: float, width: int) -> Content:
@@ -173,7 +170,7 @@ def draw_activity(feed: Feed, driver: RunbookDriver, width: int) -> PanelContent
     """What is running, by whom, and what is out of service by plan."""
     snapshot = feed.snapshot
     lines = draw_current_run(feed, driver, width)
-    lines += [paragraph((Cell(" ▲ ", WARN),), notice.text, width, WARN) for notice in feed.interrupted_notices]
+    lines += [paragraph(Cell(" ▲ ", WARN), notice.text, width, WARN) for notice in feed.interrupted_notices]
     holds = {hold.target: hold for hold in snapshot.holds} if snapshot else {}
     for server in _list_out_of_service(snapshot) if snapshot else ():
         admins = sorted({str(pool.admin) for pool in server.entries if pool.admin is not Admin.READY})
@@ -181,7 +178,7 @@ def draw_activity(feed: Feed, driver: RunbookDriver, width: int) -> PanelContent
         if hold := holds.get(server.name):
             held = hold.describe(feed.newest_time)
             message = held if admins == [hold.admin] else f"{message}; {held}"
-        lines.append(paragraph((Cell(f" {server.name}  ", BOLD),), message, width))
+        lines.append(paragraph(Cell(f" {server.name}  ", BOLD), message, width))
     if snapshot and any(not pool.known for group in group_by_state(snapshot.app_servers) for pool in group[0].entries):
         lines.append(line(Cell(" ? ", UNKNOWN), "some load balancers do not answer: what is in service is unknown"))
     if snapshot and not snapshot.has_been_read:
@@ -206,13 +203,8 @@ def draw_domain_impact(snapshot: Snapshot) -> PanelContent:
     rows = []
     for domain in declared:
         names = (*domain.balancers, *domain.app_servers, *domain.members)
-        rows.append(
-            (
-                domain.name,
-                " ".join(names) if len(names) <= MAX_LISTED_NODES else f"{len(names)} nodes",
-                format_domain_loss(domain),
-            )
-        )
+        nodes = " ".join(names) if len(names) <= MAX_LISTED_NODES else f"{len(names)} nodes"
+        rows.append((domain.name, nodes, format_domain_loss(domain)))
     name_width, nodes_width = (max(len(row[column]) for row in rows) + 2 for column in (0, 1))
     return title, [
         line(Cell(f" {name:<{name_width}}", BOLD), Cell(f"{nodes:<{nodes_width}}", MUTED), impact)

@@ -37,13 +37,13 @@ def draw_current_run(feed: Feed, driver: RunbookDriver, width: int) -> list[Cont
     lines = []
     if driver.is_active:
         stage = f": {driver.task.title}" if driver.task else ""
-        lines.append(paragraph((Cell(" ► runbook  ", CHANGING),), f"{driver.title}{stage} (r)", width))
+        lines.append(paragraph(Cell(" ► runbook  ", CHANGING), f"{driver.title}{stage} (r)", width))
     run = feed.session.run
     lease = feed.snapshot.lease if feed.snapshot else None
     if run is not None and run.outcome is None:
         lines += _draw_progress(feed, run, width)
     elif lease and not lease.ours:
-        lines.append(paragraph((Cell(f" ► {lease.owner}  ", CHANGING),), lease.says, width))
+        lines.append(paragraph(Cell(f" ► {lease.owner}  ", CHANGING), lease.says, width))
     elif run is not None and not driver.is_active:
         result = OUTCOME_CELLS[run.outcome or Outcome.UNKNOWN]
         cells = [Cell(f" {result.text}  ", result.style), Cell(run.plan.title)]
@@ -63,7 +63,7 @@ def _draw_progress(feed: Feed, run: "Run", width: int) -> list[Content]:
         done = max(0, run.step - 1) / total
         lines.append(line(Cell(f"   step {run.step} of {total}  "), Cell(draw_bar(done, PROGRESS_BAR_WIDTH), CHANGING)))
     if run.events:
-        lines.append(paragraph((Cell("   "),), run.events[-1].message, width, MUTED))
+        lines.append(paragraph("   ", run.events[-1].message, width, MUTED))
     server = feed.snapshot.app_server(run.plan.target) if feed.snapshot else None
     if server is not None and server.sessions and any(pool.admin != "ready" for pool in server.entries):
         left_s = estimate_drain_s(feed.session.history, server.name)

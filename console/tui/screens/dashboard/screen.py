@@ -17,9 +17,9 @@ from console.tui.feed import Feed
 from console.tui.last_state import LastState, draw_last_state
 from console.tui.nodes_view import NodesView
 from console.tui.runbook_driver import RunbookDriver
-from console.tui.screens.dashboard.layout import HeightStabilizer
+from console.tui.screens.dashboard.layout import TIERS, HeightStabilizer, compute_narrow_layout, compute_wide_layout
 from console.tui.terminal.internals import get_time
-from console.tui.widgets.common import KeyBar, Prompt, TextBlock
+from console.tui.widgets.common import KeyBar, Prompt, TextBlock, redraw_blocks
 from console.tui.widgets.panel import Panel
 from console.tui.widgets.styled_text import CHANGING, KEY_STYLE, MUTED, Cell, line, paragraph
 from console.tui.widgets.table import Table
@@ -36,9 +36,6 @@ LOADING_MESSAGE = (
     "Loading the cluster file and its plugins, then reading the state of every node. Nodes that do not answer are "
     "shown as unknown, with the reason. Press 0 then to test every connection."
 )
-
-TIERS = ("balancer", "app", "replica_set")
-"""The path of a request."""
 
 
 class Dashboard(NodesView):
@@ -70,15 +67,12 @@ class Dashboard(NodesView):
     def on_mount(self) -> None:
         self._wait_timer = self.set_interval(WAIT_TICK_INTERVAL_S, self._update_wait_time)
         self._feed.change_signal.subscribe(self, self._show)
-        self._driver.change_signal.subscribe(
-            self, lambda _: self.query_one("#header", TextBlock).show(self._draw_header)
-        )
+        self._driver.change_signal.subscribe(self, lambda _: redraw_blocks(self, "header"))
 
     def on_resize(self) -> None:
         self._stabilizer = HeightStabilizer()
-        self.set_class(
-            self.size.width >= WIDE_LAYOUT_MIN_WIDTH, "wide"
-        )  # before the parts exist: otherwise each is styled twice
+        # Also before the parts exist: otherwise each is styled twice.
+        self.set_class(self.size.width >= WIDE_LAYOUT_MIN_WIDTH, "wide")
         self._arrange()
 
     def on_key_bar_height_changed(self) -> None:
@@ -95,12 +89,12 @@ class Dashboard(NodesView):
         self._feed.set_paused(False)
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """Before the first snapshot allow only help and quit; `progress` and `way_back` need a run."""
+        """Before the first snapshot allow only help and quit; `progress` and `reverse` need a run."""
         if not self._is_built:
             return action in ("help", "leave")
         if action == "progress":
             return self._feed.session.run is not None
-        if action == "way_back":
+        if action == "reverse":
             return self._feed.reversal is not None
         return super().check_action(action, parameters)
 
@@ -110,10 +104,9 @@ class Dashboard(NodesView):
         with self.app.batch_update():  # one frame, also when the parts have just been created
             if not self._is_built:
                 await self._mount_parts()
-            for tier, make_sheet in TABLE_BUILDERS.items():
-                self.query_one(f"#{tier}", Table).show(make_sheet(snapshot))
-            self.query_one("#header", TextBlock).show(self._draw_header)
-            self.query_one("#standing", TextBlock).show(self._draw_status)
+            for tier, make_table in TABLE_BUILDERS.items():
+                self.query_one(f"#{tier}", Table).show(make_table(snapshot))
+            redraw_blocks(self, "header", "standing")
             self.query_one(KeyBar).redraw()
             self._arrange()
         lease_run = snapshot.lease.run if snapshot.lease else ""
@@ -123,28 +116,23 @@ class Dashboard(NodesView):
 
     def _update_wait_time(self) -> None:
         self._waited_s += WAIT_TICK_INTERVAL_S
-        self.query_one("#standing", TextBlock).show(self._draw_status)
-        self.query_one("#before", TextBlock).show(self._draw_placeholder)
+        redraw_blocks(self, "standing", "before")
 
     def _draw_placeholder(self, width: int) -> list[Content]:
         """Until the first snapshot: the last known state with its age, or an explanation."""
-        return (
-            draw_last_state(self._last_state, width)
-            if self._last_state
-            else [paragraph((Cell(" "),), LOADING_MESSAGE, width, MUTED)]
-        )
+        state = self._last_state
+        return draw_last_state(state, width) if state else [paragraph(" ", LOADING_MESSAGE, width, MUTED)]
 
     async def _mount_parts(self) -> None:
         self._wait_timer.stop()
         await self.query_one("#before").remove()
+        side = Container(Panel(id="now"), Panel(id="events"), id="side")
         await self.mount(
             Container(*(Table(tier, mark_changes=True) for tier in TIERS), id="tiers"),
             Panel(id="grid"),
             Panel(id="findings"),
             Panel(id="trends"),
-            Container(
-                Table("node", mark_changes=True), Container(Panel(id="now"), Panel(id="events"), id="side"), id="below"
-            ),
+            Container(Table("node", mark_changes=True), side, id="below"),
             Panel(id="domains"),
             Prompt(self._list_completions),
             before=self.query_one(KeyBar),
@@ -168,7 +156,6 @@ class Dashboard(NodesView):
         snapshot = self._feed.snapshot
         if not self._is_built or snapshot is None:
             return
-        from console.tui.screens.dashboard.layout import compute_narrow_layout, compute_wide_layout
         from console.tui.screens.dashboard.panels import fill_panels, measure_grid_height
         from console.tui.screens.dashboard.text import FindingsText
 
@@ -177,9 +164,8 @@ class Dashboard(NodesView):
         lines = {tier: self._stabilizer.get_height(tier, needed, now_s) for tier, needed in tables.items()}
         room = self.size.height - 2 - self.query_one(KeyBar).line_count
         text = FindingsText(snapshot, self.size.width - 2)
-        findings = self._stabilizer.get_height(
-            "findings", len(text.draw_panel(room)[1]) if snapshot.findings else 0, now_s
-        )
+        findings_height = len(text.draw_panel(room)[1]) if snapshot.findings else 0
+        findings = self._stabilizer.get_height("findings", findings_height, now_s)
         grid = measure_grid_height(snapshot, self.size.width - 2)
         if self.has_class("wide"):
             heights = compute_wide_layout(room, lines, findings, grid)

@@ -4,12 +4,12 @@ from collections.abc import Callable, Iterable
 
 from console.cluster.analysis.oplog import get_window_s
 from console.cluster.analysis.serving import group_by_state
-from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, PoolMember, Snapshot, SpareMember
+from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, Snapshot, SpareMember
 from console.presentation.states import classify_member
 from console.tui.widgets.chart import draw_bar
 from console.tui.widgets.styled_text import DOWN, MUTED, UNKNOWN, WARN, Cell, format_duration
 from console.tui.widgets.symbols import HEALTH_CELLS, SPARE_CELL, format_server_state, format_status
-from console.tui.widgets.table_data import UNUSUAL_STYLES, Column, LazyRows, Row, TableData
+from console.tui.widgets.table_data import Column, LazyRows, Row, TableData
 
 STALE_AFTER_S, STALE_AFTER_INTERVALS = 6.0, 2.0
 """Data is shown with its age if it is older than this, and than so many intervals of its source."""
@@ -36,14 +36,10 @@ def make_server_table(snapshot: Snapshot) -> TableData:
 
     def make_row(index: int) -> Row:
         server = with_spares[index]
-        return Row(server.name, (*_make_server_cells(server, balancers), *_format_age(server, show_age=show_age)))
+        return Row(server.name, (*_make_server_cells(server, balancers), *_format_age(server, show_age)))
 
     # The cells of servers in the same state differ only in numbers.
-    unusual = [
-        group
-        for group in groups
-        if any(cell.style in UNUSUAL_STYLES for cell in _make_server_cells(group[0], balancers))
-    ]
+    unusual = [group for group in groups if Row("", tuple(_make_server_cells(group[0], balancers))).is_unusual]
     unusual_keys = {*stale, *(server.name for group in (*unusual, snapshot.spare_servers) for server in group)}
     return TableData(
         "APP SERVERS",
@@ -75,25 +71,14 @@ def make_balancer_table(snapshot: Snapshot) -> TableData:
         Column("up for", align_right=True, priority=3),
         *_make_age_column(show_age),
     )
-    return TableData(
-        "BALANCERS",
-        format_ratio(up, len(balancers), "up", any(b.health is Health.UNKNOWN for b in balancers)),
-        columns,
-        tuple(
-            Row(
-                b.name,
-                (
-                    Cell(b.name),
-                    format_balancer_state(b),
-                    Cell(b.version or "-"),
-                    Cell(format_duration(b.uptime_s if b.health is Health.UP else None)),
-                    *_format_age(b, show_age=show_age),
-                ),
-            )
-            for b in balancers
-        ),
-        "no balancers configured",
-    )
+    summary = format_ratio(up, len(balancers), "up", any(b.health is Health.UNKNOWN for b in balancers))
+    rows = tuple(Row(b.name, (*_make_balancer_cells(b), *_format_age(b, show_age))) for b in balancers)
+    return TableData("BALANCERS", summary, columns, rows, "no balancers configured")
+
+
+def _make_balancer_cells(balancer: Balancer) -> Iterable[Cell]:
+    uptime = format_duration(balancer.uptime_s if balancer.health is Health.UP else None)
+    return Cell(balancer.name), format_balancer_state(balancer), Cell(balancer.version or "-"), Cell(uptime)
 
 
 def format_balancer_state(balancer: Balancer) -> Cell:
@@ -116,13 +101,9 @@ def make_member_table(snapshot: Snapshot) -> TableData:
         summary = f"{missing}, {replica_set.voters_up} of {replica_set.votes} votes"
     if not replica_set.known:
         summary = "not read yet"
-    style = (
-        UNKNOWN
-        if some_unknown or replica_set.has_primary is None
-        else MUTED
-        if has_majority and replica_set.primary
-        else DOWN
-    )
+    style = MUTED if has_majority and replica_set.primary else DOWN
+    if some_unknown or replica_set.has_primary is None:
+        style = UNKNOWN
     columns = (
         Column("name", 3, 10),
         Column("state", 11),
@@ -133,18 +114,11 @@ def make_member_table(snapshot: Snapshot) -> TableData:
         Column("version", 3, 8, priority=3),
         *_make_age_column(show_age),
     )
-    rows = [Row(m.name, (*_make_member_cells(m), *_format_age(m, show_age=show_age))) for m in members]
-    rows += [
-        Row(spare.name, (*_make_spare_cells(spare), *_format_age(spare, show_age=show_age)))
-        for spare in snapshot.spare_members
-    ]
-    return TableData(
-        f"REPLICA SET {replica_set.name}".strip(),
-        Cell(summary, style) if members else Cell(""),
-        columns,
-        tuple(rows),
-        "no replica set configured" if snapshot.has_been_read else LOADING_TEXT,
-    )
+    rows = [Row(m.name, (*_make_member_cells(m), *_format_age(m, show_age))) for m in members]
+    rows += [Row(m.name, (*_make_spare_cells(m), *_format_age(m, show_age))) for m in snapshot.spare_members]
+    title = f"REPLICA SET {replica_set.name}".strip()
+    empty_text = "no replica set configured" if snapshot.has_been_read else LOADING_TEXT
+    return TableData(title, Cell(summary, style) if members else Cell(""), columns, tuple(rows), empty_text)
 
 
 def make_node_table(snapshot: Snapshot) -> TableData:
@@ -168,11 +142,7 @@ def _make_server_cells(server: AppServer, balancers: list[str]) -> Iterable[Cell
     yield Cell(server.name)
     yield HEALTH_CELLS[server.health]
     for balancer in balancers:
-        yield (
-            format_pool_state([pool for pool in server.entries if pool.balancer == balancer])
-            if server.entries
-            else SPARE_CELL
-        )
+        yield format_pool_state(server, balancer) if server.entries else SPARE_CELL
     known = any(pool.known for pool in server.entries)
     yield Cell(str(server.sessions)) if known and server.sessions is not None else NO_VALUE
     yield NO_VALUE if server.latency_ms is None else Cell(f"{server.latency_ms:.0f}")
@@ -183,8 +153,9 @@ def list_balancer_names(servers: Iterable[AppServer]) -> list[str]:
     return sorted({pool.balancer for server in servers for pool in server.entries})
 
 
-def format_pool_state(pools: list[PoolMember]) -> Cell:
+def format_pool_state(server: AppServer, balancer: str) -> Cell:
     """The state of one server on one balancer, over all backends."""
+    pools = [pool for pool in server.entries if pool.balancer == balancer]
     if not pools:
         return Cell("absent", MUTED)
     if not all(pool.known for pool in pools):
@@ -209,11 +180,8 @@ def _make_member_cells(member: Member) -> Iterable[Cell]:
 
 def _make_spare_cells(spare: SpareMember) -> Iterable[Cell]:
     yield Cell(spare.name)
-    yield (
-        SPARE_CELL
-        if spare.health is Health.UP
-        else Cell(f"{SPARE_CELL.text} {spare.health}", HEALTH_CELLS[spare.health].style)
-    )
+    style = HEALTH_CELLS[spare.health].style
+    yield SPARE_CELL if spare.health is Health.UP else Cell(f"{SPARE_CELL.text} {spare.health}", style)
     for _ in ("vote", "prio", "lag", "oplog"):
         yield NO_VALUE
     yield Cell(spare.version) if spare.version else NO_VALUE
@@ -258,13 +226,12 @@ def _make_age_column(show_age: bool) -> tuple[Column, ...]:
     return (Column("seen", 4, align_right=True, priority=8),) if show_age else ()
 
 
-def _format_age(node: ObservedNode, *, show_age: bool) -> tuple[Cell, ...]:
+def _format_age(node: ObservedNode, show_age: bool) -> tuple[Cell, ...]:
     """How old the data of a row is, if there is a column for it."""
     if not show_age:
         return ()
-    return (
-        Cell("never" if node.age_s is None else format_duration(node.age_s), UNKNOWN) if _is_stale(node) else Cell(""),
-    )
+    age = "never" if node.age_s is None else format_duration(node.age_s)
+    return (Cell(age, UNKNOWN) if _is_stale(node) else Cell(""),)
 
 
 def _is_stale(node: ObservedNode) -> bool:

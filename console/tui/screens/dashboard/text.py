@@ -16,8 +16,19 @@ from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.title import format_environment
 from console.tui.widgets.panel import PanelContent
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.styled_text import ALERT, BOLD, CHANGING, KEY_STYLE, MUTED, UP, WARN, Cell, heading, line
-from console.tui.widgets.styled_text import paragraph as wrapped
+from console.tui.widgets.styled_text import (
+    ALERT,
+    BOLD,
+    CHANGING,
+    KEY_STYLE,
+    MUTED,
+    UP,
+    WARN,
+    Cell,
+    heading,
+    line,
+    paragraph,
+)
 
 PRODUCT_NAME = Cell(" Watchkeeper ", KEY_STYLE)
 MIN_WIDTH_FOR_DATE = 100
@@ -76,11 +87,6 @@ def _describe_runbook(driver: RunbookDriver) -> list[Cell]:
     return [Cell("  ► running (r): ", CHANGING + " bold"), Cell(title, CHANGING)]
 
 
-def _describe_no_findings(snapshot: Snapshot) -> Cell:
-    is_read = snapshot.has_been_read and snapshot.replica_set.known
-    return Cell("● no findings", UP) if is_read else Cell("reading…", CHANGING)
-
-
 def draw_findings(snapshot: Snapshot, width: int, height: int) -> list[Content]:
     """The title and the worst findings, as many as fit."""
     title, lines = FindingsText(snapshot, width).draw_panel(height - 1)
@@ -95,14 +101,18 @@ class FindingsText:
         self._snapshot = snapshot
         self._steps: dict[int, Content] = {}
 
+    def with_width(self, width: int) -> "FindingsText":
+        return self if width == self.width else FindingsText(self._snapshot, width)
+
     def draw_panel(self, height: int) -> PanelContent:
         """The worst first, as many as fit; at least the beginning of the worst."""
         snapshot = self._snapshot
         if not _has_nodes(snapshot):
             message = "The cluster file defines no nodes, no balancers and no replica set."
-            return "FINDINGS", wrapped((Cell("  "),), message, self.width, WARN).split("\n")
+            return "FINDINGS", paragraph("  ", message, self.width, WARN).split("\n")
         if not snapshot.findings:
-            return "FINDINGS", [line(Cell("  "), _describe_no_findings(snapshot))]
+            is_read = snapshot.has_been_read and snapshot.replica_set.known
+            return "FINDINGS", [line("  ", Cell("● no findings", UP) if is_read else Cell("reading…", CHANGING))]
         total = len(snapshot.findings)
         layouts = [self._fit_findings(height, with_steps) for with_steps in (total, 1)]
         enough = (layout for layout in layouts if layout[0] >= min(total, MIN_FINDINGS_WITH_STEPS))
@@ -157,7 +167,7 @@ def draw_events_panel(
             return title, lines
         prefix = Cell(f"  {format_clock(at)}  ", MUTED)
         if height is None:
-            lines.append(wrapped((prefix, Cell(f"{change.kind:<9} ", BOLD)), change.message, width))
+            lines.append(paragraph((prefix, Cell(f"{change.kind:<9} ", BOLD)), change.message, width))
             continue
         room = max(1, width - len(prefix.text))
         lines.append(line(prefix, change.message if len(change.message) <= room else f"{change.message[: room - 1]}…"))

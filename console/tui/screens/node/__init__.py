@@ -1,1 +1,1 @@
-""""""
+"""The screens of one node: details, actions, raw output and log."""

@@ -25,7 +25,7 @@ from console.session import Session
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
-from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import BOLD, MUTED, WARN, Cell, line, paragraph
 
 MAX_MENU_WIDTH = 96
@@ -54,9 +54,8 @@ class ActionMenu(ModalScreen[str | None]):
         self._targets = targets
         self._refusals: dict[str, str] = {}
         """Why an action is unavailable, or empty, for the actions checked so far."""
-        self._successor = (
-            targets[0] if len(targets) == 1 and targets[0] in list_successors(feed.session.snapshot) else ""
-        )
+        can_be_primary = len(targets) == 1 and targets[0] in list_successors(feed.session.snapshot)
+        self._successor = targets[0] if can_be_primary else ""
         """The secondary that `step-down` makes Primary here; empty for other rows."""
         self._offered = self._actions = [*list_common_actions(feed.session, targets), *self._list_step_down()]
         if len(targets) == 1:
@@ -106,14 +105,14 @@ class ActionMenu(ModalScreen[str | None]):
     def on_option_list_option_highlighted(self, event: OptionList.OptionHighlighted) -> None:
         """Show the equivalent command of the selected action."""
         self._moved = self._moved or event.option_index != self._preselected
-        self.query_one("#script", TextBlock).show(self._draw_footer)
+        redraw_blocks(self, "script")
         self._arrange()
 
     def on_option_list_option_selected(self, event: OptionList.OptionSelected) -> None:
         """Return the action selected by Enter or by the mouse."""
         if time.monotonic() - self._sorted_s < IGNORE_ENTER_AFTER_SORT_S:
             self._enter_ignored = True
-            self.query_one("#asks", TextBlock).redraw_text()
+            redraw_blocks(self, "asks")
         else:
             self.dismiss(event.option_id)
 
@@ -162,19 +161,13 @@ class ActionMenu(ModalScreen[str | None]):
         except OperatorError:  # the target is gone
             return []
         by_name = {parameter.name: parameter for parameter in chosen.parameters}
-        args = [
-            f"--{name}={by_name[name].format_value(setting.value)}"
-            for name, setting in settings.items()
-            if setting.value != ""
-        ]
-        return args[:1]
+        name = next((name for name, setting in settings.items() if setting.value != ""), None)
+        return [f"--{name}={by_name[name].format_value(settings[name].value)}"] if name else []
 
     def _arrange(self) -> None:
         """Limit the height of the list, so that the equivalent command is complete."""
-        width, height = (
-            min(MAX_MENU_WIDTH, self.size.width * 8 // 10),
-            (self.size.height - self.query_one(KeyBar).line_count) * 9 // 10,
-        )
+        width = min(MAX_MENU_WIDTH, self.size.width * 8 // 10)
+        height = (self.size.height - self.query_one(KeyBar).line_count) * 9 // 10
         rows = sum(1 + row.plain.count("\n") for row in self._draw_footer(width - 4))
         self.query_one(OptionList).styles.max_height = max(3, height - 4 - rows)
         self._redraw_footer()
@@ -185,9 +178,8 @@ class ActionMenu(ModalScreen[str | None]):
 
     def _rank(self, action: Action) -> int:
         """What repairs the rows, other actions, those that remove or force something, and unavailable ones."""
-        if not action.is_destructive and all(
-            action.is_fix_for(self._feed.session.snapshot, target) for target in self._targets
-        ):
+        session = self._feed.session
+        if not action.is_destructive and all(action.is_fix_for(session.snapshot, target) for target in self._targets):
             return 0
         return 3 if self._refusals.get(action.name) else 2 if action.is_destructive else 1
 
@@ -214,7 +206,7 @@ class ActionMenu(ModalScreen[str | None]):
         options = self.query_one(OptionList)
         options.set_options(self._make_options())
         options.highlighted = self._preselected
-        self.query_one("#script", TextBlock).show(self._draw_footer)
+        redraw_blocks(self, "script")
 
     def _make_options(self) -> list[Option]:
         return [Option(self._draw_action(action), id=action.name) for action in self._actions]
@@ -247,17 +239,12 @@ class ActionMenu(ModalScreen[str | None]):
         width = min(MAX_MENU_WIDTH, self.app.size.width * 8 // 10) - 8
         margin = max(len(other.name) for other in self._actions) + 2
         head = Cell(action.name.ljust(margin), MUTED if refusal else BOLD)
-        lines = [paragraph((head,), action.description, width, MUTED if refusal else "")]
+        lines = [paragraph(head, action.description, width, MUTED if refusal else "")]
         if refusal:
-            first = next(
-                other.name for other in self._actions if self._refusals.get(other.name, "checking…") == refusal
-            )
-            reason = (
-                refusal
-                if first == action.name or len(refusal) < MAX_REPEATED_REASON_LENGTH
-                else f"same reason as {first}"
-            )
-            lines.append(paragraph((Cell(" " * margin),), f"unavailable: {reason}", width, MUTED))
+            first = next((other for other in self._actions if self._refusals.get(other.name) == refusal), action)
+            is_repeated = first is not action and len(refusal) >= MAX_REPEATED_REASON_LENGTH
+            reason = f"same reason as {first.name}" if is_repeated else refusal
+            lines.append(paragraph(" " * margin, f"unavailable: {reason}", width, MUTED))
         return Content("\n").join(lines)
 
 

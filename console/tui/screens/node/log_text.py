@@ -9,9 +9,8 @@ from console.cluster.base.times import format_clock, format_date
 from console.cluster.text import clean
 from console.ports.inspection.logs import MAX_LINES, LogTail, format_record
 from console.ports.protocols import Level, LogRecord
-from console.tui.widgets.common import DrawFunction
 from console.tui.widgets.pager import MAX_LINE_LENGTH, Line, parse_log_line
-from console.tui.widgets.styled_text import DOWN, MUTED, WARN, Cell, paragraph
+from console.tui.widgets.styled_text import DOWN, MUTED, WARN, paragraph
 
 LEVEL_LABELS: Mapping[Level, tuple[str, str]] = {
     "fatal": ("fatal", DOWN),
@@ -37,27 +36,18 @@ def format_log(log: LogTail, *, problems_only: bool = False) -> Iterator[tuple[i
         yield index, line
 
 
-def make_record_page(text: str) -> DrawFunction:
+def draw_log_record(text: str, width: int) -> list[Content]:
     """A complete line of a log; JSON is indented."""
-    rows = _indent_json(text).splitlines()
-
-    def draw(width: int) -> list[Content]:
-        return [
-            paragraph((Cell(" " * (1 + len(row) - len(row.lstrip()))),), clean(row.strip(), MAX_LINE_LENGTH), width - 1)
-            for row in rows
-        ]
-
-    return draw
+    return [
+        paragraph(" " * (1 + len(row) - len(row.lstrip())), clean(row.strip(), MAX_LINE_LENGTH), width - 1)
+        for row in _indent_json(text).splitlines()
+    ]
 
 
 def _format_record(record: LogRecord) -> Line:
     label, style = LEVEL_LABELS[record.level]
-    return Line(
-        clean(f"{format_clock(record.at, zone=False)} {format_record(record)}", MAX_LINE_LENGTH),
-        style,
-        label,
-        truncate=True,
-    )
+    text = f"{format_clock(record.at, zone=False)} {format_record(record)}"
+    return Line(clean(text, MAX_LINE_LENGTH), style, label, truncate=True)
 
 
 def _indent_json(text: str) -> str:

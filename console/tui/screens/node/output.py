@@ -1,6 +1,7 @@
 """The raw output of one node, and the log of its service."""
 
 from datetime import UTC, datetime
+from functools import partial
 from typing import ClassVar
 
 from msgspec.structs import replace
@@ -17,12 +18,12 @@ from console.ports.inspection.raw import RawOutput
 from console.ports.system.error import OperatorError
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
-from console.tui.screens.node.log_text import format_log, make_record_page
+from console.tui.screens.node.log_text import draw_log_record, format_log
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_head
 from console.tui.screens.verdict import LiveLine
 from console.tui.view import View
-from console.tui.widgets.common import Prompt, TextBlock
+from console.tui.widgets.common import Prompt, TextBlock, redraw_blocks
 from console.tui.widgets.log_pager import LogPager
 from console.tui.widgets.pager import MAX_LINE_LENGTH, Line, Pager
 from console.tui.widgets.styled_text import BOLD, CHANGING, MUTED, UNKNOWN, WARN, Cell, line, paragraph
@@ -56,9 +57,9 @@ class NodeOutputScreen(View[None]):
 
     def on_mount(self) -> None:
         self.query_one(Pager).focus()
-        self.action_again()
+        self.action_reload()
 
-    def action_again(self) -> None:
+    def action_reload(self) -> None:
         """Read the text again."""
         self.run_worker(self._read(), group="read", exclusive=True)
 
@@ -68,7 +69,7 @@ class NodeOutputScreen(View[None]):
         prompt.open("/", self.query_one(Pager).search_text)
         prompt.placeholder = "text to find"
 
-    def action_seek(self, step: int) -> None:
+    def action_go_to_match(self, step: int) -> None:
         """Go to the next or previous match."""
         pager = self.query_one(Pager)
         position, total = pager.go_to_match(step)
@@ -95,14 +96,14 @@ class NodeOutputScreen(View[None]):
         pager.search_text = event.value
         pager.reset_search()
         self._close_prompt()
-        self.action_seek(1)
+        self.action_go_to_match(1)
 
     def _close_prompt(self) -> None:
         self.query_one(Prompt).close()
         self.query_one(Pager).focus()
 
     def _show_status(self) -> None:
-        self.query_one("#standing", TextBlock).redraw_text()
+        redraw_blocks(self, "standing")
         problem = self.query_one("#problem", TextBlock)
         problem.display = bool(self._draw_problem(80))
         problem.show(self._draw_problem)
@@ -193,45 +194,42 @@ class LogScreen(NodeOutputScreen):
         self._following = not self._following
         if self._following:
             self.query_one(LogPager).action_move(len(self._line_indexes))
-            self.action_again()
+            self.action_reload()
         elif self._read_timer is not None:
             self._read_timer.stop()
         self._show_status()
 
-    def action_faults(self) -> None:
+    def action_toggle_problems(self) -> None:
         """Show only errors and warnings, of as many lines as possible, or all lines again."""
         self._problems_only = not self._problems_only
-        if self._problems_only and self.check_action("more", ()):
-            self.action_more()
+        if self._problems_only and self.check_action("read_more", ()):
+            self.action_read_more()
         self._show_lines(end=False)
         self._show_status()
 
-    def action_more(self) -> None:
+    def action_read_more(self) -> None:
         """Read as many lines as possible."""
         self._line_count = logs.MAX_LINES
-        self.action_again()
+        self.action_reload()
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Offer more lines only if there may be some."""
-        if action == "more":
-            return (
-                self._line_count == logs.DEFAULT_LINES
-                and self._output is not None
-                and len(self._output.lines) >= logs.DEFAULT_LINES
-            )
+        if action == "read_more":
+            return self._output is not None and len(self._output.lines) >= self._line_count == logs.DEFAULT_LINES
         return super().check_action(action, parameters)
 
-    def action_record(self) -> None:
+    def action_open_record(self) -> None:
         """Show the complete record of the selected line."""
         cursor = self.query_one(LogPager).cursor
         index = self._line_indexes[cursor] if cursor < len(self._line_indexes) else -1
         if self._output is not None and index >= 0:
             text = self._output.lines[index]
-            self.app.push_screen(TextScreen(f"{self._node_name}: log record", make_record_page(text), self._feed, text))
+            draw = partial(draw_log_record, text)
+            self.app.push_screen(TextScreen(f"{self._node_name}: log record", draw, self._feed, text))
 
     def on_log_pager_opened(self) -> None:
         """Open the record on a second click."""
-        self.action_record()
+        self.action_open_record()
 
     def _show_lines(self, *, end: bool) -> None:
         lines = list(format_log(self._output, problems_only=self._problems_only)) if self._output else []
@@ -249,7 +247,7 @@ class LogScreen(NodeOutputScreen):
         self._show_status()
         if self._read_timer is not None:
             self._read_timer.stop()
-        self._read_timer = self.set_timer(FOLLOW_INTERVAL_S, self.action_again) if self._following else None
+        self._read_timer = self.set_timer(FOLLOW_INTERVAL_S, self.action_reload) if self._following else None
 
     def _list_details(self) -> list[Cell]:
         lines = self._output.lines if self._output else ()
@@ -263,10 +261,8 @@ class LogScreen(NodeOutputScreen):
         if self._output is None:
             return []
         if self._output.problem:
-            return [paragraph((Cell(" ? not read  ", UNKNOWN),), self._output.problem, width)]
-        if not self._output.lines:
-            return [line(Cell(" the log is empty", MUTED))]
-        return []
+            return [paragraph(Cell(" ? not read  ", UNKNOWN), self._output.problem, width)]
+        return [] if self._output.lines else [line(Cell(" the log is empty", MUTED))]
 
 
 def _format_documents(output: RawOutput) -> list[Line]:
@@ -274,12 +270,8 @@ def _format_documents(output: RawOutput) -> list[Line]:
     for doc in output.documents:
         lines.append(Line(clean(f"── {doc.title}", MAX_LINE_LENGTH), BOLD))
         if doc.problem:
-            lines.append(
-                Line(
-                    clean(f"? not read: {doc.problem}" if not doc.text else f"▲ {doc.problem}", MAX_LINE_LENGTH),
-                    UNKNOWN,
-                )
-            )
+            problem = f"▲ {doc.problem}" if doc.text else f"? not read: {doc.problem}"
+            lines.append(Line(clean(problem, MAX_LINE_LENGTH), UNKNOWN))
         lines += [Line(clean(text.expandtabs(4), MAX_LINE_LENGTH)) for text in doc.text.splitlines()]
         lines.append(Line(""))
     return lines

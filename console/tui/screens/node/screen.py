@@ -2,6 +2,7 @@
 
 import asyncio
 from datetime import timedelta
+from itertools import zip_longest
 from pathlib import Path
 
 from textual.app import ComposeResult
@@ -24,7 +25,7 @@ from console.tui.screens.title import compose_head
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.view import View
 from console.tui.widgets.chart import AXIS_LABEL_WIDTH, draw_chart
-from console.tui.widgets.common import RowActionRequested, TextBlock
+from console.tui.widgets.common import RowActionRequested, TextBlock, redraw_blocks
 from console.tui.widgets.rows import draw_sections
 from console.tui.widgets.styled_text import MUTED, UNKNOWN, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import format_outcome
@@ -80,7 +81,7 @@ class DetailScreen(View[None]):
         """Read the journal again: there may be new records."""
         self.run_worker(self._read_journal(), group="journal", exclusive=True)
 
-    def action_wanted(self, page: str) -> None:
+    def action_open_page(self, page: str) -> None:
         """Open the actions, the raw output or the log."""
         self.post_message(RowActionRequested(page, self._tier, self._node_name))
 
@@ -90,15 +91,11 @@ class DetailScreen(View[None]):
         return self._node_name
 
     def _show(self, _: Snapshot) -> None:
-        self.query_one("#facts", TextBlock).show(self._draw_facts)
+        redraw_blocks(self, "facts", "changed", "done")
         samples = self._feed.session.history
         if samples and samples[-1].at_s != self._drawn_s:  # there are several snapshots between two samples
             self._drawn_s = samples[-1].at_s
-            self.query_one("#charts" if self.has_class("wide") else "#charts-between", TextBlock).show(
-                self._draw_charts
-            )
-        self.query_one("#changed", TextBlock).show(self._draw_events)
-        self.query_one("#done", TextBlock).show(self._draw_changes)
+            redraw_blocks(self, "charts" if self.has_class("wide") else "charts-between")
         run = self._feed.session.run
         if run is not None and run.outcome is not None and run.id != self._last_run_id:
             self._last_run_id = run.id
@@ -113,7 +110,7 @@ class DetailScreen(View[None]):
             self._problem = ""
         except JournalError as error:
             self._problem = str(error)
-        self.query_one("#done", TextBlock).show(self._draw_changes)
+        redraw_blocks(self, "done")
 
     def _draw_facts(self, width: int) -> list[Content]:
         """The findings, which may contain the command that fixes them, and the facts."""
@@ -134,7 +131,7 @@ class DetailScreen(View[None]):
         title = heading(f"LAST {RETENTION_S / 60:.0f} MIN", width)
         if not samples:
             message = f"collecting data: first sample after {SAMPLE_INTERVAL_S:g} s"
-            return [title, paragraph((Cell("  "),), message, width, MUTED), Content("")]
+            return [title, paragraph("  ", message, width, MUTED), Content("")]
         curves = make_row_series(samples, self._tier, self._node_name)
         if not any(curve.known_values for curve in curves):
             return [title, line(Cell("  no data in this period", MUTED)), Content("")]
@@ -142,7 +139,7 @@ class DetailScreen(View[None]):
         braille = "⣿" not in getattr(self.app, "charset", CharacterSet()).unsupported
         chart_width = width if wide else (width - 2) // 2
         charts = [draw_chart(curve, now_s, chart_width, CHART_HEIGHTS[wide], braille) for curve in curves]
-        rows = charts if wide else [[*map(_join_rows, *pair)] for pair in _pair_charts(charts, chart_width)]
+        rows = charts if wide else _pair_charts(charts, chart_width)
         lines = [title, *(line(*row) for block in rows for row in block)]
         return [*lines, *_draw_axis(snapshot, now_s - samples[0].at_s, chart_width, width), Content("")]
 
@@ -156,15 +153,13 @@ class DetailScreen(View[None]):
     def _draw_changes(self, width: int) -> list[Content]:
         lines = [heading("RECENT CHANGES", width)]
         if self._problem:
-            return [*lines, paragraph((Cell("  ? unknown  ", UNKNOWN),), self._problem, width)]
+            return [*lines, paragraph(Cell("  ? unknown  ", UNKNOWN), self._problem, width)]
         if self._changes is None:
             return [*lines, line(Cell("  reading the journal…", MUTED))]
         for change in self._changes[:MAX_RECENT_ITEMS]:
             lines += self._draw_change(change, width)
-        if len(self._changes) > MAX_RECENT_ITEMS:
-            lines.append(
-                line(Cell(f"  and {len(self._changes) - MAX_RECENT_ITEMS} more: press j on the dashboard", MUTED))
-            )
+        if (more := len(self._changes) - MAX_RECENT_ITEMS) > 0:
+            lines.append(line(Cell(f"  and {more} more: press j on the dashboard", MUTED)))
         if not self._changes:
             lines.append(line(Cell("  none in the newest journal records", MUTED)))
         return lines
@@ -173,7 +168,7 @@ class DetailScreen(View[None]):
         now = self._feed.snapshot.at if self._feed.snapshot else change.at
         when = f"  {format_with_age(change.at, now)}  "
         head = line(Cell(when, MUTED), format_outcome(change.outcome), Cell(f"  {change.action} by {change.operator}"))
-        return [head, paragraph((Cell("    "),), change.explanation, width, MUTED)] if change.explanation else [head]
+        return [head, paragraph("    ", change.explanation, width, MUTED)] if change.explanation else [head]
 
 
 def _draw_axis(snapshot: Snapshot, period_s: float, chart_width: int, width: int) -> list[Content]:
@@ -183,13 +178,10 @@ def _draw_axis(snapshot: Snapshot, period_s: float, chart_width: int, width: int
         return [axis]
     since = snapshot.at - timedelta(seconds=period_s)
     message = f"data since {format_with_age(since, snapshot.at)}, when this console was started"
-    return [axis, paragraph((Cell("  "),), message, width, MUTED)]
+    return [axis, paragraph("  ", message, width, MUTED)]
 
 
-def _pair_charts(charts: list[list[list[Cell]]], width: int) -> list[tuple[list[list[Cell]], list[list[Cell]]]]:
-    blank = [[Cell(" " * width)]] * (len(charts[0]) if charts else 0)
-    return [(charts[n], charts[n + 1] if n + 1 < len(charts) else blank) for n in range(0, len(charts), 2)]
-
-
-def _join_rows(left: list[Cell], right: list[Cell]) -> list[Cell]:
-    return [*left, Cell("  "), *right]
+def _pair_charts(charts: list[list[list[Cell]]], width: int) -> list[list[list[Cell]]]:
+    """Put every second chart beside the one before it."""
+    pairs = zip_longest(charts[::2], charts[1::2], fillvalue=[[Cell(" " * width)]] * len(charts[0]))
+    return [[[*left, Cell("  "), *right] for left, right in zip(*pair, strict=True)] for pair in pairs]

@@ -1,1 +1,1 @@
-""""""
+"""The screens of one change: its plan and its progress."""

@@ -17,7 +17,7 @@ from console.tui.feed import Feed
 from console.tui.keymap import get_keymap
 from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import compose_head
-from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import ALERT, BOLD, CHANGING, KEY_STYLE, MUTED, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import EVENT_CELLS, OUTCOME_CELLS
 
@@ -93,17 +93,13 @@ class RunScreen(Screen[None]):
         self._show()
 
     def _show(self) -> None:
-        self.query_one("#text", TextBlock).show(self._draw_page)
-        self.query_one("#question", TextBlock).show(self._draw_status)
+        redraw_blocks(self, "text", "question")
         self.query_one(KeyBar).redraw()
 
     def _draw_page(self, width: int) -> list[Content]:
-        lines = [
-            *draw_steps(self._run.plan, self._run.events, width),
-            Content(""),
-            heading("EVENTS, newest first", width),
-        ]
-        return lines + [draw_event(event, width) for event in reversed(self._run.events)]
+        steps = draw_steps(self._run.plan, self._run.events, width)
+        events = [draw_event(event, width) for event in reversed(self._run.events)]
+        return [*steps, Content(""), heading("EVENTS, newest first", width), *events]
 
     def _draw_status(self, width: int) -> list[Content]:
         if self._run.outcome is not None:
@@ -112,12 +108,12 @@ class RunScreen(Screen[None]):
             return [
                 heading("RESULT", width),
                 line(Cell(f" {status.text}{OUTCOME_NOTES.get(self._run.outcome, '')}", status.style)),
-                paragraph((Cell("   "),), message, width),
+                paragraph("   ", message, width),
                 *([line(Cell(RECOVERY_HINT, CHANGING))] if self._run.outcome is Outcome.PARTIAL else []),
             ]
         if not self._choices:
             message = "running: Esc closes this screen, R on the dashboard reopens it"
-            return [paragraph((Cell(" ► ", CHANGING),), message, width, CHANGING)]
+            return [paragraph(Cell(" ► ", CHANGING), message, width, CHANGING)]
         question = self._run.events[-1].question
         return [
             paragraph((Cell(" INPUT NEEDED ", ALERT), Cell(" ")), question, width, BOLD),
@@ -135,9 +131,9 @@ def draw_steps(plan: Plan, events: Sequence[Event], width: int) -> list[Content]
     for number, step in enumerate(plan.steps, 1):
         step_events = [event for event in events if event.step == number]
         status = EVENT_CELLS[step_events[-1].kind] if step_events else WAITING_CELL
-        lines.append(paragraph((Cell(f"  {number}  {status.text:<10} ", status.style),), step.description, width, BOLD))
+        lines.append(paragraph(Cell(f"  {number}  {status.text:<10} ", status.style), step.description, width, BOLD))
         if step_events and not step_events[-1].message.endswith(step.description):
-            lines.append(paragraph((Cell(f"{'':16}"),), step_events[-1].message, width))
+            lines.append(paragraph(Cell(f"{'':16}"), step_events[-1].message, width))
     return lines
 
 
@@ -145,9 +141,5 @@ def draw_event(event: Event, width: int) -> Content:
     """One event with its time and step."""
     status = EVENT_CELLS[event.kind]
     step = f"step {event.step}  " if event.step else ""
-    prefix = (
-        Cell(f"  {format_clock(event.at)}  ", MUTED),
-        Cell(f"{status.text:<10} ", status.style),
-        Cell(step, MUTED),
-    )
-    return paragraph(prefix, event.message, width)
+    clock = Cell(f"  {format_clock(event.at)}  ", MUTED)
+    return paragraph((clock, Cell(f"{status.text:<10} ", status.style), Cell(step, MUTED)), event.message, width)

@@ -21,15 +21,15 @@ from console.cluster.snapshot import Snapshot
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
-from console.tui.form import CONFIRM_FIELD, Form, draw_reason_hint
+from console.tui.form import CONFIRM_FIELD, Form, draw_confirm_prompt, draw_reason_hint
 from console.tui.screens.plan.override import find_lease_problem, find_override
 from console.tui.screens.plan.parameters import ParameterFields, compose_field
 from console.tui.screens.plan.text import draw_confirm_hint, draw_plan_page
 from console.tui.screens.text import is_large_enough
 from console.tui.screens.title import draw_title
 from console.tui.screens.verdict import VerdictLine
-from console.tui.widgets.common import KeyBar, TextBlock
-from console.tui.widgets.styled_text import ALERT, BOLD, DOWN, WARN, Cell, line, paragraph
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
+from console.tui.widgets.styled_text import ALERT, BOLD, DOWN, WARN, Cell, paragraph
 from console.tui.widgets.text_field import TextField
 
 PLAN_EXPIRY_S = 120.0
@@ -170,7 +170,7 @@ class PlanScreen(Form[Run | None]):
             self._make_plan()
         self._show()
 
-    def action_again(self) -> None:
+    def action_reload(self) -> None:
         """Make the plan again from the current state of the cluster."""
         self._make_plan()
         self._expired = False
@@ -277,21 +277,15 @@ class PlanScreen(Form[Run | None]):
         self.query_one("#go", Button).label = Content(self._reviewed.title)
         self._parameters.show(self._latest)
         self.query_one("#same").display = not self._blocker
-        self.query_one("#says-confirm", TextBlock).show(
-            lambda _: [line(Cell(f"type {confirm_text} to confirm", WARN))] if confirm_text is not None else []
-        )
-        self.query_one("#title", TextBlock).show(self._draw_title)
-        self.query_one("#text", TextBlock).show(self._draw_page)
-        self.query_one("#state", TextBlock).show(self._draw_status)
-        self.query_one("#same", TextBlock).show(self.draw_shell_command)
+        self.query_one("#says-confirm", TextBlock).show(lambda _: draw_confirm_prompt(confirm_text))
+        redraw_blocks(self, "title", "text", "state", "same")
         if can_start and not self._can_start and (self.focused is None or self.focused.id == "cancel"):
             self.set_focus(next(iter(self.incomplete_fields), self.query_one("#go")))
         self._can_start = can_start
 
     def _draw_page(self, width: int) -> list[Content]:
-        return draw_plan_page(
-            self._latest, width, self.clipboard_text, incomplete=bool(self._parameters.missing_value_hint)
-        )
+        incomplete = bool(self._parameters.missing_value_hint)
+        return draw_plan_page(self._latest, width, self.clipboard_text, incomplete=incomplete)
 
     def _draw_title(self, width: int) -> list[Content]:
         plan = self._reviewed
@@ -300,16 +294,10 @@ class PlanScreen(Form[Run | None]):
 
     def _draw_status(self, width: int) -> list[Content]:
         if self._blocker and self._blocker == self._parameters.missing_value_hint:
-            return [paragraph((Cell(" ► ", BOLD),), self._blocker, width, BOLD)]
+            return [paragraph(Cell(" ► ", BOLD), self._blocker, width, BOLD)]
         if self._blocker:
-            return [paragraph((Cell(" ■ ", DOWN),), self._blocker, width, DOWN)]
+            return [paragraph(Cell(" ■ ", DOWN), self._blocker, width, DOWN)]
         if self._stale_reason:
-            return [
-                paragraph(
-                    (Cell(" ! ", ALERT), Cell(" ")),
-                    f"{self._stale_reason} Press Ctrl+R to update the plan.",
-                    width,
-                    WARN,
-                )
-            ]
+            message = f"{self._stale_reason} Press Ctrl+R to update the plan."
+            return [paragraph((Cell(" ! ", ALERT), Cell(" ")), message, width, WARN)]
         return [draw_confirm_hint(self._reviewed, self._override, width)]

@@ -33,14 +33,10 @@ def draw_confirm_hint(plan: Plan, override: Override, width: int) -> Content:
     """The risk of this plan, and how to confirm it."""
     if override.confirm_text is None:
         hint = f"Not started. To run it: enter a reason, then select [{plan.title}]."
-        return paragraph((Cell(" "),), hint, width, MUTED)
-    hint = " ".join(
-        filter(
-            None,
-            (describe_impact(plan), override.warning, f"To run it, enter a reason and type {override.confirm_text}."),
-        )
-    )
-    return paragraph((Cell(" ▲ ", WARN),), hint, width, WARN)
+        return paragraph(" ", hint, width, MUTED)
+    instruction = f"To run it, enter a reason and type {override.confirm_text}."
+    hint = " ".join(filter(None, (describe_impact(plan), override.warning, instruction)))
+    return paragraph(Cell(" ▲ ", WARN), hint, width, WARN)
 
 
 def describe_impact(plan: Plan) -> str:
@@ -72,7 +68,7 @@ def draw_impact(impact: Impact, result: Row, width: int, phase: str) -> list[Con
         line(f"  {label}".ljust(margin), *(Cell(cell.text.ljust(column), cell.style) for cell in cells))
         for label, cells in zip(IMPACT_LABELS, zip(*columns, strict=True), strict=True)
     ]
-    return [paragraph((Cell(f"  {status.text.upper()}  ", status.style),), result.value, width, "bold"), *rows]
+    return [paragraph(Cell(f"  {status.text.upper()}  ", status.style), result.value, width, "bold"), *rows]
 
 
 def _list_figures(state: Redundancy) -> Iterator[Cell]:

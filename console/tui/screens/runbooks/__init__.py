@@ -1,1 +1,1 @@
-""""""
+"""The screens of runbooks: list, preview and progress."""

@@ -41,23 +41,17 @@ class EarlyStop(Immutable):
         """Where it stops and why, what it changes before that, and what stays changed."""
         stage = self.refused_stage
         if self.cannot_start:
-            return [paragraph((Cell(" ▲ ", WARN),), f"Cannot start: {stage.message}", width, WARN)]
+            return [paragraph(Cell(" ▲ ", WARN), f"Cannot start: {stage.message}", width, WARN)]
         reason = f"Would stop at stage {format_stage_number(stage.key)}, {stage.title}: {stage.message}"
         done = [prior.plan.title for prior in self.earlier_stages if prior.status == "ok" and prior.plan is not None]
         changes = "Nothing is changed before that."
         if done and list(stage.remaining_changes) == done:
             changes = f"Done before that, and stays changed: {_join_titles(done)}."
         elif done:
-            remaining = (
-                f"Stays changed: {_join_titles(stage.remaining_changes)}."
-                if stage.remaining_changes
-                else "Nothing stays changed."
-            )
+            titles = _join_titles(stage.remaining_changes)
+            remaining = f"Stays changed: {titles}." if titles else "Nothing stays changed."
             changes = f"Done before that: {_join_titles(done)}. {remaining}"
-        return [
-            paragraph((Cell(" ▲ ", WARN),), reason, width, WARN),
-            paragraph((Cell("   "),), changes, width, WARN),
-        ]
+        return [paragraph(Cell(" ▲ ", WARN), reason, width, WARN), paragraph("   ", changes, width, WARN)]
 
 
 def _join_titles(titles: Sequence[str]) -> str:

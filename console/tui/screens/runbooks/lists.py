@@ -64,12 +64,8 @@ def make_runbook_cells(name: str, runbook: Runbook | InvalidRunbook, duration: s
 
 
 def make_approval_cells(request: Approval) -> tuple[Cell, ...]:
-    return (
-        Cell(request.run),
-        Cell(request.owner, "bold"),
-        Cell(format_time(request.since, "minutes", zone=False)),
-        Cell(request.says),
-    )
+    since = format_time(request.since, "minutes", zone=False)
+    return Cell(request.run), Cell(request.owner, "bold"), Cell(since), Cell(request.says)
 
 
 def make_run_cells(run: Progress) -> tuple[Cell, ...]:
@@ -77,13 +73,8 @@ def make_run_cells(run: Progress) -> tuple[Cell, ...]:
     state = f"{run.outcome or 'interrupted'} at stage {run.current_stage or '1'}"
     if run.is_running_elsewhere:
         state = f"running in another console, stage {run.current_stage or '1'}"
-    return (
-        Cell(run.id),
-        Cell(run.runbook.name, "bold"),
-        Cell(run.operator),
-        Cell(format_time(run.started_at, "minutes", zone=False)),
-        Cell(state, WARN),
-    )
+    started = format_time(run.started_at, "minutes", zone=False)
+    return Cell(run.id), Cell(run.runbook.name, "bold"), Cell(run.operator), Cell(started), Cell(state, WARN)
 
 
 def present_selection(choice: Runbook | InvalidRunbook | Progress | Approval) -> list[Section]:

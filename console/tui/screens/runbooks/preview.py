@@ -1,6 +1,7 @@
 """A runbook before it is started or resumed: its purpose, and a dry run of each stage."""
 
 import asyncio
+from dataclasses import dataclass
 from typing import ClassVar
 
 from textual.app import ComposeResult
@@ -17,7 +18,7 @@ from console.change.runbook.progress import Progress
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
-from console.tui.form import CONFIRM_FIELD, Form, draw_reason_hint
+from console.tui.form import CONFIRM_FIELD, Form, draw_confirm_prompt, draw_reason_hint
 from console.tui.screens.plan.parameters import compose_field
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput
 from console.tui.screens.runbooks.early_stop import EarlyStop
@@ -29,7 +30,7 @@ from console.tui.screens.runbooks.preview_text import (
 )
 from console.tui.screens.text import is_large_enough
 from console.tui.screens.title import compose_head
-from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock
+from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import DOWN, MUTED, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.text_field import TextField
 
@@ -44,14 +45,14 @@ class RunbookPreviewScreen(Form[None]):
     AUTO_FOCUS = "#page"
     key_scope: ClassVar[str] = "reading"
 
-    class Begun(Message):
+    @dataclass
+    class StartRequested(Message):
         """The operator started or resumed the runbook."""
 
-        def __init__(
-            self, runbook: Runbook, values: dict[str, Value], reason: str, resumed_run: Progress | None
-        ) -> None:
-            super().__init__()
-            self.runbook, self.values, self.reason, self.resumed_run = runbook, values, reason, resumed_run
+        runbook: Runbook
+        values: dict[str, Value]
+        reason: str
+        resumed_run: Progress | None
 
     def __init__(self, feed: Feed, runbook: Runbook, resumed_run: Progress | None = None) -> None:
         super().__init__()
@@ -80,12 +81,12 @@ class RunbookPreviewScreen(Form[None]):
             if self._resumed is None:
                 for parameter in self._runbook.table.parameters:
                     value = str(self._values.get(parameter.name, ""))
-                    yield from compose_field(parameter.name, Input(value, name=parameter.name, compact=True), ())
+                    yield from compose_field(parameter.name, TextField(value, name=parameter.name, compact=True), ())
                 yield from compose_field("reason", TextField(name="reason", compact=True), ("saved in the journal",))
             with Horizontal(id="stops-early", classes="field"):  # a runbook may have a parameter `confirm`
                 yield TextBlock(lambda _: [line(" confirm")], fixed=True)
                 yield ConfirmInput(name=CONFIRM_FIELD, compact=True)
-                yield TextBlock(lambda _: [line(Cell(f"type {self._confirm_text} to confirm", WARN))], fixed=True)
+                yield TextBlock(lambda _: draw_confirm_prompt(self._confirm_text), fixed=True)
             yield TextBlock(self.draw_shell_command, id="same", fixed=True)
             with Horizontal(id="buttons"):
                 yield Button("Cancel", id="cancel", compact=True)
@@ -116,7 +117,7 @@ class RunbookPreviewScreen(Form[None]):
             self._values[name] = event.value
             self._restart_dry_run()
 
-    def action_again(self) -> None:
+    def action_reload(self) -> None:
         """Repeat the dry run on the current state of the cluster."""
         self._restart_dry_run()
 
@@ -153,12 +154,8 @@ class RunbookPreviewScreen(Form[None]):
     @property
     def _unconfirmed_field(self) -> ConfirmInput | None:
         """The confirmation field, if the name must still be typed."""
-        field = self.query_one(ConfirmInput)
-        return (
-            field
-            if self._early_stop and not self._early_stop.cannot_start and field.value != self._confirm_text
-            else None
-        )
+        field, stop = self.query_one(ConfirmInput), self._early_stop
+        return field if stop and not stop.cannot_start and field.value != self._confirm_text else None
 
     @property
     def _reason(self) -> str:
@@ -168,10 +165,7 @@ class RunbookPreviewScreen(Form[None]):
     def incomplete_fields(self) -> list[Input]:
         """The fields that must be filled in or corrected before the runbook can start."""
         names = [*self._errors, *([] if self._reason else ["reason"])]
-        return [
-            *(self._get_field(name) for name in names),
-            *([self._unconfirmed_field] if self._unconfirmed_field else []),
-        ]
+        return [*map(self._get_field, names), *([self._unconfirmed_field] if self._unconfirmed_field else [])]
 
     def _restart_dry_run(self) -> None:
         self._errors = {p.name: error for p in self._runbook.table.parameters if (error := self._find_error(p))}
@@ -198,10 +192,8 @@ class RunbookPreviewScreen(Form[None]):
         """Do the dry run in a thread: a large cluster has many stages."""
         values, session = self._runbook.resolve_values(self._values), self._feed.session
         if values != self._estimated_for:
-            self._estimate, self._estimated_for = (
-                await asyncio.to_thread(describe_duration, session, self._runbook, values),
-                values,
-            )
+            self._estimate = await asyncio.to_thread(describe_duration, session, self._runbook, values)
+            self._estimated_for = values
         try:
             self._dry_stages = await asyncio.to_thread(
                 dry_run, self._runbook, values, session.snapshot, session.plan_on_snapshot, self._resumed
@@ -226,20 +218,17 @@ class RunbookPreviewScreen(Form[None]):
         else:
             self.start_requested = True
             values = self._runbook.resolve_values(self._values)
-            self.post_message(self.Begun(self._runbook, values, self._reason, self._resumed))
+            self.post_message(self.StartRequested(self._runbook, values, self._reason, self._resumed))
 
     def _show(self) -> None:
         if not self.is_attached:
             return
-        self.query_one("#text", TextBlock).show(self._draw_page)
-        self.query_one("#state", TextBlock).show(self._draw_status)
-        self.query_one("#same", TextBlock).show(self.draw_shell_command)
+        redraw_blocks(self, "text", "state", "same")
         button, stop = self.query_one("#go", Button), self._early_stop
         button.display = not self._feed.session.read_only and not (stop and stop.cannot_start)
         label = stop.format_button_label(self._verb) if stop else self._verb
         if str(button.label) != label:
             button.label = Content(label)
-            button.refresh(layout=True)  # a new label alone keeps the width
         if not self.dry_run_pending:  # a field must not vanish while its value is used for the next dry run
             self.query_one("#stops-early").display = stop is not None and button.display
         if self._resumed is None:
@@ -250,27 +239,26 @@ class RunbookPreviewScreen(Form[None]):
         width = full_width - 1  # text next to the scrollbar is hard to read
         lines = draw_overview(self._runbook, self._estimate, self._resumed, width)
         if not self._is_rollback:
-            lines += draw_dry_run(
-                self._runbook, self._values, None if self.dry_run_pending else self._dry_stages or (), width
-            )
+            stages = None if self.dry_run_pending else self._dry_stages or ()
+            lines += draw_dry_run(self._runbook, self._values, stages, width)
         return [*lines, heading("EQUIVALENT COMMAND", width), shell.draw_wrapped(self.clipboard_text, width)]
 
     def _draw_status(self, width: int) -> list[Content]:
         session = self._feed.session
         if session.read_only:
             message = f"No changes possible: {session.journal_problem or 'this session is read-only'}"
-            return [paragraph((Cell(" ■ ", DOWN),), message, width, DOWN)]
+            return [paragraph(Cell(" ■ ", DOWN), message, width, DOWN)]
         if self._dry_run_error:
-            return [paragraph((Cell(" ■ ", DOWN),), self._dry_run_error, width, DOWN)]
+            return [paragraph(Cell(" ■ ", DOWN), self._dry_run_error, width, DOWN)]
         if self._errors:
             errors = [f"{name}: {error}" for name, error in self._errors.items() if name in self._values]
             # Beside its field, a long message is cut.
-            return [paragraph((Cell(" ▲ ", WARN),), (errors or ["Correct the marked fields first."])[0], width, WARN)]
+            return [paragraph(Cell(" ▲ ", WARN), (errors or ["Correct the marked fields first."])[0], width, WARN)]
         if self._early_stop:
             return self._early_stop.draw_warning(width)
         start = "To resume, press Enter on [Resume]." if self._resumed else "To start: enter a reason, select [Start]."
         message = f"Each {'rollback' if self._is_rollback else 'stage'} asks for confirmation. {start}"
-        return [paragraph((Cell(" "),), message, width, MUTED)]
+        return [paragraph(" ", message, width, MUTED)]
 
     def _make_hint(self, parameter: ParameterTable) -> DrawFunction:
         names = parameter.list_nodes(self._feed.session.snapshot)

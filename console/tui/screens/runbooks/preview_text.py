@@ -41,7 +41,7 @@ def describe_duration(session: Session, runbook: Runbook, values: Mapping[str, V
 def draw_dry_run(
     runbook: Runbook, values: Mapping[str, Value], stages: Sequence[DryRunStage] | None, width: int
 ) -> list[Content]:
-    """The largest impact, and each stage with its result; `stages` is None while the stages run is in progress."""
+    """The largest impact, and each stage with its result; `stages` is None while the dry run is in progress."""
     lines: list[Content] = []
     if impact := combine_impacts(stages or ()):
         lines.append(heading("LARGEST IMPACT DURING THE RUN", width))
@@ -50,10 +50,7 @@ def draw_dry_run(
     lines.append(heading("STAGES, WITH A DRY RUN", width))
     if stages is None:
         lines.append(line(Cell("  dry run in progress…", CHANGING)))
-    return [
-        *lines,
-        *draw_rows(present_stages(runbook.table.stages, values, group_dry_run_results(stages or ())), width),
-    ]
+    return lines + draw_rows(present_stages(runbook.table.stages, values, group_dry_run_results(stages or ())), width)
 
 
 def draw_parameter_hint(

@@ -13,10 +13,12 @@ from console.change.runbook.operator import CONTINUE, Answer, Choice, StageQuest
 from console.cluster.text import clean
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
+from console.tui.form import draw_confirm_prompt
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.dashboard import text as dashboard_text
-from console.tui.screens.dashboard.screen import TIERS, WIDE_LAYOUT_MIN_WIDTH
+from console.tui.screens.dashboard.layout import TIERS
+from console.tui.screens.dashboard.screen import WIDE_LAYOUT_MIN_WIDTH
 from console.tui.screens.dashboard.tables import TABLE_BUILDERS
 from console.tui.screens.plan.parameters import compose_field
 from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput
@@ -26,8 +28,8 @@ from console.tui.screens.runbooks.text import draw_runbook_events, draw_stage, d
 from console.tui.screens.text import QuestionDialog, is_large_enough
 from console.tui.screens.title import draw_title
 from console.tui.screens.verdict import VerdictLine
-from console.tui.widgets.common import KeyBar, TextBlock
-from console.tui.widgets.styled_text import WARN, Cell, heading, line
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
+from console.tui.widgets.styled_text import heading
 from console.tui.widgets.table import Table
 
 MAX_PANEL_LINES = 8
@@ -97,21 +99,21 @@ class RunbookRunScreen(Screen[None]):
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Enable the actions that are possible now; letters that are typed into a field are no commands."""
-        if action in ("way", "pause", "carry_on") and isinstance(self.focused, Input):
+        if action in ("answer", "pause", "unpause") and isinstance(self.focused, Input):
             return False
         run, question = self._driver.run, self._driver.question
         active = self._driver.is_active and run is not None
-        if action == "way":
+        if action == "answer":
             choice = str(parameters[0])
             if question is not None and choice in question.choices:
                 return question.kind == "problem" or choice != CONTINUE
             can_end = choice == "stop" or (choice == "unwind" and run is not None and not run.progress.rolling_back)
             return active and not self._driver.requested_end and can_end
-        if action in ("pause", "carry_on"):
-            return active and run is not None and run.paused is (action == "carry_on")
+        if action in ("pause", "unpause"):
+            return active and run is not None and run.paused is (action == "unpause")
         return action != "progress" or (self._feed.session.run is not None and self._feed.session.run.outcome is None)
 
-    def action_way(self, choice: Choice) -> None:
+    def action_answer(self, choice: Choice) -> None:
         """Answer a problem; stopping and rolling back need a confirmation."""
         question, task = self._driver.question, self._driver.task
         title = task.title if task else "this stage"
@@ -137,7 +139,7 @@ class RunbookRunScreen(Screen[None]):
             self._driver.run.pause()
             self._show()
 
-    def action_carry_on(self) -> None:
+    def action_unpause(self) -> None:
         """End the pause."""
         if self._driver.run is not None:
             self._driver.run.unpause()
@@ -155,7 +157,7 @@ class RunbookRunScreen(Screen[None]):
         """Continue or stop."""
         event.stop()
         if event.button.id == "no":
-            self.action_way("stop")
+            self.action_answer("stop")
         else:
             self._submit()
 
@@ -170,7 +172,7 @@ class RunbookRunScreen(Screen[None]):
         if expected is not None and field.value != expected:
             field.focus()
             return
-        # `again`: the previous stage may have changed the replica set a moment ago.
+        # No cooldown: the previous stage may have changed the replica set a moment ago.
         confirmation = Confirmation(
             run.progress.reason, typed_name=expected, plan_hash=question.plan.hash, skip_cooldown=True, interactive=True
         )
@@ -185,11 +187,9 @@ class RunbookRunScreen(Screen[None]):
         self._stale_reason = self._pending.stale_reason if self._pending is not None else ""
         if self._pending is not None:
             self.query_one("#buttons").display = not self._stale_reason
-            self.query_one("#field-confirm").display = (
-                not self._stale_reason and self._pending.plan.confirm_text is not None
-            )
-        for id in ("title", "stages", "text", "found", "state"):
-            self.query_one(f"#{id}", TextBlock).redraw_text()
+            needs_typing = self._pending.plan.confirm_text is not None
+            self.query_one("#field-confirm").display = needs_typing and not self._stale_reason
+        redraw_blocks(self, "title", "stages", "text", "found", "state")
         if self._feed.snapshot is not None:
             for tier in TIERS:
                 table = self.query_one(f"#{tier}", Table)
@@ -205,17 +205,14 @@ class RunbookRunScreen(Screen[None]):
         expected = question.plan.confirm_text if question is not None and question.plan is not None else None
         self.query_one(ConfirmInput).value = ""
         self.query_one("#field-confirm").display = expected is not None
-        self.query_one("#says-confirm", TextBlock).show(
-            lambda _: [line(Cell(f"type {expected} to confirm", WARN))] if expected is not None else []
-        )
+        self.query_one("#says-confirm", TextBlock).show(lambda _: draw_confirm_prompt(expected))
         button = self.query_one("#go", ConfirmButton)
         button.display = question is not None and question.kind != "problem"
         self.query_one("#no").display = question is not None and question.kind in CONTINUE_LABELS
         self.query_one("#buttons").display = button.display
         if question is not None:
-            button.label = Content(
-                clean(question.plan.title) if question.plan is not None else CONTINUE_LABELS.get(question.kind, "")
-            )
+            label = clean(question.plan.title) if question.plan else CONTINUE_LABELS.get(question.kind, "")
+            button.label = Content(label)
         (self.query_one("#page") if expected is None else self.query_one(ConfirmInput)).focus(scroll_visible=False)
         for id in ("#page", "#guided"):  # on a narrow terminal, the outer one scrolls
             self.query_one(id, VerticalScroll).scroll_home(animate=False)
@@ -238,10 +235,8 @@ class RunbookRunScreen(Screen[None]):
         width = full_width - 1  # text next to the scrollbar is hard to read
         lines = draw_stage(self._driver, self._feed.snapshot, width)
         if self._driver.run is not None and not self.has_class("wide"):
-            lines += [
-                heading("STAGES", width),
-                *draw_progress(self._driver.run.progress, get_active_stage(self._driver), width)[0],
-            ]
+            stages, _ = draw_progress(self._driver.run.progress, get_active_stage(self._driver), width)
+            lines += [heading("STAGES", width), *stages]
         return [*lines, *draw_runbook_events(self._driver, width)]
 
     def _draw_findings(self, width: int) -> list[Content]:

@@ -7,6 +7,7 @@ from textual.content import Content
 from console.change.runbook.format import StageTable
 from console.change.runbook.progress import Progress
 from console.cluster.base.immutable import Immutable
+from console.cluster.text import clean
 from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, INACTIVE, MUTED, UP, Cell, line
 
 WAITING_CELL = Cell("· waiting", MUTED)
@@ -20,6 +21,7 @@ ROLLBACK_KEY_PREFIX = "back/"
 """The prefix of the key of a stage that rolls back another one."""
 STATUS_WIDTH = 15
 NUMBER_WIDTH = 4
+INDENT = " " * NUMBER_WIDTH
 
 
 class ActiveStage(Immutable):
@@ -40,9 +42,7 @@ def draw_progress(progress: Progress, active: ActiveStage | None, width: int) ->
         current_line = len(lines) if is_active else current_line
         prefix = (Cell(" "), status, Cell(" " * max(1, STATUS_WIDTH + 1 - len(status.text))))
         room = max(10, width - STATUS_WIDTH - 2)
-        lines.append(
-            line(*prefix, Cell(text if len(text) <= room else text[: room - 1] + "…", BOLD if is_active else ""))
-        )
+        lines.append(line(*prefix, Cell(clean(text, room), BOLD if is_active else "")))
     return lines, current_line
 
 
@@ -65,11 +65,7 @@ def _list_rollback_rows(progress: Progress, active: ActiveStage | None) -> Itera
         keys.append(active.key)
     for key in keys:
         stage, _, target = key.removeprefix(ROLLBACK_KEY_PREFIX).rpartition("/")
-        yield (
-            f"{'':<{NUMBER_WIDTH}}roll back stage {stage}: {target}",
-            _get_status(key, progress, active),
-            _is_active(key, active),
-        )
+        yield f"{INDENT}roll back stage {stage}: {target}", _get_status(key, progress, active), _is_active(key, active)
 
 
 def _list_target_rows(
@@ -77,14 +73,10 @@ def _list_target_rows(
 ) -> Iterator[tuple[str, Cell, bool]]:
     inner = {f"{key}/{number}": child for number, child in enumerate(stage.stages, 1)}
     if active is None or active.key not in inner:
-        yield f"{'':<{NUMBER_WIDTH}}{target}", _summarize_target(inner, progress, active), False
+        yield f"{INDENT}{target}", _summarize_target(inner, progress, active), False
         return
     for subkey, child in inner.items():
-        yield (
-            f"{'':<{NUMBER_WIDTH}}{target}: {child.name}",
-            _get_status(subkey, progress, active),
-            _is_active(subkey, active),
-        )
+        yield f"{INDENT}{target}: {child.name}", _get_status(subkey, progress, active), _is_active(subkey, active)
 
 
 def _get_status(key: str, progress: Progress, active: ActiveStage | None) -> Cell:
@@ -93,9 +85,8 @@ def _get_status(key: str, progress: Progress, active: ActiveStage | None) -> Cel
     outcome = progress.stage_outcomes.get(key, "")
     if not outcome:
         return WAITING_CELL
-    return _with_duration(
-        STAGE_OUTCOME_CELLS.get(outcome, Cell(f"■ {outcome}", DOWN)), active.format_duration(key) if active else ""
-    )
+    status = STAGE_OUTCOME_CELLS.get(outcome, Cell(f"■ {outcome}", DOWN))
+    return _with_duration(status, active.format_duration(key) if active else "")
 
 
 def _summarize_target(keys: Iterable[str], progress: Progress, active: ActiveStage | None) -> Cell:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 from datetime import datetime
+from functools import partial
 from itertools import islice
 from typing import Any
 
@@ -21,7 +22,7 @@ from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.plan.run import draw_event, draw_steps
 from console.tui.screens.plan.text import describe_impact, draw_plan
 from console.tui.screens.runbooks.stages import ROLLBACK_KEY_PREFIX, STAGE_OUTCOME_CELLS, ActiveStage
-from console.tui.widgets.common import is_command_enabled
+from console.tui.widgets.common import is_enabled
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import (
     ALERT,
@@ -74,9 +75,7 @@ def get_active_stage(driver: RunbookDriver) -> ActiveStage | None:
         status = PAUSED_CELL
     key = driver.task.key if driver.task is not None else ""
     active_key = "" if run.progress.is_completed(key) else key
-    return ActiveStage(
-        active_key, status, lambda key: _format_duration(driver, key), is_waiting=status is not RUNNING_CELL
-    )
+    return ActiveStage(active_key, status, partial(_format_duration, driver), is_waiting=status is not RUNNING_CELL)
 
 
 def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> list[Content]:
@@ -84,26 +83,21 @@ def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> 
     task = driver.question.task if driver.question is not None else driver.task
     if task is None or not driver.is_active:
         return []
-    is_rollback = task.key.startswith(ROLLBACK_KEY_PREFIX)
-    title = (
-        f"ROLL BACK STAGE {task.key.removeprefix(ROLLBACK_KEY_PREFIX).rpartition('/')[0]}"
-        if is_rollback
-        else f"STAGE {task.key}"
-    )
-    lines = [heading(title, width), paragraph((Cell("  "),), task.title, width, BOLD)]
+    title = f"STAGE {task.key}"
+    if task.key.startswith(ROLLBACK_KEY_PREFIX):
+        title = f"ROLL BACK STAGE {task.key.removeprefix(ROLLBACK_KEY_PREFIX).rpartition('/')[0]}"
+    lines = [heading(title, width), paragraph("  ", task.title, width, BOLD)]
     if text := task.fill_placeholders(task.stage.says):
-        lines.append(paragraph((Cell("  "),), text, width))
+        lines.append(paragraph("  ", text, width))
     if driver.question is not None:
         run = driver.run.progress.id if driver.run is not None else ""
         command = [heading("COMMAND TO RESUME", width), shell.draw_wrapped(shell.format_runbook_resume(run), width)]
-        notes = (
-            describe_target(snapshot, task, driver.run.progress)
-            if snapshot and driver.run
-            else driver.question.target_facts
-        )
+        notes: Iterable[str] = driver.question.target_facts
+        if snapshot and driver.run:
+            notes = describe_target(snapshot, task, driver.run.progress)
         return [*lines, *_draw_question(driver.question, notes, width), *command]
     if not text:
-        lines.append(paragraph((Cell("  "),), task.fill_placeholders(describe_stage(task.stage)), width))
+        lines.append(paragraph("  ", task.fill_placeholders(describe_stage(task.stage)), width))
     return lines + _draw_activity(driver, snapshot, width)
 
 
@@ -121,11 +115,11 @@ def _draw_question(question: StageQuestion, notes: Iterable[str], width: int) ->
     if question.plan is not None:
         return [Content(""), *draw_plan(question.plan, width)]
     if question.kind == "problem":
-        lines = [Content(""), paragraph((Cell("  ■ ", DOWN),), question.problem, width, BOLD)]
-        return [*lines, *(paragraph((Cell("    · ", WARN),), text, width) for text in question.differences)]
+        lines = [Content(""), paragraph(Cell("  ■ ", DOWN), question.problem, width, BOLD)]
+        return [*lines, *(paragraph(Cell("    · ", WARN), text, width) for text in question.differences)]
     prefix = Cell("  QUESTION" if question.kind == "question" else "  MANUAL STEP", WARN)
-    facts = (paragraph((Cell("  · ", MUTED),), text, width) for text in notes)
-    steps = (paragraph((Cell("  "),), text, width, BOLD) for text in question.message.splitlines())
+    facts = (paragraph(Cell("  · ", MUTED), text, width) for text in notes)
+    steps = (paragraph("  ", text, width, BOLD) for text in question.message.splitlines())
     return [Content(""), line(prefix), *steps, Content(""), *facts]
 
 
@@ -134,16 +128,10 @@ def _draw_activity(driver: RunbookDriver, snapshot: Snapshot | None, width: int)
         events = [entry.run_event for _, entry in _drop_superseded(driver.events) if entry.run_event is not None]
         run_events = [event for event in reversed(events) if event.run == events[0].run]
         return [Content(""), *draw_steps(driver.plan, run_events, width)]
-    stage = driver.task.stage if driver.task is not None else None
-    if (
-        driver.run is None
-        or driver.task is None
-        or stage is None
-        or snapshot is None
-        or not (stage.check or stage.wait)
-    ):
+    task = driver.task
+    if driver.run is None or task is None or snapshot is None or not (task.stage.check or task.stage.wait):
         return []
-    result = check_condition(stage.check or stage.wait, snapshot, driver.task, driver.run.progress)
+    result = check_condition(task.stage.check or task.stage.wait, snapshot, task, driver.run.progress)
     return [Content(""), *draw_rows([present_check(result)], width)]
 
 
@@ -180,7 +168,7 @@ def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, w
     """
     question, run = driver.question, driver.run
     if driver.problem:
-        return [paragraph((Cell(" ■ cannot continue  ", DOWN),), driver.problem, width)]
+        return [paragraph(Cell(" ■ cannot continue  ", DOWN), driver.problem, width)]
     if run is None:
         return []
     if not driver.is_active:
@@ -199,7 +187,7 @@ def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, w
         *(
             paragraph((Cell(f"   {keys}  ", KEY_STYLE), Cell(f"{command.title:<11}", BOLD)), command.help, width)
             for keys, command in get_keymap(screen.app).list_commands("guided")
-            if command.action.startswith("screen.way") and is_command_enabled(screen, command)
+            if command.action.startswith("screen.answer") and is_enabled(screen, command)
         ),
     ]
 
@@ -210,9 +198,9 @@ def _draw_confirm_hint(question: StageQuestion, stale_reason: str, width: int) -
         return paragraph((Cell(" ! ", ALERT), Cell(" ")), f"{stale_reason} Press r to update the plan.", width, WARN)
     if plan is None or plan.confirm_text is None:
         text = f"Not started. To run it: Tab to [{plan.title if plan else ''}], then Enter."
-        return paragraph((Cell(" "),), text, width, MUTED)
+        return paragraph(" ", text, width, MUTED)
     text = f"{describe_impact(plan)} To run it, type {plan.confirm_text}."
-    return paragraph((Cell(" ▲ ", WARN),), text, width, WARN)
+    return paragraph(Cell(" ▲ ", WARN), text, width, WARN)
 
 
 def _draw_running(driver: RunbookDriver, width: int) -> Content:
@@ -221,14 +209,14 @@ def _draw_running(driver: RunbookDriver, width: int) -> Content:
         question = entry.run_event.question
         return paragraph((Cell(" INPUT NEEDED ", ALERT), Cell(" ")), f"{question}: press R to choose", width, BOLD)
     if entry is not None and entry.kind == "approval":
-        return paragraph((Cell(" ► ", CHANGING),), entry.message, width)
+        return paragraph(Cell(" ► ", CHANGING), entry.message, width)
     if driver.requested_end and not (driver.run and driver.run.progress.rolling_back):
         status = "stopping" if driver.requested_end == "stop" else "stopping, then rolling back"
-        return paragraph((Cell(f" ▲ {status}: ", WARN),), "the current step is completed first", width)
+        return paragraph(Cell(f" ▲ {status}: ", WARN), "the current step is completed first", width)
     if driver.run is not None and driver.run.paused:
         return _draw_paused("" if _has_paused(driver) else "The current stage is completed first.", width)
     text = "running: Esc closes this screen, r on the dashboard reopens it"
-    return paragraph((Cell(" ► ", CHANGING),), text, width, CHANGING)
+    return paragraph(Cell(" ► ", CHANGING), text, width, CHANGING)
 
 
 def _draw_paused(note: str, width: int) -> Content:
@@ -241,10 +229,10 @@ def _draw_result(driver: RunbookDriver, width: int) -> list[Content]:
         "done": Cell("● DONE", UP),
         "unwound": Cell("○ ROLLED BACK: its changes were reversed", INACTIVE),
     }.get(outcome, Cell("▲ STOPPED: to resume, press r on the dashboard and select this run", WARN))
-    lines = [heading("RESULT", width), paragraph((Cell(" "),), status.text, width, status.style, indent=3)]
+    lines = [heading("RESULT", width), paragraph(" ", status.text, width, status.style, indent=3)]
     last = driver.events[0][1].message if driver.events else ""
     report = f"watchkeeper runbook report {driver.run.progress.id} --html" if driver.run else ""
-    return [*lines, paragraph((Cell("   "),), last, width), line(Cell(f"   report: {report}", MUTED))]
+    return [*lines, paragraph("   ", last, width), line(Cell(f"   report: {report}", MUTED))]
 
 
 def _has_paused(driver: RunbookDriver) -> bool:

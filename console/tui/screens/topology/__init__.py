@@ -1,1 +1,1 @@
-""""""
+"""The screen with the request path and the failure domains."""

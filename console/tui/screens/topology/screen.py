@@ -11,17 +11,17 @@ from console.presentation.topology import present_domain, present_reports
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.nodes_view import NodesView
+from console.tui.screens.dashboard.layout import TIERS, PartSize, allocate_heights
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_head
-from console.tui.screens.topology import tables as topology_tables
-from console.tui.widgets.common import KeyBar, TextBlock
+from console.tui.screens.topology.tables import FILLER_KEY_MARK, NO_DOMAIN, TABLE_BUILDERS, align_by_domain
+from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
 from console.tui.widgets.rows import draw_rows
-from console.tui.widgets.styled_text import MUTED, Cell, heading, paragraph
+from console.tui.widgets.styled_text import MUTED, heading, paragraph
 from console.tui.widgets.table import Table
 
 WIDE_LAYOUT_MIN_WIDTH = 100
 """From this width the path goes from left to right, otherwise from top to bottom."""
-TIERS = ("balancer", "app", "replica_set")
 MIN_DETAILS_HEIGHT = 3
 MIN_TABLE_HEIGHTS = {"replica_set": 3, "balancer": 3, "domain": 3, "app": 5}
 """The minimum height of each table; further lines are given to the tables in this order."""
@@ -72,15 +72,13 @@ class TopologyScreen(NodesView):
     def selected_node(self) -> tuple[str, str] | None:
         """(tier, name) of the selected node; `domain` and its name for a failure domain, or an empty row of one."""
         row = super().selected_node
-        if row is not None and row[1].startswith(topology_tables.FILLER_KEY_MARK):
-            return "domain", row[1].strip(topology_tables.FILLER_KEY_MARK).rpartition(topology_tables.FILLER_KEY_MARK)[
-                0
-            ]
+        if row is not None and row[1].startswith(FILLER_KEY_MARK):
+            return "domain", row[1].strip(FILLER_KEY_MARK).rpartition(FILLER_KEY_MARK)[0]
         return row
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
         """Failure domains have no actions."""
-        if action in ("actions", "mark", "wanted") and self.is_mounted:
+        if action in ("actions", "mark", "open_page") and self.is_mounted:
             return bool(self.selected_node and self.selected_node[0] != "domain")
         return super().check_action(action, parameters)
 
@@ -102,14 +100,14 @@ class TopologyScreen(NodesView):
 
     def _fill_tables(self, snapshot: Snapshot) -> None:
         self._show_tables(True)
-        tables = {tier: data(snapshot) for tier, data in topology_tables.TABLE_BUILDERS.items()}
+        tables = {tier: data(snapshot) for tier, data in TABLE_BUILDERS.items()}
         if self.has_class("wide"):
-            tables |= topology_tables.align_by_domain(snapshot)
+            tables |= align_by_domain(snapshot)
         for tier, data in tables.items():
             self.query_one(f"#{tier}", Table).show(data)
 
     def _update_details(self) -> None:
-        self.query_one("#about-node", TextBlock).show(self._draw_details)
+        redraw_blocks(self, "about-node")
         self.query_one(KeyBar).redraw()
 
     def _arrange(self) -> None:
@@ -119,18 +117,16 @@ class TopologyScreen(NodesView):
             self.set_class(wide, "wide")
             self._fill_tables(self._feed.snapshot)
         needed = {tier: self.query_one(f"#{tier}", Table).full_height for tier in (*TIERS, "domain")}
-        room = (
-            self.size.height
-            - 2
-            - self.query_one(KeyBar).line_count
-            - (MIN_DETAILS_HEIGHT if self.size.height > 21 else 2)
-        )
+        details_height = MIN_DETAILS_HEIGHT if self.size.height > 21 else 2
+        room = self.size.height - 2 - self.query_one(KeyBar).line_count - details_height
         if wide:
             domain_height = min(needed["domain"], room // 2)
             path = min(max(needed[tier] for tier in TIERS), room - domain_height)
             heights = {**dict.fromkeys(TIERS, path), "domain": domain_height}
         else:
-            heights = _allocate_heights(needed, room)
+            parts = [PartSize(id, min(needed[id], minimum), needed[id]) for id, minimum in MIN_TABLE_HEIGHTS.items()]
+            room = max(room, sum(part.min_height for part in parts))  # no table is hidden
+            heights = allocate_heights(min(room, sum(needed.values())), parts)
             path = sum(heights[tier] for tier in TIERS)
         for tier, height in heights.items():
             self.query_one(f"#{tier}", Table).styles.height = height
@@ -139,27 +135,15 @@ class TopologyScreen(NodesView):
     def _draw_details(self, width: int) -> list[Content]:
         snapshot = self._feed.snapshot
         if snapshot is None:
-            return [paragraph((Cell(" "),), "Reading the state of every node for the first time…", width, MUTED)]
+            return [paragraph(" ", "Reading the state of every node for the first time…", width, MUTED)]
         if not self.is_mounted or self.selected_node is None:
             return []
         tier, name = self.selected_node
         finders = {"app": snapshot.app_server, "balancer": snapshot.balancer, "replica_set": snapshot.member}
         if tier == "domain":
-            domain = next(
-                (d for d in list_domains(snapshot) if (d.name or topology_tables.NO_DOMAIN.text) == name), None
-            )
+            domain = next((d for d in list_domains(snapshot) if (d.name or NO_DOMAIN.text) == name), None)
             section = present_domain(domain) if domain else None
         else:
             section = present_reports(snapshot, node) if (node := finders[tier](name)) else None
         findings = [present_finding(finding) for finding in snapshot.findings if finding.subject == name]
         return [heading(section.title, width), *draw_rows([*section.rows, *findings], width)] if section else []
-
-
-def _allocate_heights(needed: dict[str, int], room: int) -> dict[str, int]:
-    """The height of each table: the minimum first, then more while there is room."""
-    heights = {tier: min(needed[tier], minimum) for tier, minimum in MIN_TABLE_HEIGHTS.items()}
-    free = room - sum(heights.values())
-    for tier, height in heights.items():
-        extra = max(0, min(needed[tier] - height, free))
-        heights[tier], free = height + extra, free - extra
-    return heights

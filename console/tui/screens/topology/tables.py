@@ -17,23 +17,14 @@ from console.cluster.assessment.topology import (
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Snapshot
 from console.presentation.states import classify_member
 from console.tui.screens.dashboard import tables as dashboard
-from console.tui.screens.dashboard.tables import (
-    MAX_BALANCER_COLUMNS,
-    NO_VALUE,
-    format_balancer_state,
-    format_pool_state,
-    format_ratio,
-    list_balancer_names,
-)
+from console.tui.screens.dashboard.tables import NO_VALUE, format_balancer_state, format_pool_state, format_ratio
 from console.tui.widgets.styled_text import BOLD, DOWN, MUTED, UNKNOWN, UP, WARN, Cell
 from console.tui.widgets.symbols import HEALTH_CELLS, format_domain_loss, format_status
 from console.tui.widgets.table_data import Column, Row, TableData
 
-REPORTS_AGREE, REPORTS_DIFFER, NO_REPORT = (
-    Cell("● agree", UP),
-    Cell("▲ differ", WARN + " bold"),
-    Cell("? unknown", UNKNOWN),
-)
+REPORTS_AGREE = Cell("● agree", UP)
+REPORTS_DIFFER = Cell("▲ differ", WARN + " bold")
+NO_REPORT = Cell("? unknown", UNKNOWN)
 NO_DOMAIN = Cell("(none)", MUTED)
 WRITABLE_CELL = Cell("writes", UP)
 DOMAIN_COLUMN = Column("domain", 4, 10, priority=7)
@@ -49,16 +40,14 @@ MAX_LISTED_NODES = 6
 def make_balancer_table(snapshot: Snapshot) -> TableData:
     """Each load balancer, and the number of servers that it sends requests to."""
     columns = DOMAIN_COLUMN, Column("name", 3, 12), Column("health", 4), Column("sends to", 6, 10, priority=6)
-    rows = tuple(
-        Row(node.name, tuple(_make_balancer_cells(snapshot, node))) for node in sort_by_domain(snapshot.balancers)
-    )
+    rows = [Row(node.name, tuple(_make_balancer_cells(snapshot, node))) for node in sort_by_domain(snapshot.balancers)]
     return replace(dashboard.make_balancer_table(snapshot), title="BALANCERS ─►", columns=columns, rows=rows)
 
 
 def make_server_table(snapshot: Snapshot) -> TableData:
     """Each server's own health check, its state on every balancer, and its database connection."""
     servers = snapshot.app_servers
-    names = list_balancer_names(servers)[:MAX_BALANCER_COLUMNS]
+    names = dashboard.list_balancer_names(servers)[: dashboard.MAX_BALANCER_COLUMNS]
     columns = (
         DOMAIN_COLUMN,
         Column("name", 4, 14),
@@ -67,15 +56,10 @@ def make_server_table(snapshot: Snapshot) -> TableData:
         Column("database", 4, 9, priority=6),
         REPORTS_COLUMN,
     )
-    return TableData(
-        "APP SERVERS ─►",
-        format_ratio(
-            sum(s.serving for s in servers), len(servers), "serving", any(s.health is Health.UNKNOWN for s in servers)
-        ),
-        columns,
-        tuple(Row(node.name, tuple(_make_server_cells(snapshot, node, names))) for node in sort_by_domain(servers)),
-        "no application servers configured",
-    )
+    rows = [Row(node.name, tuple(_make_server_cells(snapshot, node, names))) for node in sort_by_domain(servers)]
+    some_unknown = any(server.health is Health.UNKNOWN for server in servers)
+    summary = format_ratio(sum(server.serving for server in servers), len(servers), "serving", some_unknown)
+    return TableData("APP SERVERS ─►", summary, columns, rows, "no application servers configured")
 
 
 def make_member_table(snapshot: Snapshot) -> TableData:
@@ -105,22 +89,9 @@ def make_domain_table(snapshot: Snapshot) -> TableData:
         Column("contains", 8, 40, priority=5),
         Column("impact if lost", 30, expands=True),
     )
-    declared = [domain for domain in all_domains if domain.name]
-    survivable = sum(domain.is_loss_tolerated is True for domain in declared)
-    summary = format_ratio(
-        survivable, len(declared), "can be lost, one at a time", any(d.is_loss_tolerated is None for d in declared)
-    )
-    rows = tuple(
-        Row(
-            domain.name or NO_DOMAIN.text,
-            (
-                Cell(domain.name) if domain.name else NO_DOMAIN,
-                Cell(_format_nodes(domain)),
-                format_domain_loss(domain),
-            ),
-        )
-        for domain in all_domains
-    )
+    tolerated = [domain.is_loss_tolerated for domain in all_domains if domain.name]
+    summary = format_ratio(tolerated.count(True), len(tolerated), "can be lost, one at a time", None in tolerated)
+    rows = [_make_domain_row(domain) for domain in all_domains]
     return TableData("FAILURE DOMAINS", summary, columns, rows, "no failure domains configured")
 
 
@@ -149,9 +120,7 @@ def align_by_domain(snapshot: Snapshot) -> dict[str, TableData]:
                 fillers[0] = Row(fillers[0].key, (_format_domain(domain), *empty))
             aligned[tier] += [*rows[tier], *fillers]
     return {
-        tier: replace(data, rows=tuple(aligned[tier]))
-        if tier == "balancer"
-        else _drop_domain_column(data, aligned[tier])
+        tier: replace(data, rows=aligned[tier]) if tier == "balancer" else _drop_domain_column(data, aligned[tier])
         for tier, data in tables.items()
     }
 
@@ -174,7 +143,7 @@ def _make_server_cells(snapshot: Snapshot, server: AppServer, names: list[str]) 
     yield Cell(server.name)
     yield HEALTH_CELLS[server.health]
     for name in names:
-        yield format_pool_state([pool for pool in server.entries if pool.balancer == name])
+        yield format_pool_state(server, name)
     yield NO_VALUE if server.database_health is None else HEALTH_CELLS[server.database_health]
     reported = server.health is not Health.UNKNOWN or any(pool.known for pool in server.entries)
     yield _format_agreement(describe_server_conflicts(snapshot, server), reported)
@@ -191,9 +160,11 @@ def _make_member_cells(snapshot: Snapshot, member: Member) -> Iterator[Cell]:
     yield _format_agreement(describe_member_conflicts(snapshot, member), reported)
 
 
-def _format_nodes(domain: FailureDomain) -> str:
+def _make_domain_row(domain: FailureDomain) -> Row:
     names = (*domain.balancers, *domain.app_servers, *domain.members)
-    return " ".join(names) if len(names) <= MAX_LISTED_NODES else f"{names[0]} and {len(names) - 1} more"
+    nodes = " ".join(names) if len(names) <= MAX_LISTED_NODES else f"{names[0]} and {len(names) - 1} more"
+    title = Cell(domain.name) if domain.name else NO_DOMAIN
+    return Row(title.text, (title, Cell(nodes), format_domain_loss(domain)))
 
 
 def _format_agreement(contradiction: str, reported: bool) -> Cell:
