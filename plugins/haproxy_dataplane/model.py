@@ -74,6 +74,7 @@ def make_pool_member(balancer: str, backend: str, name: str, section: Section) -
     admin = Admin(running["admin_state"])
     checked = status != "NO CHECK" and section.has_checks
     check = parse_health(status, str(stats.get("check_status", ""))) if checked else Health.UNKNOWN
+    host = str(running["address"]).strip("[]")
     return PoolMember(
         balancer=balancer,
         backend=backend,
@@ -84,7 +85,7 @@ def make_pool_member(balancer: str, backend: str, name: str, section: Section) -
         weight=_get_weight(running, config, stats),
         sessions=_get_int(stats, "scur"),
         queue=_get_int(stats, "qcur") or 0,
-        address=f"{running['address']}:{running['port']}",
+        address=f"[{host}]:{running['port']}" if ":" in host else f"{host}:{running['port']}",
         sticky=section.has_cookie and bool((config or {}).get("cookie")),
         checked=checked,
         stopping=status.startswith("NOLB"),

@@ -5,12 +5,13 @@ import shlex
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
 
 from msgspec.structs import replace
 
 from console import api
 from plugins._shared.host.output import TRUNCATION_MARK, get_message, raise_output_limit
-from plugins._shared.host.sudo import SudoCommand, escape_regex, list_sudo_permissions, with_sudo
+from plugins._shared.host.sudo import SudoCommand, escape_regex, find_denied_command, list_sudo_permissions, with_sudo
 from plugins._shared.host.textfile import TextFile
 
 from .process import (
@@ -132,10 +133,10 @@ class Configuration:
             if reason := await self._make_file(file).check_writable():
                 return reason
         if self._sudo:
-            argv = ("sudo", "-n", "-l", *self._program, "-s", "reload")
+            argv = (*self._program, "-s", "reload")
             try:
-                if (await self._shell.run(argv, timeout_s=self._deadline_s)).status:
-                    return f"sudo does not allow this user to run '{shlex.join(argv[3:])}' without a password"
+                if await find_denied_command(partial(self._shell.run, timeout_s=self._deadline_s), [argv]):
+                    return f"sudo does not allow this user to run '{shlex.join(argv)}' without a password"
             except api.ShellError as problem:
                 return str(problem)
         return ""

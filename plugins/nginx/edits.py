@@ -78,7 +78,8 @@ def with_server(text: str, last: ServerLine, added: str) -> str:
     """The text with one more server after the last one of an upstream."""
     start = text.rfind("\n", 0, last.start) + 1
     indent = text[start : last.start]
-    if indent.strip():  # several on one line
+    rest_of_line = text[last.end :].partition("\n")[0].partition("#")[0]
+    if indent.strip() or rest_of_line.strip():  # the line has another directive or a brace
         return f"{text[: last.end]} {added}{text[last.end :]}"
     end = text.find("\n", last.end)
     if end < 0:

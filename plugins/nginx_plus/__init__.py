@@ -22,6 +22,7 @@ UNUSED_SERVER_ID = "4294967295"
 DELETE_TIMEOUT_S = 20.0
 """Seconds to wait for the last connection of a server before deleting it."""
 DELETE_RETRY_INTERVAL_S = 0.25
+MALFORMED_MESSAGE = "unexpected answer from the API: a value is missing or invalid"
 ADMIN_FLAGS: Mapping[api.Admin, Mapping[str, bool]] = {
     api.Admin.READY: {"down": False, "drain": False},
     api.Admin.DRAIN: {"down": False, "drain": True},
@@ -76,7 +77,7 @@ class NginxPlus:
         except RequestError as problem:
             return api.BalancerView(balancer=self._name, health=problem.health, reason=str(problem))
         except api.MALFORMED as problem:
-            reason = f"unexpected answer from the API: a value is missing or invalid ({problem})"
+            reason = f"{MALFORMED_MESSAGE} ({problem})"
             return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
 
     async def find_old_workers(self, addresses: Sequence[str]) -> api.OldWorkers:
@@ -172,6 +173,8 @@ class NginxPlus:
             return self._name_servers(await self._read_peers(backend, status))
         except RequestError as problem:
             raise api.Refused(f"{self._name}: {problem}; nothing was changed") from None
+        except api.MALFORMED as problem:
+            raise api.Refused(f"{self._name}: {MALFORMED_MESSAGE} ({problem}); nothing was changed") from None
 
     async def _patch(self, backend: str, server: str, body: Mapping[str, object]) -> None:
         check_name(server)
@@ -236,7 +239,7 @@ ERROR_FIXES: Mapping[str, str] = {
 def _explain_error(answer: ApiResponse) -> str:
     """The error, with its fix if that is known."""
     error = answer.body.get("error", {}) if isinstance(answer.body, dict) else {}
-    fix = ERROR_FIXES.get(str(error.get("code")), "")
+    fix = ERROR_FIXES.get(str(error.get("code")), "") if isinstance(error, dict) else ""
     return api.Reason(describe_error(answer), fix=fix, separator=": ")
 
 

@@ -94,41 +94,45 @@ class ProxmoxSize(_GuestPort):
         """The size of a running machine, or the configured size of one that is off; pending changes are the reason."""
         try:
             status = await self._read()
-            pending = _describe_pending(await self._guest.read("pending"))
+            pending = _describe_pending(await self._guest.read("pending", kind=list))
             running = self._running
             cpus = float(status["cpus"]) if running else float(self._config.get("vcpus") or self._max_cpus)
             # `cpu` is a fraction of all CPUs.
             cpus_used = float(status["cpu"]) * cpus if running and "cpu" in status else None
             memory_bytes = int(status["maxmem"]) if running else _parse_memory_mib(self._config) * MIB
+            pending_note = f"takes effect after a stop and start: {pending}" if pending else ""
+            return SizeView(
+                node=self._node,
+                size=Size(cpus=cpus, memory_bytes=memory_bytes),
+                in_use_bytes=int(status.get("mem", 0)) if running else 0,
+                cpus_used=cpus_used,
+                most=Size(cpus=float(self._max_cpus)) if self._live and running else Size(),
+                reason=_join_reasons(pending_note, _describe_warnings(self._guest)),
+                live=self._live,
+                forbidden=f"the machine is locked ({status['lock']})" if status.get("lock") else "",
+            )
         except RequestError as problem:
             return SizeView(node=self._node, size=None, reason=str(problem))
         except MALFORMED as problem:
             return SizeView(node=self._node, size=None, reason=f"unexpected answer of the API: {problem}")
-        pending_note = f"takes effect after a stop and start: {pending}" if pending else ""
-        return SizeView(
-            node=self._node,
-            size=Size(cpus=cpus, memory_bytes=memory_bytes),
-            in_use_bytes=int(status.get("mem", 0)) if running else 0,
-            cpus_used=cpus_used,
-            most=Size(cpus=float(self._max_cpus)) if self._live and running else Size(),
-            reason=_join_reasons(pending_note, _describe_warnings(self._guest)),
-            live=self._live,
-            forbidden=f"the machine is locked ({status['lock']})" if status.get("lock") else "",
-        )
 
     async def resize(self, size: Size) -> None:
         try:
             await self._read()
+            form = self._make_form(size)
         except RequestError as problem:
             raise Refused(f"{self._node}: {problem}; nothing was changed") from None
-        await self._guest.run_task("config", form=self._make_form(size))
+        except MALFORMED as problem:
+            raise Refused(f"{self._node}: unexpected answer of the API: {problem}; nothing was changed") from None
+        await self._guest.run_task("config", form=form)
 
     def resize_command(self, size: Size) -> str:
         return self._guest.format_request("config", form=self._make_form(size))
 
     async def _read(self) -> Mapping[str, Any]:
         """Read the configuration and the status, and return the status. Raises RequestError."""
-        self._config, self._status = await self._guest.read_config(), await self._guest.read("status", "current")
+        config = await self._guest.read("config", current="1")  # without pending changes
+        self._config, self._status = config, await self._guest.read("status", "current")
         return self._status
 
     @property

@@ -55,13 +55,9 @@ class Guest:
         self.warnings = ""
         """The warnings of the last task."""
 
-    async def read(self, *path: str, **query: str) -> Any:
+    async def read(self, *path: str, kind: type = dict, **query: str) -> Any:
         """The `data` of an answer. Raises RequestError."""
-        return _get_data(await self._api.get(*self._path, *path, **query))
-
-    async def read_config(self) -> Any:
-        """The current configuration without pending changes. Raises RequestError."""
-        return await self.read("config", current="1")
+        return _get_data(await self._api.get(*self._path, *path, **query), kind)
 
     async def run_task(self, *path: str, form: Mapping[str, str]) -> None:
         """Start a change, and return when its task has succeeded. Raises Refused or Unclear."""
@@ -93,7 +89,7 @@ class Guest:
         deadline_s = time.monotonic() + self._task_deadline_s
         while True:
             try:
-                task = _get_data(await self._api.get(*self._node, "tasks", upid, "status"))
+                task = _get_data(await self._api.get(*self._node, "tasks", upid, "status"), dict)
             except RequestError as problem:
                 raise Unclear(f"cannot read the status of task {upid}: {problem}") from None
             if task.get("status") == "stopped":
@@ -109,15 +105,15 @@ class Guest:
     async def _read_warnings(self, upid: str, result: str) -> str:
         """The warnings of a task that succeeded, from its log."""
         try:
-            log = _get_data(await self._api.get(*self._node, "tasks", upid, "log", limit=MAX_LOG_LINES))
+            log = _get_data(await self._api.get(*self._node, "tasks", upid, "log", limit=MAX_LOG_LINES), list)
             lines = [str(line["t"]).removeprefix("WARN: ") for line in log if str(line["t"]).startswith("WARN: ")]
         except (RequestError, KeyError, TypeError):
             lines = []
         return clean("; ".join(lines) or f"{result} (see the log of task {upid})")
 
 
-def _get_data(document: Any) -> Any:
-    """The `data` of an answer. Raises RequestError if it is missing."""
-    if not isinstance(document, dict) or "data" not in document:
+def _get_data(document: Any, kind: type) -> Any:
+    """The `data` of an answer. Raises RequestError if it is missing or of another type."""
+    if not isinstance(document, dict) or not isinstance(document.get("data"), kind):
         raise RequestError("the answer has no `data`")
     return document["data"]

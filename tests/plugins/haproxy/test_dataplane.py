@@ -195,3 +195,9 @@ def test_the_cluster_file_names_it_as_its_vendor_does(monkeypatch: pytest.Monkey
     leaking = ClusterFile.decode('name = "x"\n' + table.format("https://admin:pw@lb1/v3"), Path("x.toml"), plugins)
     with pytest.raises(ClusterFileError, match="must not contain credentials"):
         PluginInstances.from_file(leaking)
+
+
+async def test_an_ipv6_address_is_reported_in_brackets() -> None:
+    async with opened(replayed.DataPlane({"app": ADDRESSES})) as port:
+        await port.add_server("app", "app3", address="[2001:db8::3]:80", weight=1, options="")
+        assert [server.address for server in (await port.look()).servers] == [*ADDRESSES, "[2001:db8::3]:80"]

@@ -132,3 +132,22 @@ async def test_an_answer_of_another_kind_is_unknown_and_says_so() -> None:
         await plus.close()
     assert view.health is Health.UNKNOWN
     assert "unexpected answer from the API" in view.reason
+
+
+@pytest.mark.parametrize(
+    ("method", "answer", "message"),
+    [
+        ("GET", (200, {}), "unexpected answer.*nothing was changed"),
+        ("GET", (200, None), "unexpected answer.*nothing was changed"),
+        ("PATCH", (403, {"error": "forbidden"}), "HTTP 403"),
+    ],
+)
+async def test_a_malformed_answer_refuses_a_change(
+    monkeypatch: pytest.MonkeyPatch, method: str, answer: tuple[int, object], message: str
+) -> None:
+    replay = NginxPlus({"app": ADDRESSES})
+    handle = replay.handle
+    monkeypatch.setattr(replay, "handle", lambda verb, *rest: answer if verb == method else handle(verb, *rest))
+    async with opened(replay) as plus:
+        with pytest.raises(Refused, match=message):
+            await plus.set_admin("app", "app1", Admin.DRAIN)

@@ -166,6 +166,9 @@ def test_a_deleted_server_takes_its_line_with_it_and_a_comment_stays() -> None:
         ("upstream app {\n\tserver a:1;\n}\n", "upstream app {\n\tserver a:1;\n\tserver c:1 down;\n}\n"),
         ("upstream app {\r\n  server a:1;\r\n}", "upstream app {\r\n  server a:1;\r\n  server c:1 down;\r\n}"),
         ("upstream app { server a:1; }", "upstream app { server a:1; server c:1 down; }"),
+        ("upstream app {\n  server a:1; }\n", "upstream app {\n  server a:1; server c:1 down; }\n"),
+        ("upstream app {\n  server a:1; }", "upstream app {\n  server a:1; server c:1 down; }"),
+        ("upstream app {\n  server a:1; # }\n}", "upstream app {\n  server a:1; # }\n  server c:1 down;\n}"),
     ],
 )
 def test_a_new_server_stands_behind_the_last_as_that_is_written(text: str, added: str) -> None:

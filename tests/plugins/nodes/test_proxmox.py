@@ -205,3 +205,25 @@ def test_a_token_never_goes_in_clear_over_a_network() -> None:
     table = {"url": "http://pve1:8006", "proxmox_node": "pve1", "vmid": 101, "token_id": "a@pve!b", "token": "t"}
     with pytest.raises(ValueError, match="credentials are sent over https only"):
         made("proxmox", "service", table, None)
+
+
+async def test_a_malformed_task_status_is_unclear(monkeypatch: pytest.MonkeyPatch) -> None:
+    hypervisor = Proxmox()
+    monkeypatch.setattr(hypervisor, "_task", lambda upid: None)
+    async with plugin(hypervisor, "service") as service:
+        with pytest.raises(Unclear, match="cannot read the status of task"):
+            await service.turn("stop")
+
+
+@pytest.mark.parametrize("config", [None, {"hotplug": "cpu,memory", "numa": 1, "sockets": "many"}])
+async def test_a_malformed_configuration_refuses_a_resize(monkeypatch: pytest.MonkeyPatch, config: object) -> None:
+    hypervisor = Proxmox()
+    answer = hypervisor._said
+    monkeypatch.setattr(
+        hypervisor, "_said", lambda *args: ("200 OK", config) if "/config" in args[2] else answer(*args)
+    )
+    async with plugin(hypervisor, "size") as port:
+        with pytest.raises(Refused, match="nothing was changed"):
+            await port.resize(Size(cpus=4.0))
+        assert (await port.look()).size is None
+    assert all(request.startswith("GET") for request in hypervisor.asked)

@@ -17,6 +17,7 @@ from console.ports.protocols import Completed, LineChange, Permission, ShellErro
 from plugins._shared.host.local import LocalShell
 from plugins.haproxy import HAProxy
 from plugins.nginx import Nginx
+from plugins.nginx.configuration import Configuration
 from tests.contract.nginx_process import draining_nginx, nginx_process, nodes_at
 from tests.contract.nodes import made
 from tests.contract.replay.docker import NAME, Docker
@@ -214,3 +215,18 @@ async def test_nginx_is_read_changed_and_reloaded(tmp_path: Path) -> None:
     assert refused(check(tmp_path, rules[Use.READ_ONLY]), user, reads) == []
     assert len(refused(check(tmp_path, rules[Use.READ_ONLY]), user, shell.ran)) > 5
     assert refused(check(tmp_path, rules[Use.OPERATOR]), user, shell.ran) == []
+
+
+@pytest.mark.parametrize(
+    ("option", "reason"),
+    [
+        ("!authenticate", ""),
+        ("authenticate", "sudo does not allow this user to run '/usr/sbin/nginx -s reload' without a password"),
+    ],
+)
+async def test_nginx_is_read_only_if_its_reload_needs_a_password(option: str, reason: str) -> None:
+    rules = f"Sudoers entry:\n    Options: {option}\n    Commands:\n\t/usr/sbin/nginx -s reload\n"
+    host = Systemd()
+    host._programs["sudo"] = lambda words: said(rules if words[2:] == ["-l"] else " ".join(words[2:]))
+    configuration = Configuration("lb1", host, ["/usr/sbin/nginx"], "/run/nginx.pid", sudo=True, deadline_s=5.0)
+    assert await configuration.check_writable([]) == reason
