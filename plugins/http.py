@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from functools import partial
 from typing import Literal
 from urllib.parse import quote
 
@@ -19,18 +20,6 @@ from plugins._shared.http.settings import (
 )
 from plugins._shared.http.stream import Request, send_request
 from plugins._shared.text import fetch_document, format_response
-
-__all__ = [
-    "HTTP",
-    "CheckClient",
-    "CheckSettings",
-    "RequestError",
-    "Response",
-    "fetch_raw_response",
-    "make_failure_view",
-    "make_tls_context",
-    "to_request_error",
-]
 
 STATUS_CODE_LIMIT = 1000
 MIN_SECRET_LENGTH = 4
@@ -71,7 +60,7 @@ class CheckClient:
         address: str,
         port: int | None,
         *,
-        accept: str,
+        accept: str = "*/*",
         query: str = "",
         json: object = None,
         read: bool = True,
@@ -94,24 +83,14 @@ class CheckClient:
         request = Request(method=method, target=quote(path, safe=URL_SAFE_CHARACTERS), headers=headers, body=body)
         try:
             async with asyncio.timeout(settings.deadline_s):
-                return await send_request(
-                    request,
-                    address,
-                    port,
-                    tls=self._tls,
-                    name=settings.host or address,
-                    read=read,
-                    limit_bytes=MAX_BODY_BYTES,
-                )
+                name = settings.host or address
+                return await send_request(request, address, port, tls=self._tls, name=name, read=read)
         except TimeoutError:
             raise RequestError(api.describe_timeout(settings.deadline_s), api.Health.UNKNOWN) from None
         except OSError as error:
             raise to_request_error(error, address) from None
         except ValueError:  # of the resolver, for an address that is no host name
             raise RequestError(f"invalid address {api.clean(address)}", api.Health.UNKNOWN, sent=False) from None
-
-    async def close(self) -> None:
-        """Nothing to close: every check has its own connection."""
 
 
 class HTTP:
@@ -138,24 +117,18 @@ class HTTP:
         self._client = CheckClient(settings)
         secrets = {name: secret.reveal() for name, secret in settings.secret_query.items()}
         self._query = "&".join(f"{name}={value}" for name, value in secrets.items())
-        self._secrets = (
-            *api.find_query_secrets(f"{settings.path}&{self._query}", MIN_SECRET_LENGTH),
-            *secrets.values(),
-        )
+        query_secrets = api.find_query_secrets(f"{settings.path}&{self._query}", MIN_SECRET_LENGTH)
+        self._secrets = (*query_secrets, *secrets.values())
 
     async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
-        async def send(address: str, port: int | None) -> Response:
-            return await self._client.request("GET", address, port, accept="*/*", query=self._query)
-
+        send = partial(self._client.request, "GET", query=self._query)
         return (await fetch_raw_response(self._nodes, node, f"GET {self._settings.path}", send, self._secrets),)
 
     async def look(self, server: str, address: str, port: int | None) -> api.HealthView:
         expected = self._settings.expect
         started_s = time.monotonic()
         try:
-            response = await self._client.request(
-                "GET", address, port, accept="*/*", query=self._query, read=bool(expected)
-            )
+            response = await self._client.request("GET", address, port, query=self._query, read=bool(expected))
             if response.status not in self._ok_statuses:
                 raise RequestError(response.describe_status())
             if expected and expected.encode() not in (body := response.get_body()):
@@ -165,7 +138,7 @@ class HTTP:
         return api.HealthView(server=server, health=api.Health.UP, latency_ms=(time.monotonic() - started_s) * 1000)
 
     async def close(self) -> None:
-        await self._client.close()
+        """Nothing to close: every check has its own connection."""
 
 
 def parse_statuses(statuses: Iterable[int | str]) -> frozenset[int]:
@@ -175,9 +148,8 @@ def parse_statuses(statuses: Iterable[int | str]) -> frozenset[int]:
         first, _, last = str(status).partition("-")
         begin, end = api.parse_digits(first.strip()), api.parse_digits((last or first).strip())
         if begin is None or end is None or not begin <= end < STATUS_CODE_LIMIT:
-            raise ValueError(
-                f"expect_status {status!r}: expected a status code such as 200, or a range such as '200-399'"
-            )
+            expected = "a status code such as 200, or a range such as '200-399'"
+            raise ValueError(f"expect_status {status!r}: expected {expected}")
         codes.update(range(begin, end + 1))
     return frozenset(codes)
 

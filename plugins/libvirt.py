@@ -58,10 +58,6 @@ class _Virsh:
         """The output of virsh. Raises ReadError."""
         return (await self.commands.read(self.commands.full_argv(self.make_argv(verb, *arguments)))).strip()
 
-    async def read_state(self) -> str:
-        """The state as `domstate` prints it. Raises ReadError."""
-        return await self.read("domstate")
-
 
 class LibvirtService:
     """Starts and shuts down one virtual machine, without ever forcing it off."""
@@ -81,19 +77,18 @@ class LibvirtService:
             return api.ServiceView(node=self._node, state=api.ServiceState.UNKNOWN, reason=str(problem))
         status = re.sub(r" \(.*\)$", "", output)
         state = SERVICE_STATES.get(status, api.ServiceState.UNKNOWN)
-        return api.ServiceView(
-            node=self._node, state=state, reason="" if status == "running" else output, forbidden=forbidden
-        )
+        reason = "" if status == "running" else output
+        return api.ServiceView(node=self._node, state=state, reason=reason, forbidden=forbidden)
 
     async def turn(self, verb: api.Verb) -> None:
         deadline_s = time.monotonic() + self._virsh.deadline_s
         target = api.ServiceState.RUNNING if verb == "start" else api.ServiceState.STOPPED
         try:
-            if SERVICE_STATES.get(await self._virsh.read_state()) is target:
+            if SERVICE_STATES.get(await self._virsh.read("domstate")) is target:
                 return
             await self._virsh.commands.run_change(self._make_argv(verb))
             # `shutdown` only sends a request to the guest.
-            while SERVICE_STATES.get(output := await self._virsh.read_state()) is not target:
+            while SERVICE_STATES.get(output := await self._virsh.read("domstate")) is not target:
                 if time.monotonic() > deadline_s:
                     raise api.Unclear(f"{self._virsh.name}: still {output} {self._virsh.deadline_s:g} s after `{verb}`")
                 await asyncio.sleep(POLL_INTERVAL_S)
@@ -130,7 +125,7 @@ class LibvirtSize:
     async def look(self) -> api.SizeView:
         """The size of a running machine, or the configured size of one that is off."""
         try:
-            info = dict(_parse_pairs(await self._virsh.read("dominfo")))
+            info = _parse_pairs(await self._virsh.read("dominfo"))
             running = SERVICE_STATES.get(info.get("State", "")) is api.ServiceState.RUNNING
             counts = {(a, b): int(c) for a, b, c in VCPU_COUNT_PATTERN.findall(await self._virsh.read("vcpucount"))}
             scope = "live" if running else "config"
@@ -191,18 +186,17 @@ class LibvirtSize:
 
     async def _read_used_bytes(self) -> int | None:
         """Memory in use by the guest, as its balloon driver reports it; None without one."""
-        result = await self._virsh.commands.run_unchecked(
-            self._virsh.commands.full_argv(self._virsh.make_argv("dommemstat"))
-        )
+        commands = self._virsh.commands
+        result = await commands.run_unchecked(commands.full_argv(self._virsh.make_argv("dommemstat")))
         memory = dict(line.split() for line in result.stdout.splitlines() if len(line.split()) == 2)
         if "available" not in memory or not (unused := memory.get("usable", memory.get("unused"))):
             return None
         return (int(memory["available"]) - int(unused)) * KIB
 
 
-def _parse_pairs(text: str) -> list[tuple[str, str]]:
+def _parse_pairs(text: str) -> dict[str, str]:
     pairs = (line.partition(":") for line in text.splitlines() if ":" in line)
-    return [(name.strip(), value.strip()) for name, _, value in pairs]
+    return {name.strip(): value.strip() for name, _, value in pairs}
 
 
 def _parse_bytes(text: str) -> int:

@@ -49,9 +49,8 @@ class CpuUsage(Immutable):
         if time.boot_id != self.time.boot_id or time.cgroup != self.time.cgroup or time.used_s < self.time.used_s:
             return CpuUsage(time)
         elapsed_s = time.uptime_s - self.time.uptime_s
-        return (
-            CpuUsage(time, (time.used_s - self.time.used_s) / elapsed_s) if elapsed_s >= MIN_SAMPLE_INTERVAL_S else self
-        )
+        used_s = time.used_s - self.time.used_s
+        return CpuUsage(time, used_s / elapsed_s) if elapsed_s >= MIN_SAMPLE_INTERVAL_S else self
 
 
 class Linux:
@@ -121,9 +120,8 @@ def parse_host_view(node: str, text: str) -> HostView:
     load = [fields for line in lines if len(fields := line.split()) == 5 and "/" in fields[3]]
     disk = [line.rsplit(maxsplit=5) for line in lines if line.endswith(" /")]
     if len(memory_kib) != 2 or len(load) != 1 or len(disk) != 1 or len(disk[0]) != 6:
-        raise ValueError(
-            f"a value of nproc, /proc/meminfo, /proc/loadavg or df is missing in {text[:MAX_EXCERPT_LENGTH]!r}"
-        )
+        excerpt = text[:MAX_EXCERPT_LENGTH]
+        raise ValueError(f"a value of nproc, /proc/meminfo, /proc/loadavg or df is missing in {excerpt!r}")
     _, disk_kib, disk_used_kib, *_ = disk[0]
     return HostView(
         node=node,
@@ -135,9 +133,7 @@ def parse_host_view(node: str, text: str) -> HostView:
         disk_bytes=_parse_int(disk_kib) * 1024,
         disk_used_bytes=_parse_int(disk_used_kib) * 1024,
         load1=float(load[0][0]),
-        boot_id=next(
-            (line.removeprefix(f"{BOOT_ID_FILE}:") for line in lines if line.startswith(f"{BOOT_ID_FILE}:")), ""
-        ),
+        boot_id=next((line.partition(":")[2] for line in lines if line.startswith(f"{BOOT_ID_FILE}:")), ""),
     )
 
 

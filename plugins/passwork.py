@@ -9,38 +9,29 @@ from urllib.parse import quote
 
 from msgspec.structs import replace
 
-from console.api import (
-    GB,
-    Context,
-    Health,
-    HealthView,
-    Need,
-    RawDocument,
-    Reason,
-    ReasonCode,
-    Secret,
-    Sizing,
-    SizingRow,
-)
-from plugins.http import CheckClient, CheckSettings, RequestError, Response, fetch_raw_response, make_failure_view
+from console import api
+from plugins._shared.http.settings import RequestError, Response
+from plugins.http import CheckClient, CheckSettings, fetch_raw_response, make_failure_view
 
 JSON_TYPE = "application/json"
 AUTH_FAILURE_STATUSES = (401, 403)
 DATABASE_STATE_KEY = "mongodb"
 
 
-def _make_need(cpus: int, min_gb: int, max_gb: int, disk_gb: int) -> Need:
-    return Need(cpus=cpus, memory_bytes=min_gb * GB, memory_most_bytes=max_gb * GB, disk_bytes=disk_gb * GB)
+def _make_need(cpus: int, min_gb: int, max_gb: int, disk_gb: int) -> api.Need:
+    return api.Need(
+        cpus=cpus, memory_bytes=min_gb * api.GB, memory_most_bytes=max_gb * api.GB, disk_bytes=disk_gb * api.GB
+    )
 
 
-SIZING_GUIDE = Sizing(
+SIZING_GUIDE = api.Sizing(
     source="passwork.pro/tech-guides/technical-requirements",
     rows=(
-        SizingRow(users=50, app=_make_need(4, 4, 4, 100), member=_make_need(4, 2, 4, 100)),
-        SizingRow(users=100, app=_make_need(8, 6, 6, 100), member=_make_need(4, 4, 4, 150)),
-        SizingRow(users=500, app=_make_need(8, 12, 12, 100), member=_make_need(8, 8, 16, 200)),
-        SizingRow(users=1000, app=_make_need(8, 16, 16, 100), member=_make_need(8, 16, 16, 200)),
-        SizingRow(users=10000, app=_make_need(16, 32, 32, 100), member=_make_need(16, 16, 32, 200)),
+        api.SizingRow(users=50, app=_make_need(4, 4, 4, 100), member=_make_need(4, 2, 4, 100)),
+        api.SizingRow(users=100, app=_make_need(8, 6, 6, 100), member=_make_need(4, 4, 4, 150)),
+        api.SizingRow(users=500, app=_make_need(8, 12, 12, 100), member=_make_need(8, 8, 16, 200)),
+        api.SizingRow(users=1000, app=_make_need(8, 16, 16, 100), member=_make_need(8, 16, 16, 200)),
+        api.SizingRow(users=10000, app=_make_need(16, 32, 32, 100), member=_make_need(16, 16, 32, 200)),
     ),
 )
 
@@ -51,18 +42,18 @@ class Passwork:
     class Settings(CheckSettings, kw_only=True, forbid_unknown_fields=True):
         """The `[health]` table."""
 
-        token: Secret
+        token: api.Secret
         """The value of HEALTH_CHECK_TOKEN in config.env on the servers."""
         path: str = "/api/v1/app/health-check"
         method: Literal["POST", "GET"] = "POST"
         """The HTTP method; with GET, the token appears in the access logs of the servers."""
 
-    def __init__(self, settings: Settings, context: Context) -> None:
+    def __init__(self, settings: Settings, context: api.Context) -> None:
         self._settings = settings
         self._nodes = context.lines
         self._client = CheckClient(settings)
 
-    async def look(self, server: str, address: str, port: int | None) -> HealthView:
+    async def look(self, server: str, address: str, port: int | None) -> api.HealthView:
         started_s, database = time.monotonic(), None
         try:
             response = await self._request(address, port)
@@ -73,17 +64,17 @@ class Passwork:
             view = make_failure_view(server, problem, hide=(token, quote(token, safe="")))
             return replace(view, database=database)
         latency_ms = (time.monotonic() - started_s) * 1000
-        return HealthView(server=server, health=Health.UP, latency_ms=latency_ms, database=database)
+        return api.HealthView(server=server, health=api.Health.UP, latency_ms=latency_ms, database=database)
 
-    async def raw(self, node: str) -> tuple[RawDocument, ...]:
+    async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
         token = self._settings.token.reveal()
         request = f"{self._settings.method} {self._settings.path}"
         return (await fetch_raw_response(self._nodes, node, request, self._request, (token, quote(token, safe=""))),)
 
     async def close(self) -> None:
-        await self._client.close()
+        """Nothing to close: every check has its own connection."""
 
-    def sizing(self) -> Sizing:
+    def sizing(self) -> api.Sizing:
         return SIZING_GUIDE
 
     async def _request(self, address: str, port: int | None) -> Response:
@@ -97,27 +88,24 @@ class Passwork:
 def require_healthy(response: Response) -> None:
     """Raises RequestError if the answer reports a problem."""
     if response.status in AUTH_FAILURE_STATUSES:
-        raise RequestError(
-            Reason(f"the token was refused (HTTP {response.status})", ReasonCode.TOKEN_REFUSED), Health.UNKNOWN
-        )
+        reason = api.Reason(f"the token was refused (HTTP {response.status})", api.ReasonCode.TOKEN_REFUSED)
+        raise RequestError(reason, api.Health.UNKNOWN)
     if response.status != 200:
         failures: list[str] = [response.describe_status()]
         with suppress(RequestError):  # the body may still contain the failed states
             failures += list_failures(response)
-        raise RequestError(Reason("; ".join(failures), response.describe_status().code))
+        raise RequestError(api.Reason("; ".join(failures), response.describe_status().code))
     if failures := list_failures(response):
         raise RequestError("; ".join(failures))
 
 
-def get_database_health(response: Response) -> Health | None:
+def get_database_health(response: Response) -> api.Health | None:
     """Whether the database state is ok; None if the answer has none."""
     try:
-        states = _parse_payload(response)["states"]
-    except RequestError:
+        state = _parse_payload(response)["states"][DATABASE_STATE_KEY]
+    except (RequestError, KeyError):
         return None
-    return (
-        None if DATABASE_STATE_KEY not in states else Health.UP if states[DATABASE_STATE_KEY] == "ok" else Health.DOWN
-    )
+    return api.Health.UP if state == "ok" else api.Health.DOWN
 
 
 def list_failures(response: Response) -> list[str]:

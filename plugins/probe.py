@@ -41,9 +41,7 @@ class URLProbe:
     async def look(self) -> ProbeReply:
         started_s = time.monotonic()
         try:
-            response = await self._client.request(
-                "GET", self._host, self._port, accept="*/*", query=self._query, read=False
-            )
+            response = await self._client.request("GET", self._host, self._port, query=self._query, read=False)
         except RequestError as problem:
             cause = problem.__context__
             expired = isinstance(cause, ssl.SSLCertVerificationError) and cause.verify_code == CERTIFICATE_HAS_EXPIRED

@@ -109,11 +109,8 @@ def _shorten(body: bytes, free_bytes: int) -> bytes:
     others = sorted(fields.keys() - {*ESSENTIAL_FIELDS}, key=lambda name: len(_encode_json(fields[name])))
     for name in (*(name for name in ESSENTIAL_FIELDS if name in fields), *others):
         value = fields[name]
-        cuts = (
-            [f"{value[:limit]}…" for limit in TRUNCATION_LENGTHS]
-            if isinstance(value, str) and name in ESSENTIAL_FIELDS
-            else []
-        )
+        can_cut = isinstance(value, str) and name in ESSENTIAL_FIELDS
+        cuts = [f"{value[:limit]}…" for limit in TRUNCATION_LENGTHS] if can_cut else []
         fitting = (variant for variant in (value, *cuts) if len(_encode_json({**kept, name: variant})) <= free_bytes)
         if (best := next(fitting, None)) is not None:
             kept[name] = best
@@ -131,7 +128,7 @@ def _encode(text: str) -> bytes:
 
 def _format_header(record: CopiedRecord, transport: str, facility: str) -> str:
     """As syslog(3) writes it for a local socket, and otherwise as RFC 5424 does."""
-    priority = _get_priority(facility)
+    priority = SysLogHandler.facility_names[facility] << 3 | SysLogHandler.LOG_INFO
     if transport == "unix":
         return f"<{priority}>watchkeeper: "
     host = re.sub(r"[^!-~]", "?", socket.gethostname())[:255] or "-"
@@ -154,10 +151,6 @@ def _connect(address: str, deadline_s: float) -> socket.socket:
         sock.close()
         raise
     return sock
-
-
-def _get_priority(facility: str) -> int:
-    return SysLogHandler.facility_names[facility] << 3 | SysLogHandler.LOG_INFO
 
 
 def _parse_transport(address: str) -> str:

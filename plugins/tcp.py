@@ -7,7 +7,8 @@ from contextlib import suppress
 import msgspec
 
 from console.api import Context, Health, HealthView, describe_timeout, open_connection
-from plugins.http import RequestError, make_failure_view, to_request_error
+from plugins._shared.http.settings import RequestError, to_request_error
+from plugins.http import make_failure_view
 
 
 class TCP:

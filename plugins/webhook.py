@@ -36,10 +36,9 @@ class Webhook:
 
     async def keep(self, records: Sequence[CopiedRecord]) -> None:
         for record in records:
+            event = msgspec.json.encode(to_cloud_event(record))
             try:
-                response = await self._client.request(
-                    "POST", self._url, read_body=False, content=msgspec.json.encode(to_cloud_event(record))
-                )
+                response = await self._client.request("POST", self._url, read_body=False, content=event)
             except RequestError as problem:
                 raise NotKept(f"{self._host}: {clean(str(problem))}") from None
             if response.status == HTTP_CONFLICT:

@@ -1,14 +1,13 @@
-"""Formats raw answers, node names and times."""
+"""Formats raw answers and times."""
 
 import base64
 import json
 import time
-from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from datetime import UTC, datetime
 from typing import Any
 
-from console.api import Layout, NodeLine, RawDocument, node_at
+from console.api import RawDocument
 
 
 def format_json(value: Any) -> str:
@@ -53,14 +52,6 @@ def format_response(status: int, headers: Mapping[str, str], body: bytes, limit_
         except (ValueError, RecursionError):
             lines += ["", "the content cannot be decoded"]
     return "\n".join(lines)
-
-
-def name_servers(nodes: tuple[NodeLine, ...], addresses: Iterable[str]) -> dict[str, str]:
-    """Address by name for the servers of one backend; the name is the address unless exactly one node matches."""
-    layout, listed = Layout(cluster="", nodes=nodes), list(addresses)
-    names = [node.name if (node := node_at(layout, address, "app")) else address for address in listed]
-    counts = Counter(names)
-    return {name if counts[name] == 1 else address: address for name, address in zip(names, listed, strict=True)}
 
 
 def format_rfc3339(at: datetime) -> str:

@@ -11,17 +11,8 @@ from plugins.haproxy.config_file import ConfigPersistence
 from plugins.haproxy.dynamic_servers import make_backend
 from plugins.haproxy.stop_detection import StopDetector
 
-from .answers import (
-    ParseError,
-    ProcessInfo,
-    Row,
-    ServerStates,
-    parse_info,
-    parse_stat,
-    parse_states,
-    require_complete,
-    split_answers,
-)
+from . import answers
+from .answers import ParseError, ProcessInfo, Row, ServerStates
 from .commands import ServerCommands
 from .config import read_config
 from .discovery import ConfigReader
@@ -111,14 +102,14 @@ class HAProxy(ServerCommands):
             cause = await self._stop_detector.explain(problem)
             return BalancerView(balancer=self._name, health=cause.health, reason=str(cause))
         except NoAnswerError as problem:
-            return BalancerView(balancer=self._name, health=problem.health, reason=str(problem))
+            return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=str(problem))
         except ParseError as problem:
             reason = f"cannot read the answer of HAProxy: {problem}"
             return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
 
     async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
         try:
-            current = parse_info(await self._runtime.send("show info", self._runtime.make_deadline()))
+            current = answers.parse_info(await self._runtime.send("show info", self._runtime.make_deadline()))
         except (NotSentError, NoAnswerError, ParseError) as problem:
             return OldWorkers(problem=str(problem))
         return await read_old_workers(self._host_shell, current, addresses, self._settings.deadline_s)
@@ -147,12 +138,12 @@ class HAProxy(ServerCommands):
     async def _read(self) -> tuple[ProcessInfo, list[Row], ServerStates]:
         deadline = self._runtime.make_deadline()
         # An empty line ends each answer; only the last one can also contain some, in the results of health checks.
-        info, states, stat = split_answers(await self._runtime.send(STATE_COMMAND, deadline), 3)
-        process = parse_info(info)
+        info, states, stat = answers.split_answers(await self._runtime.send(STATE_COMMAND, deadline), 3)
+        process = answers.parse_info(info)
         if self._level is None or self._level[0] != process.process_id:
-            level = require_complete(await self._runtime.send("show cli level", deadline))
+            level = answers.require_complete(await self._runtime.send("show cli level", deadline))
             self._level = process.process_id, level.strip() == "admin"
-        return process, parse_stat(require_complete(stat)), parse_states(states)
+        return process, answers.parse_stat(answers.require_complete(stat)), answers.parse_states(states)
 
     async def _refresh_config(self) -> None:
         if self._settings.config and time.monotonic() >= self._config_due_s:

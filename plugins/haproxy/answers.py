@@ -90,8 +90,7 @@ def parse_stat(answer: str) -> list[Row]:
     except csv.Error as error:
         raise ParseError(f"show stat is not CSV: {error}") from None
     header = lines.pop(0) if lines else []
-    missing = {"pxname", "svname", "status", "type"} - set(header)
-    if missing:
+    if missing := {"pxname", "svname", "status", "type"} - set(header):
         raise ParseError(f"show stat has no column {', '.join(sorted(missing))}")
     for line in lines:
         if len(line) != len(header):

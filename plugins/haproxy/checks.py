@@ -27,12 +27,12 @@ EXPRESSION_PREFIX = "%["
 class ParsedCheck(msgspec.Struct):
     """The health check of one server, with the parts that Watchkeeper cannot reproduce."""
 
-    found: WrittenCheck
-    used: bool = True
+    settings: WrittenCheck
+    enabled: bool = True
     """Whether HAProxy checks this server at all."""
-    name: str = ""
+    tls_name: str = ""
     """The name that it sends in the TLS handshake."""
-    more: list[str] = msgspec.field(default_factory=list)
+    unsupported: list[str] = msgspec.field(default_factory=list)
     """Unsupported parts, each as a phrase that follows "HAProxy"."""
 
 
@@ -47,27 +47,28 @@ def parse_check(config: Mapping[str, BackendFacts], backend: str, server: str) -
         host, port = split_address(facts.addresses[server])
         tracked_host, tracked_port = split_address(other.addresses[tracked])
         if host == tracked_host and port != tracked_port:
-            check.found = replace(check.found, port=check.found.port or tracked_port)
+            check.settings = replace(check.settings, port=check.settings.port or tracked_port)
         return check
-    check = ParsedCheck(WrittenCheck(port=parse_digits(options.get("port", ""))), used="check" in options)
+    check = ParsedCheck(WrittenCheck(port=parse_digits(options.get("port", ""))), enabled="check" in options)
     if address := options.get("addr"):
-        check.more.append(f"connects to {address}")
+        check.unsupported.append(f"connects to {address}")
     _apply_server_options(check, options)
     for rule in facts.check_rules:
         _apply_rule(check, facts.check_type, rule)
     if facts.check_type == "httpchk":
         statuses, text, extras = _parse_expect_rules(facts.check_rules)
-        check.more += extras
-        host = check.found.host or (check.name if check.found.tls else "")
-        check.found = replace(check.found, path=check.found.path or "/", host=host, statuses=statuses, text=text)
-        if check.found.tls and check.name not in ("", host):
-            check.more.append(f"uses the name {check.name} for TLS")
+        check.unsupported += extras
+        host = check.settings.host or (check.tls_name if check.settings.tls else "")
+        path = check.settings.path or "/"
+        check.settings = replace(check.settings, path=path, host=host, statuses=statuses, text=text)
+        if check.settings.tls and check.tls_name not in ("", host):
+            check.unsupported.append(f"uses the name {check.tls_name} for TLS")
         if not any(rule[0] == "httpchk" or rule[1:2] == ("send",) for rule in facts.check_rules):
-            check.more.append("sends no request, because `http-check` rules replace the request of `defaults`,")
+            check.unsupported.append("sends no request, because `http-check` rules replace the request of `defaults`,")
     else:
-        check.found = WrittenCheck(port=check.found.port)
+        check.settings = WrittenCheck(port=check.settings.port)
         if facts.check_type not in ("", "tcp-check"):
-            check.more.append(f"uses `option {facts.check_type}`")
+            check.unsupported.append(f"uses `option {facts.check_type}`")
     return check
 
 
@@ -76,42 +77,41 @@ def _apply_server_options(check: ParsedCheck, options: Mapping[str, str]) -> Non
     separate = "port" in options or "addr" in options
     proxied = any(name.startswith("send-proxy") for name in options)
     tls = "check-ssl" in options or ("ssl" in options and not separate and "no-check-ssl" not in options)
-    check.found = replace(check.found, tls=tls)
-    check.name = options.get("check-sni", "")
+    check.settings = replace(check.settings, tls=tls)
+    check.tls_name = options.get("check-sni", "")
     if "check-send-proxy" in options or (proxied and not separate):
-        check.more.append("uses the PROXY protocol")
+        check.unsupported.append("uses the PROXY protocol")
     if (protocol := options.get("check-proto", options.get("proto", "h1"))) != "h1":
-        check.more.append(f"uses the protocol {protocol}")
+        check.unsupported.append(f"uses the protocol {protocol}")
     if "check-via-socks4" in options:
-        check.more.append("uses a SOCKS4 proxy")
+        check.unsupported.append("uses a SOCKS4 proxy")
 
 
 def _apply_rule(check: ParsedCheck, kind: str, rule: CheckRule) -> None:
     match rule:
         case ["httpchk", *request] if kind == "httpchk":
-            method, path, host = _parse_httpchk(request)
-            _set_request(check, method, path, host)
+            _set_request(check, *_parse_httpchk(request))
         case ["http-check", "send", *words] if kind == "httpchk":
             _apply_send(check, words)
         case ["http-check", "connect", *words] if kind == "httpchk":
             _apply_connect(check, words)
         case ["tcp-check", "connect", *words] if kind == "tcp-check":
             _apply_connect(check, words)
-        case ["tcp-check", *_] if kind == "tcp-check" and "compares answers" not in " ".join(check.more):
-            check.more.append("compares answers (`tcp-check`)")
+        case ["tcp-check", *_] if kind == "tcp-check" and "compares answers" not in " ".join(check.unsupported):
+            check.unsupported.append("compares answers (`tcp-check`)")
 
 
 def _apply_connect(check: ParsedCheck, words: Sequence[str]) -> None:
     options = dict(pairwise(words))
     if "default" not in words:
-        check.found = replace(check.found, tls="ssl" in words)
-        check.more = [phrase for phrase in check.more if "PROXY" not in phrase]
-    check.name = options.get("sni", check.name)
-    check.found = replace(check.found, port=parse_digits(options.get("port", "")) or check.found.port)
+        check.settings = replace(check.settings, tls="ssl" in words)
+        check.unsupported = [phrase for phrase in check.unsupported if "PROXY" not in phrase]
+    check.tls_name = options.get("sni", check.tls_name)
+    check.settings = replace(check.settings, port=parse_digits(options.get("port", "")) or check.settings.port)
     if address := options.get("addr"):
-        check.more.append(f"connects to {address}")
+        check.unsupported.append(f"connects to {address}")
     if "send-proxy" in words:
-        check.more.append("uses the PROXY protocol")
+        check.unsupported.append("uses the PROXY protocol")
 
 
 def _parse_httpchk(words: Sequence[str]) -> tuple[str, str, str]:
@@ -133,20 +133,20 @@ def _apply_send(check: ParsedCheck, words: Sequence[str]) -> None:
             if name.lower() == "host" and EXPRESSION_PREFIX not in value:
                 host = value
             else:
-                check.more.append(f"sends the header {name}")
+                check.unsupported.append(f"sends the header {name}")
         elif word in OPTIONS_WITH_VALUE:
             options[word] = next(rest, "")
     if "uri-lf" in options:
-        check.more.append("computes the path")
+        check.unsupported.append("computes the path")
     if options.keys() & {"body", "body-lf"}:
-        check.more.append("sends a body")
+        check.unsupported.append("sends a body")
     _set_request(check, options.get("meth", ""), options.get("uri", ""), host)
 
 
 def _set_request(check: ParsedCheck, method: str, path: str, host: str) -> None:
-    check.found = replace(check.found, path=path or check.found.path, host=host or check.found.host)
+    check.settings = replace(check.settings, path=path or check.settings.path, host=host or check.settings.host)
     if method and method not in SIMPLE_METHODS:
-        check.more.append(f"sends {method}")
+        check.unsupported.append(f"sends {method}")
 
 
 @cache

@@ -103,7 +103,5 @@ class ServerCommands:
         # Two commands on one line may fail for the same reason.
         answer = "\n".join(dict.fromkeys(filter(None, map(str.strip, output.splitlines()))))
         if answer == "Permission denied":
-            raise Refused(
-                f"{self._name}: Permission denied; add `level admin` to the `stats socket` line in haproxy.cfg"
-            )
+            raise Refused(f"{self._name}: {answer}; add `level admin` to the `stats socket` line in haproxy.cfg")
         return answer

@@ -56,12 +56,8 @@ def parse_backends(lines: Iterable[Line]) -> dict[str, BackendFacts]:
             if words[0] != "backend":
                 frontends[name] = section
     reads_body = {name: check.reads_body() for name, check in healthchecks.items()}
-    return {
-        name: backend.to_facts(
-            reads_body, frozenset(key for key, frontend in frontends.items() if frontend.can_route_to(name))
-        )
-        for name, backend in backends.items()
-    }
+    routes = {name: frozenset(key for key, proxy in frontends.items() if proxy.can_route_to(name)) for name in backends}
+    return {name: backend.to_facts(reads_body, routes[name]) for name, backend in backends.items()}
 
 
 def _read(path: Path) -> str:

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from console.api import Backend, Completed, Context, LineChange, Permission, Refused, Shell, ShellError, clean
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.output import get_message
-from plugins._shared.host.sudo import SudoCommand, list_sudo_permissions, with_sudo
+from plugins._shared.host.sudo import list_sudo_permissions, with_sudo
 from plugins._shared.host.textfile import TextFile
 from plugins.haproxy.runtime import RuntimeApi
 from plugins.haproxy.server_lines import BackendLines, apply_changes, read_lines
@@ -37,10 +37,7 @@ class ConfigurationFile:
     """One haproxy.cfg that can be changed."""
 
     def __init__(self, host: str, shell: Shell, path: str, checker: Sequence[str], *, sudo: bool) -> None:
-        self._host = host
-        self._shell = shell
         self._checker = tuple(checker)
-        self._sudo = sudo
         self._file = TextFile(host, shell, path, sudo)
         self._write_lock = asyncio.Lock()
         self._accepted: tuple[str, float] = ("", 0.0)
@@ -73,30 +70,24 @@ class ConfigurationFile:
 
     async def list_permissions(self) -> tuple[Permission, ...]:
         """The lines for sudoers to write and check the file; none without sudo."""
-        commands = await self._file.list_sudo_commands()
-        new = next((command.argv[-1] for command in commands if command.argv[0] == "rm"), "")
-        checks = [
-            SudoCommand([arg.replace(PATH_PLACEHOLDER, path) for arg in self._checker])
-            for path in (self._file.path, new)
-        ]
-        return await list_sudo_permissions(self._shell.run, self._host, [*commands, *checks]) if commands else ()
+        commands = await self._file.list_sudo_commands(make_check_argv=self._make_check_argv)
+        return await list_sudo_permissions(self._file.shell.run, self._file.host, commands)
 
     def describe_changes(self, changes: Sequence[LineChange]) -> str:
         """The changed lines and the check command, one per line."""
-        lines = [_describe_change(change) for change in changes]
-        return "\n".join(
-            [*(f"{self._file.path}: {line}" for line in lines), shlex.join(self._make_check_argv(self._file.path))]
-        )
+        lines = [f"{self._file.path}: {_describe_change(change)}" for change in changes]
+        return "\n".join([*lines, shlex.join(with_sudo(self._make_check_argv(self._file.path), sudo=self._file.sudo))])
 
     async def _validate(self, path: str) -> str:
+        argv = with_sudo(self._make_check_argv(path), sudo=self._file.sudo)
         try:
-            result = await self._shell.run(self._make_check_argv(path), timeout_s=CHECK_TIMEOUT_S)
+            result = await self._file.shell.run(argv, timeout_s=CHECK_TIMEOUT_S)
         except ShellError as problem:
             return str(problem)
-        return f"{self._host}: `{self._checker[0]} -c` failed: {extract_error(result)}" if result.status else ""
+        return f"{self._file.host}: `{self._checker[0]} -c` failed: {extract_error(result)}" if result.status else ""
 
-    def _make_check_argv(self, path: str) -> tuple[str, ...]:
-        return with_sudo([arg.replace(PATH_PLACEHOLDER, path) for arg in self._checker], sudo=self._sudo)
+    def _make_check_argv(self, path: str) -> list[str]:
+        return [arg.replace(PATH_PLACEHOLDER, path) for arg in self._checker]
 
 
 def extract_error(result: Completed) -> str:
@@ -145,8 +136,7 @@ class ConfigPersistence:
         """The backend with its configuration lines, or the reason why they cannot be changed."""
         lines = self._lines.get(backend.name)
         if lines is None:
-            reason = self._refusal or "no section for this backend in haproxy.cfg"
-            return replace(backend, refuses_lines=reason)
+            return replace(backend, refuses_lines=self._refusal or "no section for this backend in haproxy.cfg")
         return replace(backend, refuses_lines=self._refusal or lines.refusal, written=lines.servers)
 
 

@@ -20,16 +20,8 @@ VARIABLE_PATTERN = re.compile(r"\$\{?\.?\w+(?:\[\*\])?\}?")
 UNIX_PREFIXES = ("unix@", "abns@", "abnsz@", "/")
 WILDCARD_HOSTS = frozenset({"", "*", "0.0.0.0", "::"})
 """Addresses that mean the one to which the client connected."""
-RELEVANT_DIRECTIVES = (
-    "server",
-    "default-server",
-    "stats socket",
-    "option httpchk",
-    "http-check",
-    "backend",
-    "listen",
-    "defaults",
-)
+CHECK_DIRECTIVES = ("option httpchk", "http-check")
+RELEVANT_DIRECTIVES = ("defaults", "backend", "listen", "server", "default-server", "stats socket", *CHECK_DIRECTIVES)
 """The beginnings of lines that are reported if they are skipped."""
 HostPort = tuple[str, int | None]
 FORWARDING_DIRECTIVES = frozenset({"default_backend", "use_backend", "server", "server-template"})
@@ -40,14 +32,14 @@ WEB_PORTS = (80, 443)
 Section = list[list[str]]
 
 
-class Discovery(msgspec.Struct):
+class BalancerDraft(msgspec.Struct):
     """The values found in a configuration so far."""
 
     facts: Mapping[str, BackendFacts]
     sockets: list[Socket] = msgspec.field(default_factory=list)
     servers: dict[HostPort, api.WrittenServer] = msgspec.field(default_factory=dict)
     pools: dict[HostPort, list[str]] = msgspec.field(default_factory=dict)
-    checked_in: dict[HostPort, str] = msgspec.field(default_factory=dict)
+    check_backends: dict[HostPort, str] = msgspec.field(default_factory=dict)
     """The backend whose health check a server has."""
     backends: dict[str, None] = msgspec.field(default_factory=dict)
     notes: dict[str, None] = msgspec.field(default_factory=dict)
@@ -73,9 +65,8 @@ class ConfigReader:
                 text = await files.read(part)
                 size += len(text)
                 if size > api.CONFIG_LIMIT_BYTES:
-                    raise ValueError(
-                        f"the files in {path} are larger than {api.CONFIG_LIMIT_BYTES // 1024} KiB together"
-                    )
+                    limit_kib = api.CONFIG_LIMIT_BYTES // 1024
+                    raise ValueError(f"the files in {path} are larger than {limit_kib} KiB together")
                 lines += _validate_lines(part, parse_lines(text, variables))
         if not any(line.words[0] in SECTION_KEYWORDS for line in lines):
             names = api.join_names(paths)
@@ -96,27 +87,28 @@ def _validate_lines(path: str, lines: Iterable[Line]) -> Iterator[Line]:
 
 
 def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.Files) -> api.WrittenBalancer:
-    found = Discovery(parse_backends(line for line in lines if not line.condition))
+    draft = BalancerDraft(parse_backends(line for line in lines if not line.condition))
     section, name = "", ""
     for line in lines:
         if line.condition:
             if " ".join(line.words).startswith(RELEVANT_DIRECTIVES):
-                directive = " ".join(line.words[:3])
-                found.add_note(
-                    f"skipped `{directive}`, which depends on `{line.condition}`: add it by hand if it applies"
-                )
+                start = " ".join(line.words[:3])
+                draft.add_note(f"skipped `{start}`, which depends on `{line.condition}`: add it by hand if it applies")
         elif line.words[0] in SECTION_KEYWORDS:
             section, name = line.words[0], line.words[1] if len(line.words) > 1 else ""
         elif section == "global":
-            _parse_global_line(found, line, files)
+            _parse_global_line(draft, line, files)
         elif section in ("backend", "listen"):
-            _parse_backend_line(found, line, name)
-    socket, notes = choose_socket(found.sockets, files)
+            _parse_backend_line(draft, line, name)
+    if any(server.check.tls for server in draft.servers.values()):
+        fix = "add `ca_file` to [health] if the certificate is not signed by a public authority"
+        draft.add_note(f"health checks use TLS: {fix}")
+    socket, notes = choose_socket(draft.sockets, files)
     return api.WrittenBalancer(
-        settings={"socket": socket, **_make_config_setting(socket, parts), "backends": tuple(found.backends)},
-        servers=tuple(replace(server, backends=tuple(found.pools[key])) for key, server in found.servers.items()),
+        settings={"socket": socket, **_make_config_setting(socket, parts), "backends": tuple(draft.backends)},
+        servers=tuple(replace(server, backends=tuple(draft.pools[key])) for key, server in draft.servers.items()),
         frontends=tuple(find_frontends(line for line in lines if not line.condition)),
-        notes=(*notes, *found.notes, *_list_tls_notes([server.check for server in found.servers.values()])),
+        notes=(*notes, *draft.notes),
     )
 
 
@@ -125,81 +117,75 @@ def _make_config_setting(socket: str, parts: Sequence[str]) -> dict[str, str]:
     return {"config": str(Path(parts[0]).absolute())} if len(parts) == 1 and not socket.startswith("tcp:") else {}
 
 
-def _parse_global_line(found: Discovery, line: Line, files: api.Files) -> None:
+def _parse_global_line(draft: BalancerDraft, line: Line, files: api.Files) -> None:
     match line.words:
         case ["stats", "socket", address, *rest]:
-            found.sockets += Socket.parse_all(address, rest, files)
-            _note_defaults(found, line)
+            draft.sockets += Socket.parse_all(address, rest, files)
+            _note_defaults(draft, line)
         case ["nbproc", count, *_] if count != "1":
-            found.add_note(
+            draft.add_note(
                 f"HAProxy runs {count} processes with separate server states, and a change reaches only one of them: "
                 "use `nbthread` instead of `nbproc`"
             )
 
 
-def _note_defaults(found: Discovery, line: Line) -> None:
+def _note_defaults(draft: BalancerDraft, line: Line) -> None:
     for name, value in line.assumed_defaults:
-        found.add_note(
+        draft.add_note(
             f"${{{name}}} was read as {value}, its default value: check that HAProxy does not set another one"
         )
 
 
-def _list_tls_notes(checks: Iterable[api.WrittenCheck]) -> Iterator[str]:
-    if any(check.tls for check in checks):
-        yield "health checks use TLS: add `ca_file` to [health] if the certificate is not signed by a public authority"
-
-
-def _parse_backend_line(found: Discovery, line: Line, backend: str) -> None:
+def _parse_backend_line(draft: BalancerDraft, line: Line, backend: str) -> None:
     kind = line.words[0]
-    if kind not in ("server", "server-template", "dispatch") or len(line.words) < 2 or backend not in found.facts:
+    if kind not in ("server", "server-template", "dispatch") or len(line.words) < 2 or backend not in draft.facts:
         return
-    if found.facts[backend].disabled:
-        found.add_note(f"skipped backend {backend}, which is disabled")
+    if draft.facts[backend].disabled:
+        draft.add_note(f"skipped backend {backend}, which is disabled")
     elif kind == "dispatch":
-        found.add_note(f"skipped {line.words[1]} in {backend}: an address of `dispatch` cannot be managed")
+        draft.add_note(f"skipped {line.words[1]} in {backend}: an address of `dispatch` cannot be managed")
     elif kind == "server-template":
-        found.backends[backend] = None
-        found.add_note(f"the servers of {backend} come from `server-template`: add a [[nodes]] table for each")
+        draft.backends[backend] = None
+        draft.add_note(f"the servers of {backend} come from `server-template`: add a [[nodes]] table for each")
     elif len(line.words) > 2:
-        found.backends[backend] = None
-        _parse_server_line(found, line, backend)
+        draft.backends[backend] = None
+        _parse_server_line(draft, line, backend)
 
 
-def _parse_server_line(found: Discovery, line: Line, backend: str) -> None:
+def _parse_server_line(draft: BalancerDraft, line: Line, backend: str) -> None:
     _, name, address, *_ = line.words
     host, port = split_address(address)
     if variables := VARIABLE_PATTERN.findall(address):
-        found.add_note(
-            f"the address of {name} in {backend} depends on {api.join_names(variables)}: add a [[nodes]] table with it"
-        )
+        names = api.join_names(variables)
+        draft.add_note(f"the address of {name} in {backend} depends on {names}: add a [[nodes]] table with it")
     elif address.startswith(UNIX_PREFIXES):
-        found.add_note(f"{name} in {backend} uses a Unix socket, {address}: add a [[nodes]] table for it")
+        draft.add_note(f"{name} in {backend} uses a Unix socket, {address}: add a [[nodes]] table for it")
     elif "@" in address and not address.startswith(TCP_PREFIXES):
-        found.add_note(f"skipped {name} in {backend}: {address} is not the address of a host")
+        draft.add_note(f"skipped {name} in {backend}: {address} is not the address of a host")
     elif host in WILDCARD_HOSTS:
-        found.add_note(f"skipped {name} in {backend}: it forwards to the address to which the client connected")
+        draft.add_note(f"skipped {name} in {backend}: it forwards to the address to which the client connected")
     else:
-        _note_defaults(found, line)
-        _add_server(found, name, host, port, backend)
+        _note_defaults(draft, line)
+        _add_server(draft, name, host, port, backend)
 
 
-def _add_server(found: Discovery, name: str, host: str, port: int | None, backend: str) -> None:
-    check = parse_check(found.facts, backend, name)
+def _add_server(draft: BalancerDraft, name: str, host: str, port: int | None, backend: str) -> None:
+    check = parse_check(draft.facts, backend, name)
     key = host, port
-    found.pools.setdefault(key, []).append(backend)
-    server = api.WrittenServer(name=name, address=host, port=port, check=check.found)
-    if port is None and check.found.port is None:
-        found.add_note(f"{name} in {backend} has no port of its own: add `port` to its node")
-    if not check.used:
-        found.servers.setdefault(key, server)
+    draft.pools.setdefault(key, []).append(backend)
+    server = api.WrittenServer(name=name, address=host, port=port, check=check.settings)
+    if port is None and check.settings.port is None:
+        draft.add_note(f"{name} in {backend} has no port of its own: add `port` to its node")
+    if not check.enabled:
+        draft.servers.setdefault(key, server)
         return
-    for phrase in check.more:
-        found.add_note(f"HAProxy {phrase} to check {backend}, which Watchkeeper does not: adapt `health`")
-    first = found.checked_in.setdefault(key, backend)
+    for phrase in check.unsupported:
+        draft.add_note(f"HAProxy {phrase} to check {backend}, which Watchkeeper does not: adapt `health`")
+    first = draft.check_backends.setdefault(key, backend)
     if first == backend:
-        found.servers[key] = server
-    elif found.servers[key].check != check.found:
-        found.add_note(f"{first} and {backend} check the same servers differently: this file has the check of {first}")
+        draft.servers[key] = server
+    elif draft.servers[key].check != check.settings:
+        draft.add_note(f"{first} and {backend} check the same servers differently: this file has the check of {first}")
 
 
 def find_frontends(lines: Iterable[Line]) -> Iterator[api.WrittenFrontend]:

@@ -37,6 +37,7 @@ def make_backend(name: str, rows: list[Row], config: Mapping[str, BackendFacts],
     words = facts.servers.get(template, ()) if facts else ()
     options = _make_options(facts, words)
     with_cookie = ("cookie", "{server}") if cookie else ()
+    line_options = _make_line_options(template, words) if facts else ("check",)
     refusal = _check_algorithm(backend_row.get("algo", ""), facts)
     return Backend(
         name=name,
@@ -45,14 +46,7 @@ def make_backend(name: str, rows: list[Row], config: Mapping[str, BackendFacts],
         all_backups=facts is not None and facts.uses_all_backups,
         agents="agent-check" in options.arguments,
         options=" ".join([*options.arguments, *(with_cookie if supports_cookie(version) else ())]),
-        line=" ".join(
-            [
-                "server {server} {address}",
-                *(_make_line_options(template, words) if facts else ["check"]),
-                *with_cookie,
-                "weight {weight}",
-            ]
-        ),
+        line=" ".join(["server {server} {address}", *line_options, *with_cookie, "weight {weight}"]),
         notes=tuple(_list_notes(facts, words, options, version, cookie=cookie)),
         missing=tuple(server for server in facts.servers if server not in names) if facts else (),
     )
@@ -95,11 +89,8 @@ def _make_line_options(template: str, words: Sequence[str]) -> tuple[str, ...]:
     backend, _, server = tracked.rpartition("/")
     if not tracked:
         return select_shared(words)
-    return (
-        ("track", f"{backend}/{{server}}", *select_shared(words))
-        if backend and server == template
-        else ("check", *select_shared(words))
-    )
+    check = ("track", f"{backend}/{{server}}") if backend and server == template else ("check",)
+    return (*check, *select_shared(words))
 
 
 def _list_notes(
@@ -138,12 +129,10 @@ def _check_version(version: str) -> str:
 
 
 def _check_algorithm(algorithm: str, facts: BackendFacts | None) -> str:
-    if algorithm in DYNAMIC_ALGORITHMS:
+    if algorithm in DYNAMIC_ALGORITHMS or (algorithm in HASH_ALGORITHMS and facts and facts.has_consistent_hash):
         return ""
     if algorithm in HASH_ALGORITHMS:
         if facts is None:
             return f"whether `balance {algorithm}` is consistent is unknown: set `config` to the path of haproxy.cfg"
-        return (
-            "" if facts.has_consistent_hash else f"`balance {algorithm}` allows this only with `hash-type consistent`"
-        )
+        return f"`balance {algorithm}` allows this only with `hash-type consistent`"
     return f"`balance {algorithm}` does not allow this; roundrobin, leastconn and random do" if algorithm else "unknown"

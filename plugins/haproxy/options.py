@@ -5,22 +5,13 @@ This list is the same for HAProxy 2.5 to 3.4, except `cookie`. `default-server` 
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import islice
 
 from console.api import Immutable
 
-PER_SERVER_OPTIONS = {
-    "id": 1,
-    "guid": 1,
-    "weight": 1,
-    "backup": 0,
-    "disabled": 0,
-    "enabled": 0,
-    "cookie": 1,
-    "redir": 1,
-}
+STATE_OPTIONS = {"backup": 0, "disabled": 0, "enabled": 0}
+PER_SERVER_OPTIONS = {"id": 1, "guid": 1, "weight": 1, "cookie": 1, "redir": 1, "track": 1, **STATE_OPTIONS}
 """Parameters that are not copied to another server, with the number of their values."""
-TRACK_OPTION = {"track": 1}
-"""The parameter for using the health check of another server."""
 DNS_OPTIONS = {"init-addr": 1, "resolvers": 1, "resolve-opts": 1, "resolve-prefer": 1, "resolve-net": 1}
 """Parameters for resolving a host name; a server added at run time has an IP address."""
 NEGATING_OPTIONS = {
@@ -94,9 +85,7 @@ def parse_options(words: Iterable[str]) -> dict[str, str]:
 
 def select_shared(words: Iterable[str]) -> tuple[str, ...]:
     """The parameters to copy to the configuration line of another server in the same backend."""
-    return tuple(
-        word for option in _group_options(words, PER_SERVER_OPTIONS | TRACK_OPTION | DNS_OPTIONS) for word in option
-    )
+    return tuple(word for option in _group_options(words, {}) for word in option)
 
 
 def to_runtime_options(words: Iterable[str]) -> RuntimeOptions:
@@ -104,9 +93,7 @@ def to_runtime_options(words: Iterable[str]) -> RuntimeOptions:
     kept: list[Sequence[str]] = []
     deferred: dict[str, None] = {}
     unsupported: dict[str, None] = {}
-    for option in _group_options(
-        words, PER_SERVER_OPTIONS | TRACK_OPTION | DNS_OPTIONS, DEFERRED_OPTIONS | UNSUPPORTED_OPTIONS
-    ):
+    for option in _group_options(words, DEFERRED_OPTIONS | UNSUPPORTED_OPTIONS):
         name = option[0]
         if name in NEGATING_OPTIONS:
             kept = [other for other in kept if other[0] != NEGATING_OPTIONS[name]]
@@ -120,13 +107,11 @@ def to_runtime_options(words: Iterable[str]) -> RuntimeOptions:
     return RuntimeOptions(tuple(word for option in kept for word in option), tuple(deferred), tuple(unsupported))
 
 
-def _group_options(
-    words: Iterable[str], dropped: Mapping[str, int], with_values: Mapping[str, int] | None = None
-) -> Iterable[Sequence[str]]:
-    """The parameters without those to drop, each with its values if their number is known, otherwise word by word."""
+def _group_options(words: Iterable[str], value_counts: Mapping[str, int]) -> Iterable[Sequence[str]]:
+    """The parameters that servers share, each with its values if their number is known, otherwise word by word."""
+    dropped = PER_SERVER_OPTIONS | DNS_OPTIONS
     rest = iter(words)
     for word in rest:
-        count = dropped.get(word, (with_values or {}).get(word, 0))
-        values = [value for _, value in zip(range(count), rest, strict=False)]
+        values = list(islice(rest, dropped.get(word, value_counts.get(word, 0))))
         if word not in dropped:
             yield (word, *values)

@@ -25,12 +25,12 @@ class Proxy(msgspec.Struct):
     """The `defaults` section that it inherits from."""
     check: str | None = None
     rules: list[CheckRule] | None = None
-    sticks: bool = False
-    consistent: bool | None = None
+    has_stick_table: bool = False
+    has_consistent_hash: bool | None = None
     all_backups: bool | None = None
     disabled: bool | None = None
     default_server: list[str] = msgspec.field(default_factory=list)
-    changes: dict[str, int] = msgspec.field(default_factory=dict)
+    default_word_counts: dict[str, int] = msgspec.field(default_factory=dict)
     """The number of words in `default_server` at the line of each server."""
     servers: dict[str, tuple[str, ...]] = msgspec.field(default_factory=dict)
     addresses: dict[str, str] = msgspec.field(default_factory=dict)
@@ -45,19 +45,16 @@ class Proxy(msgspec.Struct):
     def to_facts(self, healthchecks: Mapping[str, bool | None], frontends: frozenset[str]) -> BackendFacts:
         """All settings, including inherited ones."""
         words = tuple(word for section in reversed(self._list_bases()) for word in section.default_server)
-        own_count = len(self.default_server)
+        inherited = len(words) - len(self.default_server)
+        ends = {name: inherited + count for name, count in self.default_word_counts.items()}
         return BackendFacts(
             check_reads_body=self.reads_body(),
-            has_stick_table=self.sticks,
-            has_consistent_hash=bool(self._get_setting("consistent")),
+            has_stick_table=self.has_stick_table,
+            has_consistent_hash=bool(self._get_setting("has_consistent_hash")),
             uses_all_backups=bool(self._get_setting("all_backups")),
             disabled=bool(self._get_setting("disabled")),
             default_server=words,
-            earlier_defaults={
-                name: words[: len(words) - own_count + count]
-                for name, count in self.changes.items()
-                if count < own_count
-            },
+            earlier_defaults={name: words[:end] for name, end in ends.items() if end < len(words)},
             servers=self.servers,
             addresses=self.addresses,
             healthchecks=healthchecks,
@@ -71,9 +68,8 @@ class Proxy(msgspec.Struct):
         check = self._get_setting("check")
         if check != "httpchk":
             return None if check else False
-        return any(
-            rule[1:2] == ("expect",) and parse_expect(rule[2:])[1] in BODY_MATCH_TYPES for rule in self._get_rules()
-        )
+        match_types = (parse_expect(rule[2:])[1] for rule in self._get_rules() if rule[1:2] == ("expect",))
+        return not BODY_MATCH_TYPES.isdisjoint(match_types)
 
     def apply_directive(self, words: list[str]) -> None:
         match words:
@@ -98,9 +94,9 @@ class Proxy(msgspec.Struct):
             case ["http-check" | "tcp-check", rule, *_] if rule not in NON_RULE_KEYWORDS:
                 self.rules = [*(self.rules or ()), tuple(words)]
             case ["stick", "on" | "match", *_]:
-                self.sticks = True
+                self.has_stick_table = True
             case ["hash-type", kind, *_]:
-                self.consistent = kind == "consistent"
+                self.has_consistent_hash = kind == "consistent"
             case ["disabled" | "enabled" as state]:
                 self.disabled = state == "disabled"
             case ["default-server", *rest]:
@@ -108,7 +104,7 @@ class Proxy(msgspec.Struct):
 
     def _add_server(self, name: str, address: str, parameters: tuple[str, ...]) -> None:
         self.servers[name], self.addresses[name] = parameters, address
-        self.changes[name] = len(self.default_server)
+        self.default_word_counts[name] = len(self.default_server)
 
     def _set_option(self, name: str, rest: Sequence[str], *, on: bool) -> None:
         if name == "allbackups":

@@ -1,5 +1,7 @@
 """The raw answers of HAProxy's Runtime API, formatted for reading."""
 
+from functools import partial
+
 from console.api import RawDocument
 from plugins._shared.text import fetch_document, format_rows
 
@@ -10,15 +12,9 @@ from .runtime import NoAnswerError, NotSentError, RuntimeApi
 async def fetch_documents(runtime: RuntimeApi) -> tuple[RawDocument, ...]:
     """The answers to `show info`, `show stat` and `show servers state`."""
     documents: list[RawDocument] = []
-    for command, formatter in (
-        ("show info", _format_info),
-        ("show stat", _format_stat),
-        ("show servers state", _format_states),
-    ):
-
-        async def fetch(command: str = command) -> str:
-            return await runtime.send(command, runtime.make_deadline())
-
+    formatters = {"show info": _format_info, "show stat": _format_stat, "show servers state": _format_states}
+    for command, formatter in formatters.items():
+        fetch = partial(runtime.send, command, runtime.make_deadline())
         document = await fetch_document(f"{command}  on {runtime.address}", fetch, (NotSentError, NoAnswerError))
         if document.problem:
             return (*documents, document)

@@ -7,18 +7,8 @@ from asyncio import StreamReader, StreamWriter
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
-from console.api import (
-    Health,
-    Reason,
-    ReasonCode,
-    Refused,
-    Shell,
-    ShellError,
-    Shells,
-    describe_timeout,
-    open_connection,
-    parse_digits,
-)
+from console import api
+from console.api import Reason, ReasonCode
 
 MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 CHUNK_BYTES = 65536
@@ -29,7 +19,7 @@ SAFE_WORD_PATTERN = re.compile(r"[A-Za-z0-9_.:/@,=%()*+\[\]-]+")
 class NotSentError(Exception):
     """The command was not sent; the message has the reason."""
 
-    def __init__(self, reason: str, health: Health = Health.UNKNOWN, *, may_be_stopped: bool = False) -> None:
+    def __init__(self, reason: str, health: api.Health = api.Health.UNKNOWN, *, may_be_stopped: bool = False) -> None:
         super().__init__(reason)
         self.health = health
         self.may_be_stopped = may_be_stopped
@@ -39,13 +29,11 @@ class NotSentError(Exception):
 class NoAnswerError(Exception):
     """The command was sent, but there was no complete answer."""
 
-    health = Health.UNKNOWN
-
 
 def check_name(name: str) -> str:
     """The name itself. Raises Refused for one that could contain another command."""
     if not SAFE_NAME_PATTERN.fullmatch(name):
-        raise Refused(f"{name!r} is not a valid name in HAProxy: use letters, digits, '_', '.', ':' and '-'")
+        raise api.Refused(f"{name!r} is not a valid name in HAProxy: use letters, digits, '_', '.', ':' and '-'")
     return name
 
 
@@ -54,7 +42,7 @@ def split_options(options: str) -> list[str]:
     words = options.split()
     for word in words:
         if not SAFE_WORD_PATTERN.fullmatch(word):
-            raise Refused(f"the parameter {word!r} contains characters that cannot be sent to HAProxy")
+            raise api.Refused(f"the parameter {word!r} contains characters that cannot be sent to HAProxy")
     return words
 
 
@@ -67,23 +55,23 @@ def check_address(address: str) -> str:
             raise ValueError
         ip_address(host.strip("[]"))
     except ValueError:
-        raise Refused(
+        raise api.Refused(
             f"'{address}' is not an IP address with a port: HAProxy does not resolve host names of servers added at "
             "run time; set `address` in the cluster file to the IP address"
         ) from None
-    if not 0 < (parse_digits(port) or 0) < 65536:
-        raise Refused(f"'{address}': expected a port from 1 to 65535")
+    if not 0 < (api.parse_digits(port) or 0) < 65536:
+        raise api.Refused(f"'{address}': expected a port from 1 to 65535")
     return address
 
 
 class RuntimeApi:
     """The Runtime API of one process, over a local, TCP or SSH connection."""
 
-    def __init__(self, address: str, shells: Shells | None, deadline_s: float) -> None:
+    def __init__(self, address: str, shells: api.Shells | None, deadline_s: float) -> None:
         parts = urlsplit(address)
         self.is_local_file = parts.scheme == "unix"
         self.address = parts.path if parts.scheme != "tcp" else parts.netloc
-        self.shell: Shell | None = None
+        self.shell: api.Shell | None = None
         self._deadline_s = deadline_s
         self._host, self._port = parts.hostname or "", parts.port or 0
         valid = {
@@ -101,9 +89,8 @@ class RuntimeApi:
     @property
     def on_this_machine(self) -> bool:
         """The socket is a local file or a loopback port."""
-        return self.is_local_file or (
-            self.shell is None and (self._host in ("localhost", "::1") or self._host.startswith("127."))
-        )
+        is_loopback = self._host in ("localhost", "::1") or self._host.startswith("127.")
+        return self.is_local_file or (self.shell is None and is_loopback)
 
     def make_deadline(self) -> float:
         """The deadline, by the event loop's clock, for an operation that starts now."""
@@ -122,7 +109,7 @@ class RuntimeApi:
                 await writer.drain()
                 return await _read_all(reader)
         except TimeoutError:
-            reason = describe_timeout(self._deadline_s)
+            reason = api.describe_timeout(self._deadline_s)
             raise (NoAnswerError(reason) if sent else NotSentError(reason)) from None
         except (NotSentError, NoAnswerError):
             raise
@@ -139,11 +126,11 @@ class RuntimeApi:
             return await self.shell.open_unix(self.address)
         if self.is_local_file:
             return await asyncio.open_unix_connection(self.address)
-        return await open_connection(self._host, self._port)
+        return await api.open_connection(self._host, self._port)
 
     def _convert_error(self, error: Exception) -> NotSentError:
         match error:
-            case ShellError():
+            case api.ShellError():
                 return NotSentError(str(error), may_be_stopped=True)
             case FileNotFoundError():
                 message = f"no such socket {self.address}: compare `socket` with the `stats socket` line in haproxy.cfg"
@@ -153,20 +140,18 @@ class RuntimeApi:
                 return NotSentError(Reason(f"permission denied on {self.address}: {fix}", ReasonCode.PERMISSION_DENIED))
             case ConnectionRefusedError():
                 reason = Reason(f"connection refused on {self.address}", ReasonCode.CONNECTION_REFUSED)
-                return NotSentError(reason, Health.DOWN, may_be_stopped=True)
+                return NotSentError(reason, api.Health.DOWN, may_be_stopped=True)
             case socket.gaierror():
                 return NotSentError(Reason(f"host name {self._host} cannot be resolved", ReasonCode.UNRESOLVED_NAME))
         return NotSentError(f"cannot open {self.address}: {getattr(error, 'strerror', None) or error}")
 
 
 async def _read_all(reader: StreamReader) -> str:
-    chunks: list[bytes] = []
-    size_bytes = 0
+    answer = bytearray()
     while chunk := await reader.read(CHUNK_BYTES):
-        size_bytes += len(chunk)
-        if size_bytes > MAX_RESPONSE_BYTES:
+        answer += chunk
+        if len(answer) > MAX_RESPONSE_BYTES:
             raise NoAnswerError(f"the answer is larger than {MAX_RESPONSE_BYTES // 1024**2} MiB")
-        chunks.append(chunk)
-    if not chunks:
+    if not answer:
         raise NoAnswerError(Reason("HAProxy closed the connection without an answer", ReasonCode.CONNECTION_CLOSED))
-    return b"".join(chunks).decode("utf-8", "replace")
+    return answer.decode("utf-8", "replace")

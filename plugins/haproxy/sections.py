@@ -47,34 +47,29 @@ def parse_lines(text: str, variables: Variables | None = None) -> Iterator[Line]
         if words[0] in CONDITION_KEYWORDS:
             _apply_branch(conditions, words)
             continue
-        if any(block.holds is False for block in conditions):
+        if any(block.is_active is False for block in conditions):
             continue
-        condition = next((block.text for block in reversed(conditions) if block.holds is None), "")
+        condition = next((block.text for block in reversed(conditions) if block.is_active is None), "")
         if words[0] in SECTION_KEYWORDS:
             section, section_condition = words[0], condition
         elif section == "global" and not condition:
             variables.apply_directive(words)
-        yield Line(
-            number,
-            words,
-            condition or section_condition,
-            tuple(variables.assumed.items()),
-            has_open_quote=tokens is None,
-        )
+        assumed = tuple(variables.assumed.items())
+        yield Line(number, words, condition or section_condition, assumed, has_open_quote=tokens is None)
 
 
 class _Condition(msgspec.Struct):
     text: str
-    holds: bool | None
+    is_active: bool | None
     """Whether the lines of the current branch apply; None: only HAProxy knows."""
-    done: bool | None
-    """Whether a branch before applied."""
+    has_matched: bool | None
+    """Whether this branch or an earlier one applies."""
 
 
 def _apply_branch(conditions: list[_Condition], words: list[str]) -> None:
     if words[0] == ".if":
-        holds = _evaluate(words)
-        conditions.append(_Condition(" ".join(words), holds, holds))
+        is_active = _evaluate(words)
+        conditions.append(_Condition(" ".join(words), is_active, is_active))
     elif words[0] == ".endif" and conditions:
         conditions.pop()
     elif conditions:
@@ -82,10 +77,10 @@ def _apply_branch(conditions: list[_Condition], words: list[str]) -> None:
         applies = True if words[0] == ".else" else _evaluate(words)
         if words[0] == ".elif":
             current.text = " ".join(words)
-        current.holds = False if current.done or applies is False else (applies if current.done is False else None)
-        current.done = (
-            True if current.done or current.holds else (None if None in (current.done, current.holds) else False)
-        )
+        if current.has_matched or applies is False:
+            current.is_active = False
+        else:
+            current.is_active = current.has_matched = applies if current.has_matched is False else None
 
 
 def _evaluate(words: list[str]) -> bool | None:

@@ -19,7 +19,7 @@ INDENT = "    "
 class Section(msgspec.Struct):
     """The line numbers of one backend."""
 
-    head: int
+    header_line: int
     servers: dict[str, int] = msgspec.field(default_factory=dict)
     refusal: str = ""
     """Why its lines cannot be changed; empty: they can."""
@@ -79,19 +79,19 @@ def _apply_change(text: str, change: LineChange) -> str:
 
 def _insert(lines: list[str], section: Section, line: str) -> None:
     """Insert a line after the last server or at the end of the section, with the indentation of the line before."""
-    number = max(section.servers.values(), default=_find_section_end(lines, section.head))
+    number = max(section.servers.values(), default=_find_section_end(lines, section.header_line))
     previous = lines[number]
-    indent = INDENT if number == section.head else previous[: len(previous) - len(previous.lstrip())]
-    newline = "\r\n" if lines[section.head].endswith("\r\n") else "\n"
+    indent = INDENT if number == section.header_line else previous[: len(previous) - len(previous.lstrip())]
+    newline = "\r\n" if lines[section.header_line].endswith("\r\n") else "\n"
     if not lines[number].endswith("\n"):
         lines[number] += newline
     lines.insert(number + 1, f"{indent}{line}{newline}")
 
 
-def _find_section_end(lines: Sequence[str], head: int) -> int:
+def _find_section_end(lines: Sequence[str], header_line: int) -> int:
     """The last line of a section that is not empty."""
-    last = head
-    for number in range(head + 1, len(lines)):
+    last = header_line
+    for number in range(header_line + 1, len(lines)):
         words = _split_words(lines[number])
         if words and words[0] in SECTION_KEYWORDS:
             break

@@ -28,7 +28,6 @@ class Socket(Immutable):
     """`unix:///path`, `ssh://host/path` for a socket on another host, or `tcp://host:port`."""
     is_admin: bool
     raw_address: str = ""
-
     usable: bool = True
     """Whether other programs can connect to it; not to an abstract or inherited socket."""
 
@@ -42,12 +41,8 @@ class Socket(Immutable):
     def _parse(cls, text: str, files: Files, *, is_admin: bool) -> "Socket":
         # The values of variables are set in the environment of HAProxy's service.
         usable = not text.startswith(UNUSABLE_PREFIXES)
-        return cls(
-            _to_url(text if usable and not VARIABLE_PATTERN.search(text) else DEFAULT_SOCKET, files),
-            is_admin,
-            text,
-            usable,
-        )
+        address = text if usable and not VARIABLE_PATTERN.search(text) else DEFAULT_SOCKET
+        return cls(_to_url(address, files), is_admin, text, usable)
 
     @property
     def is_loopback(self) -> bool:
@@ -63,22 +58,17 @@ def choose_socket(sockets: Iterable[Socket], files: Files) -> tuple[str, tuple[s
 
 def _list_notes(socket: Socket | None, files: Files) -> Iterator[str]:
     if socket is None or not socket.usable:
-        missing = (
-            f"the stats socket {socket.raw_address} cannot be used"
-            if socket
-            else "no `stats socket` in the global section"
-        )
-        yield f"{missing}: add `stats socket {DEFAULT_SOCKET} mode 660 level admin`"
+        missing = "no `stats socket` in the global section"
+        problem = f"the stats socket {socket.raw_address} cannot be used" if socket else missing
+        yield f"{problem}: add `stats socket {DEFAULT_SOCKET} mode 660 level admin`"
         return
     if not socket.is_admin:
         yield "no stats socket has `level admin`: this load balancer is read-only"
     if files.host and socket.is_loopback:
         yield f"{socket.address} is reachable only on {files.host}: add a unix socket, which is reached through SSH"
     if variables := VARIABLE_PATTERN.findall(socket.raw_address):
-        yield (
-            f"the stats socket {socket.raw_address} depends on {join_names(variables)}: "
-            "set `socket` to its real address"
-        )
+        fix = "set `socket` to its real address"
+        yield f"the stats socket {socket.raw_address} depends on {join_names(variables)}: {fix}"
 
 
 def _to_url(text: str, files: Files) -> str:
@@ -97,12 +87,9 @@ def make_socket_permission(name: str, runtime: RuntimeApi, use: Use) -> Permissi
     level = SOCKET_LEVELS[use]
     is_file = runtime.is_local_file or runtime.shell is not None
     mode = " mode 660" if is_file else ""
-    notes = [
-        FILE_ACCESS_NOTE if is_file else FIREWALL_NOTE,
-        ADMIN_LEVEL_NOTE if level == "admin" else SECOND_SOCKET_NOTE,
-    ]
+    access_note = FILE_ACCESS_NOTE if is_file else FIREWALL_NOTE
     return Permission(
         where=f"haproxy.cfg of {name}, section global",
         text=f"stats socket {runtime.address}{mode} level {level}",
-        note=" ".join(notes),
+        note=f"{access_note} {ADMIN_LEVEL_NOTE if level == 'admin' else SECOND_SOCKET_NOTE}",
     )

@@ -11,13 +11,7 @@ from pathlib import PurePosixPath
 
 from console.api import Health, Reason, ReasonCode, Shell, ShellError, classify
 from plugins._shared.host.local import LocalShell
-from plugins._shared.host.processes import (
-    HostProcess,
-    ProcessListError,
-    find_option_values,
-    list_processes,
-    resolve_paths,
-)
+from plugins._shared.host.processes import HostProcess, ProcessListError, list_processes, resolve_paths
 from plugins.haproxy.runtime import NotSentError, RuntimeApi
 from plugins.haproxy.workers import PROCESS_PATTERN
 
@@ -72,11 +66,10 @@ class StopDetector:
         path, deadline_s = self._runtime.address, self._deadline_s
         processes = await list_processes(shell, PROCESS_PATTERN, deadline_s)
         tables = ["/proc/net/unix", *(f"/proc/{process.pid}/net/unix" for process in processes)]
-        output = (
-            await shell.run(["sh", "-c", INSPECT_SCRIPT, "sh", path, self._config, *tables], timeout_s=deadline_s)
-        ).stdout
+        argv = ["sh", "-c", INSPECT_SCRIPT, "sh", path, self._config, *tables]
+        output = (await shell.run(argv, timeout_s=deadline_s)).stdout
         facts, listeners = set(output.splitlines()), LISTENER_PATTERN.findall(output)
-        configs = [file for process in processes for file in find_option_values(process.arguments, "-f")]
+        configs = [file for process in processes for file in process.get_option("-f")]
         resolved = await resolve_paths(shell, [path, self._config, *listeners, *configs], deadline_s)
         if resolved[path] in map(resolved.get, listeners):
             return NotSentError(self._describe_listener(facts) or str(failure))
@@ -106,9 +99,8 @@ class StopDetector:
         if "socket" not in facts and "searchable" in facts:
             return f"HAProxy is running, but its socket {path} was deleted: reload HAProxy to create it again"
         if "writable" not in facts and "directory" in facts:
-            return Reason(
-                f"permission denied on {path}: add this user to the group of the socket", ReasonCode.PERMISSION_DENIED
-            )
+            fix = "add this user to the group of the socket"
+            return Reason(f"permission denied on {path}: {fix}", ReasonCode.PERMISSION_DENIED)
         if "writable" in facts and not self._runtime.is_local_file:
             return (
                 f"HAProxy is running, but sshd does not forward to {path}: check `AllowStreamLocalForwarding`, "
@@ -119,7 +111,7 @@ class StopDetector:
 
 def _uses_config(process: HostProcess, config: str, resolved: Mapping[str, str]) -> bool | None:
     """Whether a process was started with this file or its directory; None: unknown."""
-    files = find_option_values(process.arguments, "-f")
+    files = process.get_option("-f")
     if process.in_container or not files or any(file not in resolved for file in (config, *files)):
         return None
     return any(resolved[file] in (resolved[config], str(PurePosixPath(resolved[config]).parent)) for file in files)

@@ -12,7 +12,6 @@ TOKEN_PATTERN = re.compile(
     re.VERBOSE,
 )
 ESCAPE_SYNTAX = r"""\\(?P<escaped>x[0-9A-Fa-f]{2}|[ \\#'"rnt])"""
-ESCAPE_PATTERN = re.compile(ESCAPE_SYNTAX)
 VARIABLE_SYNTAX = r"\$(?:\{(?P<name>\.?\w+)(?P<expand>\[\*\])?(?:-(?P<default>[^}]*))?\}|(?P<short>[A-Za-z_]\w*))"
 SUBSTITUTION_PATTERN = re.compile(rf"{ESCAPE_SYNTAX}|\\(?P<dollar>\$)|{VARIABLE_SYNTAX}")
 CONTROL_ESCAPES = {"r": "\r", "n": "\n", "t": "\t"}
@@ -44,12 +43,10 @@ class Variables(msgspec.Struct):
         name = groups["name"] or groups["short"] or ""
         if groups["expand"]:
             return None
-        if name not in self.values and name not in self.defaults and groups["default"] is not None:
-            self.assumed[name] = groups["default"]
-            return groups["default"]
-        if name not in self.values and name in self.defaults:
-            self.assumed[name] = self.defaults[name]
-        return self.values.get(name, self.defaults.get(name))
+        default = self.defaults.get(name, groups["default"])
+        if name not in self.values and default is not None:
+            self.assumed[name] = default
+        return self.values.get(name, default)
 
 
 def split_words(line: str, variables: Variables) -> list[str] | None:
@@ -89,20 +86,13 @@ def _expand_token(kind: str, text: str, variables: Variables) -> str:
     """HAProxy replaces variables in weak quotes, and in addresses also without quotes."""
     if kind == "strong":
         return text
-    if kind == "bare" and "$" not in text:
-        return ESCAPE_PATTERN.sub(_unescape, text)
 
     def substitute(match: re.Match[str]) -> str:
-        if match["escaped"]:
-            return _unescape(match)
+        if escaped := match["escaped"]:
+            return chr(int(escaped[1:], 16)) if escaped[0] == "x" else CONTROL_ESCAPES.get(escaped, escaped)
         if match["dollar"]:
             return "$"
         value = variables.resolve(match.groupdict())
         return match[0] if value is None else value
 
     return SUBSTITUTION_PATTERN.sub(substitute, text)
-
-
-def _unescape(match: re.Match[str]) -> str:
-    letter = match["escaped"]
-    return chr(int(letter[1:], 16)) if letter[0] == "x" else CONTROL_ESCAPES.get(letter, letter)

@@ -3,13 +3,7 @@
 from collections.abc import Sequence
 
 from console.api import OldWorkers, Shell, ShellError
-from plugins._shared.host.processes import (
-    HostProcess,
-    ProcessListError,
-    count_connections,
-    find_option_values,
-    list_processes,
-)
+from plugins._shared.host.processes import HostProcess, ProcessListError, count_connections, list_processes
 
 from .answers import ProcessInfo
 
@@ -47,9 +41,8 @@ def select_old_workers(processes: Sequence[HostProcess], current_pid: int) -> li
         if process.parent_pid == current.parent_pid and current.parent_pid in masters:
             return True
         # `-sf` may name only the last of several old processes, or their master.
-        same_files = find_option_values(process.arguments, "-f") == find_option_values(current.arguments, "-f")
-        return bool(replaced) and (
-            same_files or str(process.namespace_pid) in replaced or str(process.parent_pid) in replaced
-        )
+        same_files = process.get_option("-f") == current.get_option("-f")
+        is_named = str(process.namespace_pid) in replaced or str(process.parent_pid) in replaced
+        return bool(replaced) and (same_files or is_named)
 
     return [p for p in processes if p is not current and p.pid not in masters and is_related(p)]

@@ -6,19 +6,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from console.api import (
-    MALFORMED,
-    Admin,
-    BalancerView,
-    Context,
-    Health,
-    OldWorkers,
-    Permission,
-    Refused,
-    Unclear,
-    Use,
-    classify,
-)
+from console import api
 from plugins._shared.http.api import ApiClient, ApiSettings, describe_error
 from plugins._shared.http.settings import RequestError
 from plugins.haproxy.runtime import check_address, check_name
@@ -43,27 +31,24 @@ class DataPlane:
         backends: tuple[str, ...] = ()
         """The backends to manage; empty: all with servers."""
 
-    def __init__(self, settings: Settings, context: Context) -> None:
+    def __init__(self, settings: Settings, context: api.Context) -> None:
         self._settings = settings
         self._name = context.name
         self._api = ApiClient(settings, credentials=settings.credentials)
         self._change_lock = asyncio.Lock()
 
-    async def look(self) -> BalancerView:
+    async def look(self) -> api.BalancerView:
         try:
-            info = _parse_info(await self._get("runtime", "info"))
-            answer = await self._get("stats", "native")
-            proxies = (answer[0] if isinstance(answer, list) else answer)[
-                "stats"
-            ]  # older versions return a list of one
+            info = _unwrap(await self._get("runtime", "info"))["info"]
+            proxies = _unwrap(await self._get("stats", "native"))["stats"]
             stats = _group_stats(proxies)
             managed = self._settings.backends or tuple(name for name, servers in stats.items() if servers)
             present = [name for name in managed if name in stats]
             sections = {name: await self._read_section(name, stats[name]) for name in present}
             missing = [name for name in managed if name not in stats]
-            return BalancerView(
+            return api.BalancerView(
                 balancer=self._name,
-                health=Health.UP,
+                health=api.Health.UP,
                 endpoint=self._settings.url,
                 reason=f"no backend {', '.join(missing)} with servers" if missing else "",
                 version=str(info.get("version", "")),
@@ -81,26 +66,27 @@ class DataPlane:
             )
         except RequestError as problem:
             # HAProxy itself may still run without its API.
-            reason: str = classify(str(problem)).add_context("cannot read the Data Plane API")
-        except MALFORMED as problem:
+            reason: str = api.classify(str(problem)).add_context("cannot read the Data Plane API")
+        except api.MALFORMED as problem:
             reason = f"unexpected answer from the Data Plane API: a value is missing or invalid ({problem})"
-        return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
+        return api.BalancerView(balancer=self._name, health=api.Health.UNKNOWN, reason=reason)
 
-    async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
+    async def find_old_workers(self, addresses: Sequence[str]) -> api.OldWorkers:
         """The API reports only the age of the current worker."""
-        return OldWorkers(problem="the API does not report old workers", reload_age_s=(await self.look()).uptime_s or 0)
+        uptime_s = (await self.look()).uptime_s or 0
+        return api.OldWorkers(problem="the API does not report old workers", reload_age_s=uptime_s)
 
-    async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
+    async def set_admin(self, backend: str, server: str, admin: api.Admin) -> None:
         """Set the state; maintenance is also written to the configuration, which has no drain."""
         async with self._change_lock:
             config = await self._read_config(backend, server)
-            if config is not None and admin is not Admin.DRAIN:
+            if config is not None and admin is not api.Admin.DRAIN:
                 rest = {key: value for key, value in config.items() if key != "maintenance"}
-                down = {"maintenance": "enabled"} if admin is Admin.MAINT else {}
+                down = {"maintenance": "enabled"} if admin is api.Admin.MAINT else {}
                 await self._write_config(backend, server, config, {**rest, **down})
             await self._update_runtime(backend, server, {"admin_state": admin.value}, wrote=config is not None)
 
-    def admin_command(self, backend: str, server: str, admin: Admin) -> str:
+    def admin_command(self, backend: str, server: str, admin: api.Admin) -> str:
         """The request for the running process; the configuration is changed before it."""
         return self._format_request("PUT", "runtime", backend, server, {"admin_state": admin.value})
 
@@ -114,7 +100,7 @@ class DataPlane:
             await self._update_runtime(backend, server, {"weight": weight}, wrote=config is not None)
             entry = await self._read_entry(backend, server)
             if config is None and entry and entry.weight != weight:
-                raise Refused(
+                raise api.Refused(
                     f"{self._name}: the Data Plane API ignored the weight of {server}, which is not in the "
                     "configuration: install version 3.3.1 or newer, or add the server to the configuration"
                 )
@@ -128,7 +114,7 @@ class DataPlane:
         body = make_server_body(check_name(server), check_address(address), _check_weight(weight), options)
         async with self._change_lock:
             await self._configure("POST", "backends", check_name(backend), "servers", body=body)
-            await self._wait_until(lambda view: (backend, server) in _list_entries(view), f"{server} was not added")
+            await self._wait_until(lambda view: bool(_find_entry(view, backend, server)), f"{server} was not added")
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
         body = make_server_body(check_name(server), check_address(address), _check_weight(weight), options)
@@ -141,7 +127,7 @@ class DataPlane:
         async with self._change_lock:
             config, entry = await self._read_config(backend, server), await self._read_entry(backend, server)
             if config is None:
-                raise Refused(f"{self._name}: {server} is not in the configuration of {backend}")
+                raise api.Refused(f"{self._name}: {server} is not in the configuration of {backend}")
             # A check in the configuration that was never started: disable it, so that enabling it is a change.
             if entry and not entry.checked and config.get("check") == "enabled":
                 unchecked = {key: value for key, value in config.items() if key != "check"}
@@ -157,29 +143,26 @@ class DataPlane:
         async with self._change_lock:
             deadline_s = time.monotonic() + WAIT_TIMEOUT_S
             while (entry := await self._read_entry(backend, check_name(server))) is not None:
-                if entry.admin is not Admin.MAINT:
-                    raise Refused(
-                        f"{self._name}: {server} is not in maintenance: run `maint {server}` before it is deleted"
-                    )
+                if entry.admin is not api.Admin.MAINT:
+                    fix = f"run `maint {server}` before it is deleted"
+                    raise api.Refused(f"{self._name}: {server} is not in maintenance: {fix}")
                 if not entry.sessions:
                     break
                 if time.monotonic() >= deadline_s:
-                    raise Refused(f"{self._name}: {server} still has {entry.sessions} sessions")
+                    raise api.Refused(f"{self._name}: {server} still has {entry.sessions} sessions")
                 await asyncio.sleep(POLL_INTERVAL_S)
             if await self._read_config(backend, server, strict=False) is not None:
                 await self._configure("DELETE", "backends", backend, "servers", server)
             await self._api.send("DELETE", *BASE_PATH, "runtime", "backends", backend, "servers", server)
-            await self._wait_until(
-                lambda view: (backend, server) not in _list_entries(view), f"{server} was not deleted"
-            )
+            await self._wait_until(lambda view: not _find_entry(view, backend, server), f"{server} was not deleted")
 
     def delete_server_command(self, backend: str, server: str) -> str:
         """The request for the configuration; the server is then also deleted from the running process."""
         return self._format_request("DELETE", "configuration", backend, server, None)
 
-    async def permissions(self, use: Use) -> tuple[Permission, ...]:
+    async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         note = "Needs a user of the Data Plane API. Each of them may change everything: there are no read-only users."
-        return (Permission(where=f"dataplaneapi.yml of {self._name}", note=note),)
+        return (api.Permission(where=f"dataplaneapi.yml of {self._name}", note=note),)
 
     async def close(self) -> None:
         await self._api.close()
@@ -190,12 +173,12 @@ class DataPlane:
         config = await self._get("configuration", "backends", name)
         return Section(config, {s["name"]: s for s in configured}, {s["name"]: s for s in running}, stats)
 
-    async def _read_entry(self, backend: str, server: str) -> Any:
+    async def _read_entry(self, backend: str, server: str) -> api.PoolMember | None:
         """The server as it is now, or None. Raises Refused."""
         view = await self.look()
-        if view.health is not Health.UP:
-            raise Refused(f"{self._name}: {view.reason}; nothing was changed")
-        return next((entry for entry in view.servers if (entry.backend, entry.server) == (backend, server)), None)
+        if view.health is not api.Health.UP:
+            raise api.Refused(f"{self._name}: {view.reason}; nothing was changed")
+        return _find_entry(view, backend, server)
 
     async def _read_config(self, backend: str, server: str, *, strict: bool = True) -> dict[str, Any] | None:
         """The configuration of a server; None if it exists only at run time. Raises Refused if it does not exist."""
@@ -204,9 +187,9 @@ class DataPlane:
         if answer.ok and isinstance(answer.body, dict):
             return answer.body
         if answer.status != 404:
-            raise Refused(f"{self._name}: {describe_error(answer)}; nothing was changed")
+            raise api.Refused(f"{self._name}: {describe_error(answer)}; nothing was changed")
         if strict and await self._read_entry(backend, server) is None:
-            raise Refused(f"{self._name}: no server {server} in backend {backend}")
+            raise api.Refused(f"{self._name}: no server {server} in backend {backend}")
         return None
 
     async def _write_config(self, backend: str, server: str, before: Document, after: Document) -> None:
@@ -222,30 +205,29 @@ class DataPlane:
         try:
             version = await self._get("configuration", "version")
         except RequestError as problem:
-            raise Refused(f"{self._name}: {problem}; nothing was changed") from None
+            raise api.Refused(f"{self._name}: {problem}; nothing was changed") from None
         answer = await self._api.send(method, *BASE_PATH, "configuration", *path, body=body, version=str(version))
         if not answer.ok:
-            raise Refused(f"{self._name}: {describe_error(answer)}; nothing was changed")
+            raise api.Refused(f"{self._name}: {describe_error(answer)}; nothing was changed")
         return answer.status == HTTP_ACCEPTED
 
     async def _update_runtime(self, backend: str, server: str, body: Document, *, wrote: bool) -> None:
         answer = await self._api.send("PUT", *BASE_PATH, "runtime", "backends", backend, "servers", server, body=body)
         if not answer.ok and wrote:
-            raise Unclear(
-                f"{self._name}: the configuration was changed, but not the running process: {describe_error(answer)}"
-            )
+            error = describe_error(answer)
+            raise api.Unclear(f"{self._name}: the configuration was changed, but not the running process: {error}")
         if not answer.ok:
-            raise Refused(f"{self._name}: {describe_error(answer)}; nothing was changed")
+            raise api.Refused(f"{self._name}: {describe_error(answer)}; nothing was changed")
 
-    async def _wait_until(self, condition: Callable[[BalancerView], bool], failure: str) -> None:
+    async def _wait_until(self, condition: Callable[[api.BalancerView], bool], failure: str) -> None:
         """Wait until the running process matches the configuration, which may need a reload. Raises Unclear."""
         deadline_s = time.monotonic() + WAIT_TIMEOUT_S
         while time.monotonic() < deadline_s:
             view = await self.look()
-            if view.health is Health.UP and condition(view):
+            if view.health is api.Health.UP and condition(view):
                 return
             await asyncio.sleep(POLL_INTERVAL_S)
-        raise Unclear(f"{self._name}: the configuration was changed, but {failure} within {WAIT_TIMEOUT_S:g} s")
+        raise api.Unclear(f"{self._name}: the configuration was changed, but {failure} within {WAIT_TIMEOUT_S:g} s")
 
     async def _get(self, *path: str, **query: str) -> Any:
         return await self._api.get(*BASE_PATH, *path, **query)
@@ -255,20 +237,19 @@ class DataPlane:
         return self._api.format_request(method, *path, body=body)
 
 
-def _list_entries(view: BalancerView) -> set[tuple[str, str]]:
-    return {(entry.backend, entry.server) for entry in view.servers}
+def _find_entry(view: api.BalancerView, backend: str, server: str) -> api.PoolMember | None:
+    return next((entry for entry in view.servers if (entry.backend, entry.server) == (backend, server)), None)
 
 
 def _check_weight(weight: int) -> int:
     if not 0 <= weight <= MAX_WEIGHT:
-        raise Refused(f"expected a weight from 0 to {MAX_WEIGHT}, got {weight}")
+        raise api.Refused(f"expected a weight from 0 to {MAX_WEIGHT}, got {weight}")
     return weight
 
 
-def _parse_info(answer: Any) -> Document:
-    """The process information; older versions return a list of one."""
-    first: Document = (answer[0] if isinstance(answer, list) else answer)["info"]
-    return first
+def _unwrap(answer: Any) -> Any:
+    """The object in an answer; older versions return a list of one."""
+    return answer[0] if isinstance(answer, list) else answer
 
 
 def _group_stats(proxies: list[Document]) -> dict[str, dict[str, Document]]:

@@ -48,12 +48,9 @@ class MemoryBalancer(MemoryPort):
 
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
         balancer = self.world.balancers[self.name]
-        exists = (
-            "Already exists a server with the same name in backend."
-            if (backend, server) in balancer.admin_states
-            else ""
-        )
-        refusal = "No such backend." if backend not in BACKENDS else balancer.backend_refusals.get(backend, exists)
+        exists = (backend, server) in balancer.admin_states
+        duplicate = "Already exists a server with the same name in backend." if exists else ""
+        refusal = "No such backend." if backend not in BACKENDS else balancer.backend_refusals.get(backend, duplicate)
         command = self.add_server_command(backend, server, address=address, weight=weight, options=options)
         self._send(command, refusal, lambda state: state.add((backend, server), address, weight))
 
@@ -92,10 +89,8 @@ class MemoryBalancer(MemoryPort):
 
     async def write_lines(self, changes: Sequence[LineChange]) -> None:
         lines = self.world.balancers[self.name].config_lines
-        current = [lines.get((change.backend, change.server)) for change in changes]
-        conflicts = [
-            line for line, change in zip(current, changes, strict=True) if line not in (change.before, change.after)
-        ]
+        current = [(lines.get((change.backend, change.server)), change) for change in changes]
+        conflicts = [line for line, change in current if line not in (change.before, change.after)]
 
         def apply(balancer: Balancer) -> None:
             for change in changes:

@@ -112,14 +112,14 @@ class ReplicaSetState:
         """The members in the configuration."""
         return tuple(to_name(member.address) for member in self.config)
 
-    def find_config(self, name: str) -> MemberConfig | None:
-        return next((member for member in self.config if member.address == to_address(name)), None)
+    def find_config(self, name: str | None) -> MemberConfig | None:
+        return next((member for member in self.config if name and member.address == to_address(name)), None)
 
     def configure(self, members: Iterable[MemberConfig]) -> None:
         """Install this configuration; new members count only after their initial sync."""
         previous = self.members
         self.config = tuple(
-            replace(member, newly_added=member.newly_added or self._is_new_voter(member, previous))
+            replace(member, newly_added=True) if member.votes and to_name(member.address) not in previous else member
             for member in members
         )
         self.config_version += 1
@@ -130,10 +130,8 @@ class ReplicaSetState:
                     asyncio.get_running_loop().call_later(self.sync_duration_s, self._finish_sync, name)
         for name in self.spares.keys() & set(previous) - set(self.members):
             self.spares[name] = replace(self.spares[name], empty=False, former=True)
-        primary = self.find_config(self.primary) if self.primary else None
-        if primary is None or any(
-            member.priority > primary.priority for member in self.config if self._is_electable(member)
-        ):
+        primary, candidates = self.find_config(self.primary), filter(self._is_electable, self.config)
+        if primary is None or any(member.priority > primary.priority for member in candidates):
             after_s = self.takeover_delay_s if primary else self.election_duration_s
             asyncio.get_running_loop().call_later(after_s, self._elect_by_priority)
         self._notify()
@@ -196,9 +194,6 @@ class ReplicaSetState:
         ready = name not in self.syncing | self.stale | self.frozen.keys() and not member.newly_added
         return member.votes > 0 and member.priority > 0 and ready and self.is_up(name)
 
-    def _is_new_voter(self, member: MemberConfig, previous: tuple[str, ...]) -> bool:
-        return member.votes > 0 and to_name(member.address) not in previous
-
     def _finish_sync(self, name: str) -> None:
         self.syncing.discard(name)
         self.config = tuple(
@@ -208,11 +203,8 @@ class ReplicaSetState:
         self._notify()
 
     def _elect_by_priority(self) -> None:
-        best, primary = (
-            self.find_successor(None, float("inf")),
-            self.find_config(self.primary) if self.primary else None,
-        )
-        candidate = self.find_config(best) if best else None
+        best = self.find_successor(None, float("inf"))
+        candidate, primary = self.find_config(best), self.find_config(self.primary)
         if best and candidate and (primary is None or candidate.priority > primary.priority):
             self._elect(best)
 

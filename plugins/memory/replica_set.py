@@ -113,10 +113,8 @@ class MemoryReplicaSet(MemoryPort):
         if not world.is_up(to_name(address)):
             raise Refused(f"cannot read the configuration from {address}")
         if world.primary:
-            raise Refused(
-                f"{address} follows a Primary, {to_address(world.primary)}: "
-                "use a normal reconfiguration instead of a forced one"
-            )
+            fix = "use a normal reconfiguration instead of a forced one"
+            raise Refused(f"{address} follows a Primary, {to_address(world.primary)}: {fix}")
         if target := self._compute_target(before, after):
             self._configure(target)
 

@@ -55,9 +55,8 @@ def make_member_view(world: World, name: str) -> api.MemberView:
     address = to_address(name)
     health, reason = _get_health(world, name)
     if health is not api.Health.UP:
-        return api.MemberView(
-            address=address, itself=api.Member(name="", address=address, health=health, reason=reason)
-        )
+        unreachable = api.Member(name="", address=address, health=health, reason=reason)
+        return api.MemberView(address=address, itself=unreachable)
     if name not in world.members:
         removed = api.Member(name="", address=address, health=health, state=api.MemberState.REMOVED, process_id=name)
         return api.MemberView(address=address, itself=removed)
@@ -115,12 +114,9 @@ def make_host_view(node: str, boot_id: str) -> api.HostView:
 def make_spare_view(world: World, name: str) -> api.SpareView:
     """The observation of a spare member; a removed member is a former one."""
     health, reason = _get_health(world, name)
-    spare = world.spares[name]
     if name in world.members:
-        return api.SpareView(
-            itself=replace(spare, health=api.Health.UNKNOWN, reason="already a member of the replica set")
-        )
-    return api.SpareView(itself=replace(spare, health=health, reason=reason))
+        health, reason = api.Health.UNKNOWN, "already a member of the replica set"
+    return api.SpareView(itself=replace(world.spares[name], health=health, reason=reason))
 
 
 def _get_health(world: World, name: str) -> tuple[api.Health, str]:
@@ -129,6 +125,9 @@ def _get_health(world: World, name: str) -> tuple[api.Health, str]:
 
 
 def _make_backend(balancer: Balancer, backend: str) -> api.Backend:
+    lines = {server: line for (name, server), line in balancer.config_lines.items() if name == backend}
+    missing = tuple(server for server in lines if (backend, server) not in balancer.admin_states)
+    refusal = "changes are always written to the configuration" if balancer.maint_only else balancer.config_refusal
     return api.Backend(
         name=backend,
         refuses_servers=balancer.backend_refusals.get(backend, ""),
@@ -138,17 +137,9 @@ def _make_backend(balancer: Balancer, backend: str) -> api.Backend:
         lasts=balancer.maint_only,
         options=SERVER_OPTIONS,
         line=f"server {{server}} {{address}} {SERVER_OPTIONS} weight {{weight}}",
-        refuses_lines="changes are always written to the configuration"
-        if balancer.maint_only
-        else balancer.config_refusal,
-        written=tuple(
-            _make_variants(server, line) for (name, server), line in balancer.config_lines.items() if name == backend
-        ),
-        missing=tuple(
-            s
-            for b, s in balancer.config_lines
-            if b == backend and (b, s) not in balancer.admin_states and not balancer.maint_only
-        ),
+        refuses_lines=refusal,
+        written=tuple(_make_variants(server, line) for server, line in lines.items()),
+        missing=() if balancer.maint_only else missing,
     )
 
 

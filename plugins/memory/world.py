@@ -22,23 +22,20 @@ SERVER_OPTIONS = "check inter 500ms fall 2 rise 2"
 
 EntryKey = tuple[str, str]
 """(backend, server)."""
-
-
-def _list_entries() -> tuple[EntryKey, ...]:
-    return tuple((backend, server) for backend in BACKENDS for server in SERVERS)
+ENTRIES = tuple((backend, server) for backend in BACKENDS for server in SERVERS)
 
 
 @dataclass(slots=True)
 class Balancer:
     """One load balancer: its state, and its faults."""
 
-    admin_states: dict[EntryKey, Admin] = field(default_factory=lambda: dict.fromkeys(_list_entries(), Admin.READY))
-    sessions: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(_list_entries(), 0))
-    weights: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(_list_entries(), DEFAULT_WEIGHT))
-    addresses: dict[EntryKey, str] = field(default_factory=lambda: {p: to_pool_address(p[1]) for p in _list_entries()})
-    requests: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(_list_entries(), 0))
-    errors: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(_list_entries(), 0))
-    checked_entries: set[EntryKey] = field(default_factory=lambda: set(_list_entries()))
+    admin_states: dict[EntryKey, Admin] = field(default_factory=lambda: dict.fromkeys(ENTRIES, Admin.READY))
+    sessions: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(ENTRIES, 0))
+    weights: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(ENTRIES, DEFAULT_WEIGHT))
+    addresses: dict[EntryKey, str] = field(default_factory=lambda: {key: to_pool_address(key[1]) for key in ENTRIES})
+    requests: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(ENTRIES, 0))
+    errors: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(ENTRIES, 0))
+    checked_entries: set[EntryKey] = field(default_factory=lambda: set(ENTRIES))
     """The servers with a health check."""
     failing_servers: set[str] = field(default_factory=set)
     """Servers that fail requests although their health checks pass."""
@@ -48,9 +45,7 @@ class Balancer:
     """Why a backend accepts no changes of servers and weights."""
     maint_only: bool = False
     """It supports only maintenance: no drain, no health checks, no counters for sessions and requests."""
-    config_lines: dict[EntryKey, str] = field(
-        default_factory=lambda: {entry: _format_line(entry) for entry in _list_entries()}
-    )
+    config_lines: dict[EntryKey, str] = field(default_factory=lambda: {key: _format_line(key) for key in ENTRIES})
     """The lines in its configuration, which apply after a reload."""
     config_refusal: str = ""
     """Why its configuration cannot be changed; empty: it can."""

@@ -5,41 +5,19 @@ It has no active health checks, and no counters for sessions and requests per se
 
 import asyncio
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
 import msgspec
 
-from console.api import (
-    Admin,
-    BalancerView,
-    Context,
-    Health,
-    OldWorkers,
-    Permission,
-    Refused,
-    Shell,
-    ShellError,
-    Use,
-    describe_timeout,
-)
+from console import api
 from plugins._shared.host.local import LocalShell
 from plugins._shared.host.processes import ProcessListError
-from plugins._shared.text import name_servers
 from plugins.nginx.stop_detection import explain_missing_master
 
-from .configuration import Configuration, DiskConfig, describe_unloaded
+from . import edits, pools
+from .configuration import Configuration, DiskConfig, LineEditor, LineSelector, describe_unloaded
 from .discovery import ConfigReader
-from .edits import (
-    ADMIN_PARAMETERS,
-    check_name,
-    check_weight,
-    format_server_line,
-    with_admin,
-    with_server,
-    with_weight,
-    without_server,
-)
-from .pools import NO_DRAIN_REASON, check_drain, make_backend, make_pool_member, supports_drain
+from .edits import check_name, check_weight, format_server_line
 from .process import NginxProcesses, NotRunningError, UnreadableError, read_old_workers
 from .upstreams import ServerLine, Upstream
 
@@ -70,19 +48,14 @@ class Nginx:
             if self.deadline_s <= 0 or self.reload_s <= 0:
                 raise ValueError("deadline_s and reload_s must be more than 0")
 
-    def __init__(self, settings: Settings, context: Context) -> None:
+    def __init__(self, settings: Settings, context: api.Context) -> None:
         self._settings = settings
         self._name = context.name
         self._nodes = context.lines
         host = settings.host or context.name
         self._shell = _get_shell(host, context)
         self._configuration = Configuration(
-            host,
-            self._shell,
-            settings.program,
-            settings.pid_file,
-            sudo=settings.sudo,
-            deadline_s=settings.deadline_s,
+            host, self._shell, settings.program, settings.pid_file, sudo=settings.sudo, deadline_s=settings.deadline_s
         )
         self._version: tuple[int, str] = (0, "")
         """The master process, and what `nginx -v` printed while it ran."""
@@ -91,7 +64,7 @@ class Nginx:
         self._refusal: str | None = None
         self._checked_at_s = float("-inf")
 
-    async def look(self) -> BalancerView:
+    async def look(self) -> api.BalancerView:
         """The upstreams in its files, if its workers have loaded them; otherwise the reason."""
         try:
             async with asyncio.timeout(self._settings.deadline_s):
@@ -103,37 +76,35 @@ class Nginx:
         except NotRunningError as problem:
             program, deadline_s = self._settings.program, self._settings.deadline_s
             health, reason = await explain_missing_master(self._shell, program, str(problem), deadline_s)
-            return BalancerView(balancer=self._name, health=health, reason=reason)
-        except (UnreadableError, ShellError) as problem:
-            return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=str(problem))
+        except (UnreadableError, api.ShellError) as problem:
+            health, reason = api.Health.UNKNOWN, str(problem)
         except TimeoutError:
-            reason = describe_timeout(self._settings.deadline_s)
-            return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
+            health, reason = api.Health.UNKNOWN, api.describe_timeout(self._settings.deadline_s)
+        return api.BalancerView(balancer=self._name, health=health, reason=reason)
 
-    async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
+    async def find_old_workers(self, addresses: Sequence[str]) -> api.OldWorkers:
         try:
             master = (await self._configuration.read_processes()).master_pid
             return await read_old_workers(self._shell, master, addresses, self._settings.deadline_s)
-        except (UnreadableError, NotRunningError, ProcessListError, ShellError) as problem:
-            return OldWorkers(problem=str(problem))
+        except (UnreadableError, NotRunningError, ProcessListError, api.ShellError) as problem:
+            return api.OldWorkers(problem=str(problem))
 
-    async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
+    async def set_admin(self, backend: str, server: str, admin: api.Admin) -> None:
         check_name(server)
-        if admin is Admin.DRAIN:
+        if admin is api.Admin.DRAIN:
             await self.look()
         self._require_support(backend, admin)
-        await self._edit(backend, self._make_selector(server), lambda text, line: with_admin(text, line, admin))
+        await self._edit(backend, self._make_selector(server), lambda text, line: edits.with_admin(text, line, admin))
 
-    def admin_command(self, backend: str, server: str, admin: Admin) -> str:
+    def admin_command(self, backend: str, server: str, admin: api.Admin) -> str:
         self._require_support(backend, admin)
-        parameter = ADMIN_PARAMETERS[admin]
-        return self._describe_edit(
-            backend, server, f"marked {parameter}" if parameter else "no longer marked down or drain"
-        )
+        parameter = edits.ADMIN_PARAMETERS[admin]
+        description = f"marked {parameter}" if parameter else "no longer marked down or drain"
+        return self._describe_edit(backend, server, description)
 
     async def set_weight(self, backend: str, server: str, weight: int) -> None:
         check_weight(weight)
-        await self._edit(backend, self._make_selector(server), lambda text, line: with_weight(text, line, weight))
+        await self._edit(backend, self._make_selector(server), lambda text, line: edits.with_weight(text, line, weight))
 
     def weight_command(self, backend: str, server: str, weight: int) -> str:
         return self._describe_edit(backend, server, f"given weight={check_weight(weight)}")
@@ -143,24 +114,22 @@ class Nginx:
         added = format_server_line(address, weight, options)
 
         def select_last(upstream: Upstream) -> ServerLine:
-            existing = self._name_servers(upstream)
-            if server in existing or address in {line.address for line in existing.values()}:
-                raise Refused(f"{self._name}: {server} is already in upstream {upstream.name}")
-            if server not in name_servers(self._nodes, [*(line.address for line in existing.values()), address]):
-                raise Refused(f"{self._name}: the cluster file has another address for {server} than {address}")
+            used = [line.address for line in upstream.servers]
+            if reason := pools.check_new_server(self._nodes, upstream.name, used, server, address):
+                raise api.Refused(f"{self._name}: {reason}")
             return upstream.servers[-1]
 
-        await self._edit(backend, select_last, lambda text, line: with_server(text, line, added))
+        await self._edit(backend, select_last, lambda text, line: edits.with_server(text, line, added))
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
         check_name(server)
         return self._describe_edit(backend, "", f"`{format_server_line(address, weight, options)}` added")
 
     async def enable_check(self, backend: str, server: str) -> None:
-        raise Refused(f"{self._name}: nginx has no active health checks")
+        raise api.Refused(f"{self._name}: nginx has no active health checks")
 
     def enable_check_command(self, backend: str, server: str) -> str:
-        raise Refused(f"{self._name}: nginx has no active health checks")
+        raise api.Refused(f"{self._name}: nginx has no active health checks")
 
     async def delete_server(self, backend: str, server: str) -> None:
         """Delete a server in maintenance; the old workers finish its requests. Raises Refused or Unclear."""
@@ -168,26 +137,25 @@ class Nginx:
 
         def delete(text: str, line: ServerLine) -> str:
             if not line.down:
-                raise Refused(
-                    f"{self._name}: {server} is not in maintenance: run `maint {server}` before it is deleted"
-                )
-            return without_server(text, line)
+                fix = f"run `maint {server}` before it is deleted"
+                raise api.Refused(f"{self._name}: {server} is not in maintenance: {fix}")
+            return edits.without_server(text, line)
 
         view = await self.look()
-        if view.health is Health.UP and (backend, server) not in {(s.backend, s.server) for s in view.servers}:
+        if view.health is api.Health.UP and (backend, server) not in {(s.backend, s.server) for s in view.servers}:
             return
         await self._edit(backend, self._make_selector(server), delete)
 
     def delete_server_command(self, backend: str, server: str) -> str:
         return self._describe_edit(backend, server, "deleted")
 
-    async def permissions(self, use: Use) -> tuple[Permission, ...]:
+    async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         return await self._configuration.list_permissions(use, self._settings.upstreams)
 
     async def close(self) -> None:
         """Nothing to close: the shell belongs to the cluster."""
 
-    async def _make_view(self, process: NginxProcesses, config: DiskConfig) -> BalancerView:
+    async def _make_view(self, process: NginxProcesses, config: DiskConfig) -> api.BalancerView:
         unloaded = self._configuration.list_unloaded_files(process, config)
         managed = self._settings.upstreams or [name for name, block in config.upstreams.items() if block.servers]
         upstreams = [config.upstreams[name] for name in managed if name in config.upstreams]
@@ -197,10 +165,10 @@ class Nginx:
         refusal = describe_unloaded(unloaded) if unloaded else await self._check_writable(upstreams)
         missing = [name for name in managed if name not in config.upstreams]
         version = self._version[1]
-        self._drain_refusals = {upstream.name: check_drain(upstream, version) for upstream in upstreams}
-        return BalancerView(
+        self._drain_refusals = {upstream.name: pools.check_drain(upstream, version) for upstream in upstreams}
+        return api.BalancerView(
             balancer=self._name,
-            health=Health.UP,
+            health=api.Health.UP,
             reason=f"no upstream {', '.join(missing)}" if missing else "",
             version=version.partition("/")[2].partition(" ")[0],
             uptime_s=process.uptime_s,
@@ -208,9 +176,9 @@ class Nginx:
             writable=not refusal,
             writable_reason=refusal,
             backends=tuple(upstream.name for upstream in upstreams),
-            pools=tuple(make_backend(upstream, version) for upstream in upstreams),
+            pools=tuple(pools.make_backend(upstream, version) for upstream in upstreams),
             servers=tuple(
-                make_pool_member(self._name, upstream, name, line)
+                pools.make_pool_member(self._name, upstream, name, line)
                 for upstream in upstreams
                 for name, line in self._name_servers(upstream).items()
             ),
@@ -223,37 +191,33 @@ class Nginx:
         return self._refusal
 
     def _name_servers(self, upstream: Upstream) -> dict[str, ServerLine]:
-        by_address = {line.address: line for line in upstream.servers}
-        names = name_servers(self._nodes, by_address)
-        return {name: by_address[address] for name, address in names.items()}
+        return pools.name_servers(self._nodes, {line.address: line for line in upstream.servers})
 
-    def _make_selector(self, server: str) -> Callable[[Upstream], ServerLine]:
+    def _make_selector(self, server: str) -> LineSelector:
         check_name(server)
 
         def select(upstream: Upstream) -> ServerLine:
             existing = self._name_servers(upstream)
             if server not in existing:
-                raise Refused(f"{self._name}: no server {server} in upstream {upstream.name}")
+                raise api.Refused(f"{self._name}: no server {server} in upstream {upstream.name}")
             return existing[server]
 
         return select
 
-    async def _edit(
-        self, backend: str, select: Callable[[Upstream], ServerLine], change: Callable[[str, ServerLine], str]
-    ) -> None:
+    async def _edit(self, backend: str, select: LineSelector, change: LineEditor) -> None:
         await self._configuration.edit(check_name(backend), select, change, self._settings.reload_s)
 
-    def _require_support(self, backend: str, admin: Admin) -> None:
-        unknown = "" if supports_drain(self._version[1]) else NO_DRAIN_REASON
-        if admin is Admin.DRAIN and (reason := self._drain_refusals.get(backend, unknown)):
-            raise Refused(f"{self._name}: {reason}; `maint` sends no new client and lets requests in flight finish")
+    def _require_support(self, backend: str, admin: api.Admin) -> None:
+        unknown = "" if pools.supports_drain(self._version[1]) else pools.NO_DRAIN_REASON
+        if admin is api.Admin.DRAIN and (reason := self._drain_refusals.get(backend, unknown)):
+            raise api.Refused(f"{self._name}: {reason}; `maint` sends no new client and lets requests in flight finish")
 
     def _describe_edit(self, backend: str, server: str, description: str) -> str:
         subject = f"server {check_name(server)} " if server else ""
         return f"upstream {check_name(backend)}: {subject}{description}; {self._configuration.reload_command}"
 
 
-def _get_shell(host: str, context: Context) -> Shell:
+def _get_shell(host: str, context: api.Context) -> api.Shell:
     if host == LOCAL_HOST:
         return LocalShell()
     if context.shells is None:

@@ -14,14 +14,7 @@ from plugins._shared.host.output import TRUNCATION_MARK, get_message, raise_outp
 from plugins._shared.host.sudo import SudoCommand, escape_regex, find_denied_command, list_sudo_permissions, with_sudo
 from plugins._shared.host.textfile import TextFile
 
-from .process import (
-    CLOCK_TOLERANCE_S,
-    NginxProcesses,
-    NotRunningError,
-    UnreadableError,
-    read_processes,
-    wait_for_new_workers,
-)
+from .process import CLOCK_TOLERANCE_S, NginxProcesses, NotRunningError, UnreadableError, read_processes
 from .upstreams import ParseError, ServerLine, Upstream, parse_upstreams, split_dump
 
 REREAD_INTERVAL_S = 30.0
@@ -102,9 +95,8 @@ class Configuration:
         if dump.status:
             raise UnreadableError(f"`nginx -T` failed: {get_message(dump)}")
         if TRUNCATION_MARK in dump.stdout:
-            raise UnreadableError(
-                f"the configuration is larger than {api.CONFIG_LIMIT_BYTES // 1024} KiB, as `nginx -T` prints it"
-            )
+            limit_kib = api.CONFIG_LIMIT_BYTES // 1024
+            raise UnreadableError(f"the configuration is larger than {limit_kib} KiB, as `nginx -T` prints it")
         try:
             files = split_dump(dump.stdout)
             changed_s = await self._read_ctimes(files)
@@ -144,11 +136,8 @@ class Configuration:
     async def list_permissions(self, use: api.Use, names: Sequence[str]) -> tuple[api.Permission, ...]:
         """The lines for sudoers to read the configuration, and to change the files with these upstreams."""
         if not self._sudo:
-            return (
-                api.Permission(
-                    where=f"files of nginx on {self._host}", note=NO_SUDO_NOTES[use is not api.Use.READ_ONLY]
-                ),
-            )
+            note = NO_SUDO_NOTES[use is not api.Use.READ_ONLY]
+            return (api.Permission(where=f"files of nginx on {self._host}", note=note),)
         with suppress(UnreadableError, api.ShellError):
             await self.read()
         files = self._cached.files if self._cached else [DEFAULT_CONFIG]
@@ -219,8 +208,12 @@ class Configuration:
                 result = await self._run_nginx(*args)
                 if result.status:
                     return f"`nginx {' '.join(args)}` failed: {get_message(result)}"
-            if await wait_for_new_workers(self._shell, self._pid_file, workers, timeout_s, self._deadline_s):
-                return ""
+            until_s = time.monotonic() + timeout_s
+            while time.monotonic() < until_s:
+                with suppress(UnreadableError, NotRunningError):  # there may be no worker for a moment
+                    if workers.isdisjoint((await self.read_processes()).worker_pids):
+                        return ""
+                await asyncio.sleep(0.1)
         except (UnreadableError, NotRunningError, api.ShellError) as problem:
             return str(problem)
         return f"no new worker processes started within {timeout_s:g} s of the reload"
@@ -236,9 +229,8 @@ class Configuration:
         try:
             return {name: float(changed) for changed, _, name in lines}
         except ValueError:
-            raise UnreadableError(
-                f"unexpected output of `stat`: {api.clean(result.stdout, MAX_EXCERPT_LENGTH)!r}"
-            ) from None
+            excerpt = api.clean(result.stdout, MAX_EXCERPT_LENGTH)
+            raise UnreadableError(f"unexpected output of `stat`: {excerpt!r}") from None
 
     async def _run_nginx(self, *options: str) -> api.Completed:
         argv = with_sudo((*self._program, *options), sudo=self._sudo)

@@ -97,8 +97,8 @@ async def _read_with_includes(
     if sum(map(len, texts.values())) > CONFIG_LIMIT_BYTES:
         raise ValueError(f"{path} and the files before it are larger than {CONFIG_LIMIT_BYTES // 1024} KiB together")
     for statement in parse_statements(path, texts[path]):
-        if statement.name == "include" and len(statement.words) > 1 and depth < MAX_INCLUDE_DEPTH:
-            for included in await files.matching(str(folder / statement.words[1][0])):
+        if statement.include_pattern and depth < MAX_INCLUDE_DEPTH:
+            for included in await files.matching(str(folder / statement.include_pattern)):
                 if included not in texts:
                     await _read_with_includes(included, folder, files, texts, depth + 1)
 
@@ -127,13 +127,8 @@ def _expand(texts: Mapping[str, str], file: str, seen: set[str], depth: int) -> 
         yield statement
         if statement.name == "server" and statement.terminator == "{":
             included = set(seen)
-        if (
-            statement.name == "include"
-            and len(statement.words) > 1
-            and statement.words[1][0]
-            and depth < MAX_INCLUDE_DEPTH
-        ):
-            pattern = str(folder / statement.words[1][0])
+        if statement.include_pattern and depth < MAX_INCLUDE_DEPTH:
+            pattern = str(folder / statement.include_pattern)
             for name in texts:
                 if name not in included and PurePosixPath(name).match(pattern):
                     yield from _expand(texts, name, included, depth + 1)

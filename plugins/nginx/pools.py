@@ -1,8 +1,11 @@
 """Converts upstreams and their servers."""
 
 import re
+from collections import Counter
+from collections.abc import Collection, Mapping
+from typing import TypeVar
 
-from console.api import Admin, Backend, Health, PoolMember
+from console.api import Admin, Backend, Health, Layout, NodeLine, PoolMember, node_at
 
 from .upstreams import ServerLine, Upstream
 
@@ -15,6 +18,24 @@ BACKEND_NOTES = (
     "nginx reports no sessions, requests or errors per server: only the health check and latency are shown.",
 )
 ROUTE_NOTE = "A new server gets no `route=`: set a unique one before `sticky route` can send clients back to it."
+Server = TypeVar("Server")
+
+
+def name_servers(nodes: tuple[NodeLine, ...], by_address: Mapping[str, Server]) -> dict[str, Server]:
+    """The servers of one upstream by name; the name is the address unless exactly one node matches."""
+    layout = Layout(cluster="", nodes=nodes)
+    names = {address: node.name if (node := node_at(layout, address, "app")) else address for address in by_address}
+    counts = Counter(names.values())
+    return {name if counts[name] == 1 else address: by_address[address] for address, name in names.items()}
+
+
+def check_new_server(nodes: tuple[NodeLine, ...], upstream: str, used: Collection[str], name: str, address: str) -> str:
+    """Why a server cannot be added to an upstream that has the addresses `used`; empty: it can."""
+    if address in used or name in name_servers(nodes, dict.fromkeys(used)):
+        return f"{name} is already in upstream {upstream}"
+    if name not in name_servers(nodes, dict.fromkeys([*used, address])):
+        return f"the cluster file has another address for {name} than {address}"
+    return ""
 
 
 def supports_drain(version: str) -> bool:

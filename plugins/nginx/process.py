@@ -1,7 +1,5 @@
 """nginx's processes on a host: the master, its workers, and those from before a reload."""
 
-import asyncio
-import time
 from collections.abc import Sequence
 
 from console.api import MALFORMED, Completed, Immutable, OldWorkers, Shell, parse_digits, split
@@ -64,24 +62,17 @@ def _parse_processes(master: int, pids: Sequence[int], lines: dict[str, list[str
     try:
         up_s = float(lines["/proc/uptime"][0].split()[0])
         [booted_s] = (float(line.split()[1]) for line in lines["/proc/stat"] if line.startswith("btime "))
-        starts_s = {
-            pid: _parse_start_s(lines[f"/proc/{pid}/stat"][0]) for pid in (master, *pids) if _is_running(lines, pid)
-        }
+        # A worker may end while /proc is read.
+        starts_s = {pid: _parse_start_s(stat[0]) for pid in (master, *pids) if (stat := lines.get(f"/proc/{pid}/stat"))}
         uptime_s = int(up_s - starts_s[master])
     except MALFORMED as problem:
         raise UnreadableError(f"unexpected content of /proc: a value is missing or invalid ({problem})") from None
     workers = {pid for pid in pids if pid in starts_s and _get_title(lines, pid) == WORKER_TITLE}
     if not workers:
-        error = (
-            UnreadableError if _get_title(lines, master).startswith("nginx") else NotRunningError
-        )  # a zombie, or a reused ID
+        # With another title, the master is a zombie, or its ID was reused.
+        error = UnreadableError if _get_title(lines, master).startswith("nginx") else NotRunningError
         raise error(f"no worker of process {master} accepts requests")
     return NginxProcesses(master, uptime_s, frozenset(workers), booted_s + min(starts_s[pid] for pid in workers))
-
-
-def _is_running(lines: dict[str, list[str]], pid: int) -> bool:
-    """A worker may end while /proc is read."""
-    return f"/proc/{pid}/stat" in lines
 
 
 def _get_title(lines: dict[str, list[str]], pid: int) -> str:
@@ -91,22 +82,6 @@ def _get_title(lines: dict[str, list[str]], pid: int) -> str:
 def _parse_start_s(stat: str) -> float:
     """Seconds after boot; the name before the fields may contain blanks and brackets."""
     return int(stat.rpartition(")")[2].split()[19]) / TICKS_PER_S
-
-
-async def wait_for_new_workers(
-    shell: Shell, pid_file: str, before: frozenset[int], timeout_s: float, deadline_s: float
-) -> bool:
-    """Whether new workers have replaced all of these."""
-    until_s = time.monotonic() + timeout_s
-    while time.monotonic() < until_s:
-        try:
-            workers = (await read_processes(shell, pid_file, deadline_s)).worker_pids
-        except (UnreadableError, NotRunningError):
-            workers = frozenset[int]()
-        if workers and not workers & before:
-            return True
-        await asyncio.sleep(0.1)
-    return False
 
 
 async def read_old_workers(shell: Shell, master_pid: int, addresses: Sequence[str], deadline_s: float) -> OldWorkers:

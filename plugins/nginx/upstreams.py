@@ -18,6 +18,8 @@ STICKY_DIRECTIVES = HASH_DIRECTIVES | {"sticky"}
 STATE_PARAMETERS = frozenset({"down", "drain"})
 """Parameters that keep new clients away from a server."""
 DEFAULT_PORT = 80
+BLANK_PATTERN = re.compile(r"\s+|#.*")
+"""White space or a comment."""
 LUA_TOKEN_PATTERN = re.compile(
     r"""--\[\[.*?\]\]|--[^\n]*|\[\[.*?\]\]|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|[{}]""", re.DOTALL
 )
@@ -44,6 +46,11 @@ class Statement(Immutable):
     def name(self) -> str:
         """The directive; empty for the end of a block."""
         return self.words[0][0] if self.words else ""
+
+    @property
+    def include_pattern(self) -> str:
+        """The files that an `include` names; empty for any other directive."""
+        return self.words[1][0] if self.name == "include" and len(self.words) > 1 else ""
 
 
 class ServerLine(Immutable):
@@ -84,7 +91,6 @@ class ServerLine(Immutable):
 
     @property
     def weight(self) -> int:
-        """The weight; 1 by default."""
         return self._get_int("weight") or 1
 
     @property
@@ -153,8 +159,8 @@ def parse_upstreams(files: Mapping[str, str]) -> dict[str, Upstream]:
                     upstream.files.append(file)
             elif statement.terminator == "}" and level < 0:
                 upstream = None
-            elif statement.name == "include" and len(statement.words) > 1 and depth < MAX_INCLUDE_DEPTH:
-                pattern = str(folder / statement.words[1][0])
+            elif statement.include_pattern and depth < MAX_INCLUDE_DEPTH:
+                pattern = str(folder / statement.include_pattern)
                 for included in sorted(name for name in files if PurePosixPath(name).match(pattern)):
                     upstream.files.append(included)
                     read(included, upstream, depth + 1)
@@ -180,7 +186,10 @@ def parse_statements(file: str, text: str) -> Iterator[Statement]:
     """Every directive and every end of a block. Raises ParseError."""
     words: list[Token] = []
     pos = 0
-    while (pos := _skip_blanks(text, pos)) < len(text):
+    while pos < len(text):
+        if blank := BLANK_PATTERN.match(text, pos):
+            pos = blank.end()
+            continue
         if text[pos] not in ";{}":
             word, end = _read_word(file, text, pos)
             words.append((word, pos, end))
@@ -191,19 +200,6 @@ def parse_statements(file: str, text: str) -> Iterator[Statement]:
         if text[pos - 1] == "{" and words and words[0][0].endswith("_by_lua_block"):
             pos = _find_lua_end(text, pos)  # code in another language; only its braces are parsed
         words = []
-
-
-def _skip_blanks(text: str, pos: int) -> int:
-    """The position of the next word or mark after blanks and comments."""
-    while pos < len(text):
-        if text[pos] == "#":
-            end = text.find("\n", pos)
-            pos = len(text) if end < 0 else end
-        elif not text[pos].isspace():
-            break
-        else:
-            pos += 1
-    return pos
 
 
 def _read_word(file: str, text: str, pos: int) -> tuple[str, int]:

@@ -10,9 +10,8 @@ from urllib.parse import urlsplit
 from console import api
 from plugins._shared.http.api import ApiClient, ApiResponse, ApiSettings, describe_error
 from plugins._shared.http.settings import RequestError
-from plugins._shared.text import name_servers
 from plugins.nginx.edits import check_name, check_weight, format_server_line
-from plugins.nginx.pools import ROUTE_NOTE, without_route
+from plugins.nginx.pools import ROUTE_NOTE, check_new_server, name_servers, without_route
 
 from .peers import Peer, make_pool_member
 
@@ -23,6 +22,10 @@ DELETE_TIMEOUT_S = 20.0
 """Seconds to wait for the last connection of a server before deleting it."""
 DELETE_RETRY_INTERVAL_S = 0.25
 MALFORMED_MESSAGE = "unexpected answer from the API: a value is missing or invalid"
+ERROR_FIXES: Mapping[str, str] = {
+    "MethodDisabled": "add `api write=on;` to the location of the API",
+    "UpstreamStatic": "the upstream has no `zone` in the nginx configuration, so its servers cannot be changed",
+}
 ADMIN_FLAGS: Mapping[api.Admin, Mapping[str, bool]] = {
     api.Admin.READY: {"down": False, "drain": False},
     api.Admin.DRAIN: {"down": False, "drain": True},
@@ -106,11 +109,9 @@ class NginxPlus:
     async def add_server(self, backend: str, server: str, *, address: str, weight: int, options: str) -> None:
         check_name(server)
         body = _make_server_body(address, weight, options)
-        existing = await self._read_servers(backend)
-        if server in existing or address in {peer.address for peer in existing.values()}:
-            raise api.Refused(f"{self._name}: {server} is already in upstream {backend}")
-        if server not in name_servers(self._nodes, [*(peer.address for peer in existing.values()), address]):
-            raise api.Refused(f"{self._name}: the cluster file has another address for {server} than {address}")
+        used = [peer.address for peer in (await self._read_servers(backend)).values()]
+        if reason := check_new_server(self._nodes, backend, used, server, address):
+            raise api.Refused(f"{self._name}: {reason}")
         await self._change("POST", "http", "upstreams", backend, "servers", body=body)
 
     def add_server_command(self, backend: str, server: str, *, address: str, weight: int, options: str) -> str:
@@ -136,9 +137,8 @@ class NginxPlus:
         if peer is None:
             return
         if peer.admin_state is not api.Admin.MAINT:
-            raise api.Refused(
-                f"{self._name}: {server} is not in maintenance: run `maint {server}` before it is deleted"
-            )
+            fix = f"run `maint {server}` before it is deleted"
+            raise api.Refused(f"{self._name}: {server} is not in maintenance: {fix}")
         await self._change("DELETE", "http", "upstreams", backend, "servers", str(peer.config["id"]))
 
     def delete_server_command(self, backend: str, server: str) -> str:
@@ -148,13 +148,9 @@ class NginxPlus:
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         path = urlsplit(self._settings.url).path.partition("/api")[0] + "/api"
         write = "" if use is api.Use.READ_ONLY else " write=on"
-        return (
-            api.Permission(
-                where=f"nginx.conf of {self._name}, in its server block",
-                text=f"location {path} {{ api{write}; }}",
-                note="Allow only this machine and its user there, with `allow`, `deny` and `auth_basic`.",
-            ),
-        )
+        where = f"nginx.conf of {self._name}, in its server block"
+        note = "Allow only this machine and its user there, with `allow`, `deny` and `auth_basic`."
+        return (api.Permission(where=where, text=f"location {path} {{ api{write}; }}", note=note),)
 
     async def close(self) -> None:
         await self._api.close()
@@ -201,8 +197,7 @@ class NginxPlus:
         return self._refusal
 
     def _name_servers(self, peers: list[Peer]) -> dict[str, Peer]:
-        by_address = {peer.address: peer for peer in peers}
-        return {name: by_address[address] for name, address in name_servers(self._nodes, by_address).items()}
+        return name_servers(self._nodes, {peer.address: peer for peer in peers})
 
     def _make_backend(self, name: str, peers: list[Peer]) -> api.Backend:
         template = next((peer.options for peer in peers if not peer.config.get("backup")), "")
@@ -228,12 +223,6 @@ def _make_server_body(address: str, weight: int, options: str) -> dict[str, obje
     for key, _, value in (option.partition("=") for option in options.split()):
         values[key] = value if (number := api.parse_digits(value)) is None else number
     return {"server": address, "weight": weight, **values, "down": True}
-
-
-ERROR_FIXES: Mapping[str, str] = {
-    "MethodDisabled": "add `api write=on;` to the location of the API",
-    "UpstreamStatic": "the upstream has no `zone` in the nginx configuration, so its servers cannot be changed",
-}
 
 
 def _explain_error(answer: ApiResponse) -> str:

@@ -44,11 +44,8 @@ class Peer(Immutable):
     @property
     def options(self) -> str:
         """Its other settings, as `key=value` pairs."""
-        return " ".join(
-            f"{key}={value}"
-            for key, value in self.config.items()
-            if key not in PER_SERVER_KEYS and value not in ("", 0)
-        )
+        shared = {key: value for key, value in self.config.items() if key not in PER_SERVER_KEYS}
+        return " ".join(f"{key}={value}" for key, value in shared.items() if value not in ("", 0))
 
 
 def make_pool_member(balancer: str, upstream: str, name: str, peer: Peer, *, persistent: bool) -> PoolMember:

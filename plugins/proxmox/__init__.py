@@ -151,11 +151,8 @@ class ProxmoxSize(_GuestPort):
     @property
     def _live(self) -> bool:
         """Whether CPUs and memory can change while it runs: both need hotplug, and memory also needs `numa`."""
-        return (
-            self._allows_live
-            and {"cpu", "memory"} <= _parse_hotplug(self._config)
-            and str(self._config.get("numa")) == "1"
-        )
+        has_hotplug = {"cpu", "memory"} <= _parse_hotplug(self._config)
+        return self._allows_live and has_hotplug and str(self._config.get("numa")) == "1"
 
     def _make_form(self, size: Size) -> dict[str, str]:
         reject_config_fields(size, self._node, "a virtual machine")
@@ -177,15 +174,11 @@ class ProxmoxSize(_GuestPort):
         if vcpus and cpus <= self._max_cpus:
             return vcpus
         if self._live and self._running:
-            raise Refused(
-                f"{self._node}: at most {self._max_cpus} CPUs while the machine runs; for more, set `live = false` in "
-                "its `size` table"
-            )
-        if cpus % self._sockets:
-            raise Refused(
-                f"{self._node} has {self._sockets} sockets: {cpus:g} CPUs cannot be divided evenly among them"
-            )
-        return {"cores": f"{cpus / self._sockets:.0f}", **vcpus}
+            fix = "for more, set `live = false` in its `size` table"
+            raise Refused(f"{self._node}: at most {self._max_cpus} CPUs while the machine runs; {fix}")
+        if cpus % (sockets := self._sockets):
+            raise Refused(f"{self._node} has {sockets} sockets: {cpus:g} CPUs cannot be divided evenly among them")
+        return {"cores": f"{cpus / sockets:.0f}", **vcpus}
 
 
 def _describe_pending(rows: list[dict[str, Any]]) -> str:

@@ -51,11 +51,11 @@ class SSH:
         return _Shell(host, self._get_hosts)
 
     async def route(self, host: str) -> Route:
-        return await (await self._get_hosts()).route(host)
+        return await (await self._get_hosts()).resolve_route(host)
 
     async def shown(self, host: str) -> HostKey:
         """The host key of a host, read through its jump hosts, which must already be trusted. Raises ShellError."""
-        return await (await self._get_hosts()).shown(host)
+        return await (await self._get_hosts()).fetch_host_key(host)
 
     async def trust(self, key: HostKey) -> str:
         return await (await self._get_hosts()).trust(key)

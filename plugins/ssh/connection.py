@@ -4,8 +4,9 @@ import asyncio
 import shlex
 import time
 from asyncio import StreamReader, StreamWriter
-from collections.abc import Callable, Sequence
-from typing import cast
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import asynccontextmanager
+from typing import Any, cast
 
 from console.api import Completed, ShellError
 from plugins._shared.host.output import read_output
@@ -28,8 +29,8 @@ class HostConnection:
     """The shell of one host; `spec` is its name, or a jump list that ends with it."""
 
     def __init__(self, spec: str, settings: ConnectionSettings, get_host: Callable[[str], "HostConnection"]) -> None:
-        self._spec = spec
-        self._name = spec.rpartition(",")[2]
+        self.spec = spec
+        self.name = spec.rpartition(",")[2]
         self._settings = settings
         self._get_host = get_host
         self._connection: asyncssh.SSHClientConnection | None = None
@@ -54,7 +55,7 @@ class HostConnection:
                 # MaxSessions of the host may be lower. Nothing was run; use one session less from now on.
                 refused = self._running > 1
                 if not refused:
-                    raise ShellError(f"{self._name}: cannot run {argv[0]}: {error.reason}") from None
+                    raise ShellError(f"{self.name}: cannot run {argv[0]}: {error.reason}") from None
             finally:
                 self._running -= 1
                 if not refused:
@@ -67,15 +68,15 @@ class HostConnection:
             async with asyncio.timeout(timeout_s + TIMEOUT_MARGIN_S):
                 completed = await _run_command(connection, command, stdin)
         except TimeoutError:
-            raise ShellError(f"{self._name}: {program} did not finish within {timeout_s:g} s") from None
+            raise ShellError(f"{self.name}: {program} did not finish within {timeout_s:g} s") from None
         except asyncssh.ChannelOpenError:
             raise
         except (asyncssh.Error, OSError):
             lost = f"the connection was lost while {program} was running: whether it took effect is unknown"
-            raise ShellError(f"{self._name}: {lost}") from None
+            raise ShellError(f"{self.name}: {lost}") from None
         # `timeout` exits with 124, which may also come from the command, or with 137 after SIGKILL.
         if completed.status in (124, 137) and time.monotonic() - started_s >= timeout_s:
-            raise ShellError(f"{self._name}: {program} did not finish within {timeout_s:g} s and was killed")
+            raise ShellError(f"{self.name}: {program} did not finish within {timeout_s:g} s and was killed")
         return completed
 
     async def open_unix(self, path: str) -> tuple[StreamReader, StreamWriter]:
@@ -85,7 +86,7 @@ class HostConnection:
             async with asyncio.timeout(self._settings.connect_timeout_s or CONNECT_TIMEOUT_S):
                 streams = await connection.open_unix_connection(path, encoding=None)
         except (asyncssh.Error, OSError) as error:
-            raise ShellError(f"{self._name}: {explain_socket_error(error, path)}") from None
+            raise ShellError(f"{self.name}: {explain_socket_error(error, path)}") from None
         # asyncssh's classes have the same methods as those of asyncio.
         return cast(tuple[StreamReader, StreamWriter], streams)
 
@@ -103,7 +104,7 @@ class HostConnection:
             return await asyncio.shield(self._connecting)
         except asyncio.CancelledError:
             if self._connecting.cancelled():
-                raise ShellError(f"{self._name}: connection closed") from None
+                raise ShellError(f"{self.name}: connection closed") from None
             raise
 
     def reset_backoff(self) -> None:
@@ -121,8 +122,11 @@ class HostConnection:
             self._connection = None
 
     async def _connect(self) -> asyncssh.SSHClientConnection:
+        client = Client()
         try:
-            self._connection = await self._dial()
+            async with self.prepare(client) as (target, options), target.keys.load() as keys:
+                client.offer(keys)
+                self._connection = await asyncssh.connect(**options)
         except ShellError as problem:
             self._problem = str(problem)
             self._retry_at_s = time.monotonic() + self._backoff_s
@@ -131,19 +135,19 @@ class HostConnection:
         self._backoff_s = MIN_BACKOFF_S
         return self._connection
 
-    async def _dial(self) -> asyncssh.SSHClientConnection:
-        client = Client()
+    @asynccontextmanager
+    async def prepare(self, client: Client) -> AsyncIterator[tuple[Target, dict[str, Any]]]:
+        """The target and the arguments of `asyncssh.connect`; the block has a timeout, and fails with ShellError."""
         target: Target | None = None
         try:
-            target = await resolve_target(self._spec, self._settings)
+            target = await resolve_target(self.spec, self._settings)
             tunnel = await self._get_host(target.proxy_jump).get_connection() if target.proxy_jump else None
-            async with asyncio.timeout(target.timeout_s), target.keys.load() as offer:
-                client = Client(offer)
-                return await asyncssh.connect(**target.options, tunnel=tunnel, client_factory=lambda: client)
+            async with asyncio.timeout(target.timeout_s):
+                yield target, {**target.options, "tunnel": tunnel, "client_factory": lambda: client}
         except ShellError as problem:
-            raise ShellError(explain_jump_error(problem, self._name, target)) from None
+            raise ShellError(explain_jump_error(problem, self.name, target)) from None
         except (asyncssh.Error, OSError, ValueError) as error:
-            raise ShellError(explain_connect_error(error, self._name, target, client, self._settings)) from None
+            raise ShellError(explain_connect_error(error, self.name, target, client, self._settings)) from None
 
 
 async def _run_command(connection: asyncssh.SSHClientConnection, command: str, stdin: bytes) -> Completed:

@@ -10,7 +10,7 @@ from plugins.ssh.target import ConnectionSettings, Target
 
 TOO_MANY_KEYS_MESSAGE = "too many authentication failures"
 """The message of sshd after MaxAuthTries failed keys, by default 6."""
-NON_STRICT_MODES = {"no": "no", "off": "no", "false": "no", "accept-new": "accept-new"}
+NON_STRICT_MODES = {"no": "no", "off": "off", "false": "no", "accept-new": "accept-new"}
 """Values of StrictHostKeyChecking by which OpenSSH would accept an unknown key, as ssh prints them and as typed."""
 
 
@@ -54,10 +54,8 @@ def _explain_network_error(error: Exception, name: str, label: str, target: Targ
 
 def explain_jump_error(problem: ShellError, name: str, target: Target | None) -> str:
     """The problem, reported as that of the jump host if there is one."""
-    reason = classify(str(problem))
-    return (
-        reason.add_context(f"{name}: jump host {target.proxy_jump} failed") if target and target.proxy_jump else reason
-    )
+    reason, jump = classify(str(problem)), target and target.proxy_jump
+    return reason.add_context(f"{name}: jump host {jump} failed") if jump else reason
 
 
 def explain_socket_error(error: Exception, path: str) -> str:
@@ -82,23 +80,16 @@ def _explain_host_key_error(
     if "revoked" in error.reason:
         return Reason(f"{name} presented a revoked host key: do not connect until you know why", ReasonCode.HOST_KEY)
     if key is None:
-        return Reason(
-            f"{name}: {error.reason}",
-            ReasonCode.HOST_KEY,
-            fix="add the authority that signed its certificate to known_hosts",
-        )
+        fix = "add the authority that signed its certificate to known_hosts"
+        return Reason(f"{name}: {error.reason}", ReasonCode.HOST_KEY, fix=fix)
     if target.known_keys.keys:
         return Reason(
             f"the host key of {name} CHANGED to {key.get_fingerprint()} and does not match known_hosts: "
             f"find out why; only if the change is expected, run: {format_removal_command(target.known_keys)}",
             ReasonCode.HOST_KEY,
         )
-    strict = target.configuration.get("stricthostkeychecking")
-    ignored = (
-        f"StrictHostKeyChecking {'no' if strict == 'false' else strict} is ignored; "
-        if strict in NON_STRICT_MODES
-        else ""
-    )
+    mode = NON_STRICT_MODES.get(target.configuration.get("stricthostkeychecking"))
+    ignored = f"StrictHostKeyChecking {mode} is ignored; " if mode else ""
     return Reason(
         f"the host key of {name} is not in known_hosts ({key.get_fingerprint()}): {ignored}check it on the host, "
         f"then: watchkeeper hosts trust {name}",

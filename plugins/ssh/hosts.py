@@ -26,21 +26,15 @@ class Hosts:
             self._hosts[spec] = HostConnection(spec, self._settings, self.get_host)
         return self._hosts[spec]
 
-    async def route(self, host: str) -> Route:
+    async def resolve_route(self, host: str) -> Route:
         try:
             target = await resolve_target(host, self._settings)
-            return Route(
-                host=host,
-                address=target.host,
-                port=target.port,
-                user=target.user,
-                jumps=target.jumps,
-            )
+            return Route(host=host, address=target.host, port=target.port, user=target.user, jumps=target.jumps)
         except (OSError, ValueError) as error:
             raise ShellError(f"{host}: cannot read the SSH configuration {self._settings.config}: {error}") from None
 
-    async def shown(self, host: str) -> HostKey:
-        return await trust.fetch_host_key(host, self._settings, lambda jump: self.get_host(jump).get_connection())
+    async def fetch_host_key(self, host: str) -> HostKey:
+        return await trust.fetch_host_key(self.get_host(host))
 
     async def trust(self, key: HostKey) -> str:
         try:

@@ -38,14 +38,8 @@ class OfferedKeys(Immutable, kw_only=True):
     def __str__(self) -> str:
         loaded = {pair.key_public_data for pair in self.pairs if pair.get_key_type() == "agent"}
         files = [shorten_path(file.path) for file in self.files if file.pairs and file.public_key not in loaded]
-        return ", ".join(
-            [
-                *(files or ["no key file"]),
-                f"{len(loaded)} key{'s' * (len(loaded) > 1)} from the SSH agent"
-                if loaded
-                else "no key in the SSH agent",
-            ]
-        )
+        agent_keys = f"{len(loaded)} key{'s' * (len(loaded) > 1)} from the SSH agent"
+        return ", ".join([*(files or ["no key file"]), agent_keys if loaded else "no key in the SSH agent"])
 
     @property
     def unused_reason(self) -> str:
@@ -75,12 +69,10 @@ class KeySources(Immutable, kw_only=True):
         cards = await asyncio.to_thread(asyncssh.load_pkcs11_keys, self.pkcs11_provider) if self.pkcs11_provider else ()
         agent: asyncssh.SSHAgentClient | None = None
         loaded: Sequence[asyncssh.SSHKeyPair] = ()
-        try:
-            if self.agent_socket:
+        if self.agent_socket:
+            with suppress(OSError, ValueError, asyncssh.Error):
                 agent = await asyncssh.connect_agent(self.agent_socket)
                 loaded = await agent.get_keys()
-        except (OSError, ValueError, asyncssh.Error):
-            loaded = ()
         try:
             yield OfferedKeys(pairs=self._order_keys([*cards, *loaded], files, certificates), files=files)
         finally:
@@ -103,11 +95,8 @@ class KeySources(Immutable, kw_only=True):
                     certified.append(copy(pair))  # the key alone is offered as well
                     certified[-1].set_certificate(certificate)
         used = {pair.key_public_data for pair in named}
-        return [
-            *certified,
-            *agent_keys,
-            *(pair for file in files if file.public_key not in used for pair in file.pairs),
-        ]
+        file_keys = [pair for file in files if file.public_key not in used for pair in file.pairs]
+        return [*certified, *agent_keys, *file_keys]
 
 
 def _load_certificates(paths: Sequence[Path]) -> list[asyncssh.SSHCertificate]:
@@ -154,10 +143,8 @@ def _load_key_file(path: Path, certificates: Sequence[asyncssh.SSHCertificate]) 
 def _read_public_key(path: Path) -> bytes:
     """The public key, from the key file (also if encrypted) or its `.pub` file."""
     for file in (path, path.with_name(f"{path.name}.pub")):
-        try:
+        with suppress(ValueError, OSError):
             return asyncssh.read_public_key(file).public_data
-        except (ValueError, OSError):
-            continue
     return b""
 
 
@@ -170,12 +157,15 @@ def shorten_path(path: Path) -> str:
 class Client(asyncssh.SSHClient):
     """Offers each key once, and rejects host keys that are not in known_hosts."""
 
-    def __init__(self, offered_keys: OfferedKeys | None = None) -> None:
-        self.offered_keys = offered_keys or OfferedKeys()
+    def __init__(self) -> None:
+        self.offered_keys = OfferedKeys()
         self.rejected_key: asyncssh.SSHKey | None = None
         """The unknown key that the host presented."""
         self.connection: asyncssh.SSHClientConnection | None = None
-        self._remaining = list(self.offered_keys.pairs)
+        self._remaining: list[asyncssh.SSHKeyPair] = []
+
+    def offer(self, keys: OfferedKeys) -> None:
+        self.offered_keys, self._remaining = keys, list(keys.pairs)
 
     def connection_made(self, conn: asyncssh.SSHClientConnection) -> None:
         """Keep the connection, which has the host key."""

@@ -92,13 +92,8 @@ def _matches(names: str, name: str) -> bool:
     if names.startswith("|1|"):
         _, _, salt, digest = names.split("|")
         return hmac.compare_digest(hmac.digest(b64decode(salt), name.encode(), "sha1"), b64decode(digest))
-    matched = False
-    for pattern in names.lower().split(","):
-        if _matches_pattern(pattern.removeprefix("!"), name):
-            if pattern.startswith("!"):
-                return False
-            matched = True
-    return matched
+    matching = [pattern for pattern in names.lower().split(",") if _matches_pattern(pattern.removeprefix("!"), name)]
+    return bool(matching) and not any(pattern.startswith("!") for pattern in matching)
 
 
 def _matches_pattern(pattern: str, name: str) -> bool:

@@ -34,7 +34,8 @@ async def read_config(
         # The line with the position in the file is the most useful one.
         with_position = [line for line in errors if " line " in line]
         message = next(iter([*with_position, *errors]), f"ssh -G exited with status {status}")
-        raise ValueError(message.removeprefix(f"{config} ") + _suggest_fix(errors))
+        fix = "; run: chmod go-w on that file" if "Bad owner or permissions" in stderr else ""
+        raise ValueError(message.removeprefix(f"{config} ") + fix)
     return Configuration(host, parse_options(stdout))
 
 
@@ -54,10 +55,6 @@ def _make_config_option(config: Path) -> list[str]:
     return ["-F", str(config) if config.is_file() else "none"]
 
 
-def _suggest_fix(errors: list[str]) -> str:
-    return "; run: chmod go-w on that file" if any("Bad owner or permissions" in line for line in errors) else ""
-
-
 async def _run(argv: list[str]) -> tuple[int | None, str, str]:
     # A separate process group, because a command of `Match exec` may continue after ssh has ended.
     process = await asyncio.create_subprocess_exec(
@@ -71,10 +68,7 @@ async def _run(argv: list[str]) -> tuple[int | None, str, str]:
             os.killpg(process.pid, signal.SIGKILL)
         await process.wait()
         if isinstance(error, TimeoutError):
-            message = (
-                f"ssh -G did not finish within {COMMAND_TIMEOUT_S:g} s; "
-                "check `Match exec` commands and the name servers"
-            )
-            raise ValueError(message) from None
+            fix = "check `Match exec` commands and the name servers"
+            raise ValueError(f"ssh -G did not finish within {COMMAND_TIMEOUT_S:g} s; {fix}") from None
         raise
     return process.returncode, os.fsdecode(stdout), os.fsdecode(stderr)

@@ -65,12 +65,8 @@ def make_connect_options(
         options["compression_algs"] = ["zlib@openssh.com", "zlib", "none"]
     if address := config.get("bindaddress"):
         options["local_addr"] = (address, 0)
-    for option, keyword in TEXT_OPTIONS.items():
-        if text := config.get(keyword):
-            options[option] = text
-    for option, keyword in LIST_OPTIONS.items():
-        if texts := config.get_all(keyword):
-            options[option] = list(texts)
+    options |= {option: text for option, keyword in TEXT_OPTIONS.items() if (text := config.get(keyword))}
+    options |= {option: list(texts) for option, keyword in LIST_OPTIONS.items() if (texts := config.get_all(keyword))}
     return options
 
 

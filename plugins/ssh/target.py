@@ -141,10 +141,10 @@ def _read_known_keys(config: Configuration, files: tuple[Path, ...]) -> KnownKey
 
 async def _read_config(hop: Hop, settings: ConnectionSettings) -> Configuration:
     """Read with the OpenSSH client if installed: no other reader is fully compatible."""
-    user = hop.user or settings.username
-    address = settings.nodes.get(hop.host, "")
+    host, port, user = hop.host, hop.port, hop.user or settings.username
+    address = settings.nodes.get(host, "")
     for name, kind, pattern in (
-        (hop.host, "host", INVALID_HOST_PATTERN),
+        (host, "host", INVALID_HOST_PATTERN),
         (address, "host", INVALID_HOST_PATTERN),
         (user, "user", INVALID_USER_PATTERN),
     ):
@@ -152,15 +152,11 @@ async def _read_config(hop: Hop, settings: ConnectionSettings) -> Configuration:
             raise ShellError(f"{name!r} is not a valid {kind} name; correct it in the cluster file")
     program = shutil.which("ssh")
     if program is None:
-        return await asyncio.to_thread(
-            reader.read_config, hop.host, settings.config, user=user, port=hop.port, address=address
-        )
-    config = await openssh.read_config(program, hop.host, settings.config, user=user, port=hop.port)
-    if address and config.host.lower() == hop.host.lower():
+        return await asyncio.to_thread(reader.read_config, host, settings.config, user=user, port=port, address=address)
+    config = await openssh.read_config(program, host, settings.config, user=user, port=port)
+    if address and config.host.lower() == host.lower():
         # A node name without an alias in the configuration: use its address, also for `Match host` and %h.
-        config = await openssh.read_config(
-            program, hop.host, settings.config, user=user, port=hop.port, address=address
-        )
+        config = await openssh.read_config(program, host, settings.config, user=user, port=port, address=address)
     return config
 
 

@@ -1,21 +1,17 @@
 """Reads the key of an unknown host, and adds exactly that key to known_hosts."""
 
-import asyncio
 import os
 import tempfile
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
 from pathlib import Path
 
 from console.api import HostKey, Refused, ShellError
-from plugins.ssh.errors import explain_connect_error, explain_jump_error, format_removal_command
+from plugins.ssh.errors import format_removal_command
 
+from .connection import HostConnection
 from .keys import Client
 from .library import asyncssh
 from .target import ConnectionSettings, Target, resolve_target
 
-JumpConnector = Callable[[str], Awaitable[asyncssh.SSHClientConnection]]
-"""Returns the connection to a jump host."""
 NO_LOGIN_OPTIONS = {
     "public_key_auth": False,
     "password_auth": False,
@@ -27,34 +23,23 @@ NO_LOGIN_OPTIONS = {
 """The host presents its key before the login, so no login is attempted."""
 
 
-async def fetch_host_key(spec: str, settings: ConnectionSettings, connect_jump: JumpConnector) -> HostKey:
+async def fetch_host_key(host: HostConnection) -> HostKey:
     """The key of a host, verified as for any other connection. Raises ShellError."""
-    name = spec.rpartition(",")[2]
-    target: Target | None = None
     client = Client()
-    try:
-        target = await resolve_target(spec, settings)
-        tunnel = await connect_jump(target.proxy_jump) if target.proxy_jump else None
+    async with host.prepare(client) as (target, options):
         try:
-            async with asyncio.timeout(target.timeout_s):
-                connection = await asyncssh.connect(
-                    **{**target.options, **NO_LOGIN_OPTIONS}, tunnel=tunnel, client_factory=lambda: client
-                )
+            connection = await asyncssh.connect(**{**options, **NO_LOGIN_OPTIONS})
             connection.abort()
         except asyncssh.PermissionDenied:
             pass  # its key had been accepted
         except asyncssh.HostKeyNotVerifiable:
             if client.rejected_key is None:  # a certificate, or a revoked key
                 raise
-    except ShellError as problem:
-        raise ShellError(explain_jump_error(problem, name, target)) from None
-    except (asyncssh.Error, OSError, ValueError) as error:
-        raise ShellError(explain_connect_error(error, name, target, client, settings)) from None
     accepted = client.connection.get_server_host_key() if client.connection else None
     key = accepted if client.rejected_key is None else client.rejected_key
     if key is None:
-        raise ShellError(f"{name} authenticates without a host key, so there is no key to trust")
-    return _make_host_key(spec, target, key, known=client.rejected_key is None)
+        raise ShellError(f"{host.name} authenticates without a host key, so there is no key to trust")
+    return _make_host_key(host.spec, target, key, known=client.rejected_key is None)
 
 
 def _make_host_key(spec: str, target: Target, key: asyncssh.SSHKey, *, known: bool) -> HostKey:
@@ -93,10 +78,8 @@ def _find_known_hosts(target: Target) -> Path:
     """The first known_hosts file of the user, as in OpenSSH. Raises Refused if it stores nothing."""
     path = target.known_hosts_files[0]
     if path.exists() and not path.is_file():
-        raise Refused(
-            f"known_hosts of {target.name} is {path}, which stores nothing: "
-            "set UserKnownHostsFile to a file, or `known_hosts` in the [shell] table"
-        )
+        fix = "set UserKnownHostsFile to a file, or `known_hosts` in the [shell] table"
+        raise Refused(f"known_hosts of {target.name} is {path}, which stores nothing: {fix}")
     return path.resolve()  # keep a symbolic link
 
 
@@ -119,6 +102,5 @@ def _append(path: Path, line: str) -> None:
             os.fsync(file.fileno())
         Path(temp_path).replace(path)
     except BaseException:
-        with suppress(FileNotFoundError):
-            Path(temp_path).unlink()
+        Path(temp_path).unlink(missing_ok=True)
         raise

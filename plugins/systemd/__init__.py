@@ -37,10 +37,8 @@ class SystemdService:
         node = self._commands.node
         try:
             properties = await read_properties(self._commands, self._unit, SERVICE_PROPERTIES)
-            state, reason = (
-                SERVICE_STATES.get(properties["ActiveState"], ServiceState.UNKNOWN),
-                _describe_state(properties),
-            )
+            state = SERVICE_STATES.get(properties["ActiveState"], ServiceState.UNKNOWN)
+            reason = _describe_state(properties)
             if properties["ActiveState"] == "failed":
                 reason += await self._read_last_log_line()
             forbidden = await self._commands.check_sudo([self._make_argv("stop"), self._make_argv("start")])
@@ -68,10 +66,8 @@ class SystemdService:
             except ShellError as problem:
                 raise ShellError(f"{problem}; or add this user to the group systemd-journal there") from None
             if any(hint in result.stderr for hint in LOG_DENIED_MESSAGES):
-                host = self._commands.host_label
-                raise ShellError(
-                    f"this user may not read the journal of {host}: add the user to the group systemd-journal"
-                )
+                fix = "add the user to the group systemd-journal"
+                raise ShellError(f"this user may not read the journal of {self._commands.host_label}: {fix}")
         return result.stdout
 
     def log_command(self, lines: int) -> str:
@@ -91,10 +87,9 @@ class SystemdService:
 
     async def _read_last_log_line(self) -> str:
         """The last line of the unit's log; empty where it cannot be read."""
+        argv = ["journalctl", f"--unit={self._unit}", "--lines=1", "--output=cat", "--quiet", "--no-pager"]
         try:
-            log = await self._commands.read(
-                ["journalctl", f"--unit={self._unit}", "--lines=1", "--output=cat", "--quiet", "--no-pager"]
-            )
+            log = await self._commands.read(argv)
         except ReadError:
             return ""
         return f"; last log line: {line}" if (line := get_first_line(log)) else ""

@@ -57,15 +57,7 @@ class SystemdSize:
             forbidden = await self._commands.check_sudo([self._make_argv(size)], self._args_pattern)
         except (ReadError, ValueError) as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
-        return SizeView(
-            node=node,
-            size=size,
-            in_use_bytes=usage.memory_bytes,
-            cpus_used=usage.cpus,
-            most=self._host_size,
-            live=live,
-            forbidden=forbidden,
-        )
+        return usage.to_view(node, self._host_size, live=live, forbidden=forbidden)
 
     async def resize(self, size: Size) -> None:
         """Change the size. Raises Refused with the error of systemd, or if the size was not saved; or Unclear."""
@@ -90,9 +82,8 @@ class SystemdSize:
             try:
                 lines = (await self._commands.read(["cat", path], statuses=(0, 1))).splitlines()
             except ReadError as problem:
-                raise Unclear(
-                    f"{self._commands.node}: {name} was set, but whether it persists is unknown: {problem}"
-                ) from None
+                node = self._commands.node
+                raise Unclear(f"{node}: {name} was set, but whether it persists is unknown: {problem}") from None
             if not any(_is_saved_as(value, line.partition("=")[2]) for line in lines if line.startswith(f"{name}=")):
                 return f"{limit} was not saved in {path}, and systemd reported no error: check for a full disk"
         return ""
@@ -147,10 +138,7 @@ def _is_saved_as(value: str, saved: str) -> bool:
 
 def _parse_limits(unit: dict[str, str]) -> Size:
     memory, quota = unit["MemoryMax"], unit["CPUQuotaPerSecUSec"]
-    return Size(
-        cpus=None if quota in (UNLIMITED, "") else _parse_seconds(quota),
-        memory_bytes=parse_digits(memory),
-    )
+    return Size(cpus=None if quota in (UNLIMITED, "") else _parse_seconds(quota), memory_bytes=parse_digits(memory))
 
 
 def _parse_seconds(text: str) -> float:

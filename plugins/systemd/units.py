@@ -28,11 +28,8 @@ async def read_properties(commands: CommandRunner, unit: str, names: tuple[str, 
     properties = dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
     if properties.get("LoadState") in ("not-found", "masked", "error", "bad-setting"):
         state = properties["LoadState"].replace("-", " ")
-        raise ReadError(
-            f"unit {unit} on {commands.host_label}: {state}; "
-            "run `systemctl list-units --type=service` there for the names"
-        )
-    missing = [name for name in names if name not in properties]
-    if missing:
+        fix = "run `systemctl list-units --type=service` there for the names"
+        raise ReadError(f"unit {unit} on {commands.host_label}: {state}; {fix}")
+    if missing := [name for name in names if name not in properties]:
         raise ReadError(f"systemctl on {commands.host_label} did not report {', '.join(missing)} of {unit}")
     return properties

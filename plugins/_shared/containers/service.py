@@ -115,10 +115,8 @@ class ContainerService:
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
         await self.look()  # reads how long it may take to stop
-        reads = [
-            SudoCommand(make_inspect_argv(self.program, self._name)),
-            SudoCommand.with_any_numbers(self._make_log_argv(100)),
-        ]
+        log = SudoCommand.with_any_numbers(self._make_log_argv(100))
+        reads = [SudoCommand(make_inspect_argv(self.program, self._name)), log]
         verbs: tuple[Verb, ...] = () if use is Use.READ_ONLY else ("stop", "start")
         return await self._commands.list_permissions([*reads, *(SudoCommand(self._make_argv(verb)) for verb in verbs)])
 
@@ -181,9 +179,8 @@ async def inspect_container(commands: CommandRunner, program: str, name: str) ->
         decoded = msgspec.json.decode(text.encode())
     except (msgspec.DecodeError, RecursionError):
         raise ReadError(f"{program} on {commands.host_label} printed no JSON: {text[:60]!r}") from None
-    document: Any = (
-        decoded[0] if isinstance(decoded, list) and decoded else decoded
-    )  # podman 4 prints a list with one element
+    # podman 4 prints a list with one element.
+    document: Any = decoded[0] if isinstance(decoded, list) and decoded else decoded
     if not isinstance(document, dict) or not {"State", "HostConfig"} <= document.keys():
         raise ReadError(f"{program} inspect {name} printed no State and HostConfig")
     return document

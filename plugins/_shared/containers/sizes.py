@@ -35,7 +35,6 @@ class ContainerSize:
         self._name = settings.container
         self._commands = CommandRunner(context, settings.deadline_s, sudo=settings.sudo)
         self._meter = CgroupMeter(self._commands)
-        self._host_size = Size()
         self._limits: Mapping[str, Any] = {}
         """The HostConfig of the container, as last read."""
 
@@ -45,29 +44,20 @@ class ContainerSize:
         try:
             container = await inspect_container(self._commands, self.program, self._name)
             self._limits = container["HostConfig"]
-            self._host_size = await read_host_size(self._commands)
+            host_size = await read_host_size(self._commands)
             if container["State"].get("Status") == "running":
-                usage = await self._meter.read(
-                    await find_cgroup(self._commands, int(container["State"].get("Pid") or 0))
-                )
+                cgroup = await find_cgroup(self._commands, int(container["State"].get("Pid") or 0))
+                usage = await self._meter.read(cgroup)
             else:
                 usage = Usage(_parse_limits(self._limits), memory_bytes=0)
-            size = get_effective_size(usage.size, self._host_size)
+            size = get_effective_size(usage.size, host_size)
             forbidden = await self._check_engine() or await self._commands.check_sudo([self._make_argv(size)])
         except ReadError as problem:
             return SizeView(node=node, size=None, reason=str(problem), live=live)
         except MALFORMED as problem:
             reason = f"unexpected output of {self.program} inspect: {problem}"
             return SizeView(node=node, size=None, reason=reason, live=live)
-        return SizeView(
-            node=node,
-            size=size,
-            in_use_bytes=usage.memory_bytes,
-            cpus_used=usage.cpus,
-            most=self._host_size,
-            live=live,
-            forbidden=forbidden,
-        )
+        return usage.to_view(node, host_size, live=live, forbidden=forbidden)
 
     async def resize(self, size: Size) -> None:
         try:
@@ -124,7 +114,6 @@ def get_period_us(limits: Mapping[str, Any]) -> int:
 
 def _parse_limits(limits: Mapping[str, Any]) -> Size:
     """Memory and CPUs in a HostConfig; 0 means no limit, and CPUs may be a quota per period."""
-    cpus = (limits.get("NanoCpus") or 0) / NANOCPUS_PER_CPU or max(0, limits.get("CpuQuota") or 0) / get_period_us(
-        limits
-    )
+    quota_cpus = max(0, limits.get("CpuQuota") or 0) / get_period_us(limits)
+    cpus = (limits.get("NanoCpus") or 0) / NANOCPUS_PER_CPU or quota_cpus
     return Size(cpus=cpus or None, memory_bytes=limits.get("Memory") or None)

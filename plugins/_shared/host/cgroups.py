@@ -1,9 +1,10 @@
 """Limits and usage of a service, read from its cgroup (v2 or v1), and the size of the whole host."""
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import PurePosixPath
 
-from console.api import MALFORMED, Immutable, Size, parse_digits
+from console.api import MALFORMED, Immutable, Size, SizeView, parse_digits
 from plugins._shared.host.node_commands import CommandRunner, ReadError
 
 CGROUP_ROOT = "/sys/fs/cgroup"
@@ -25,11 +26,8 @@ UNLIMITED_BYTES = 2**62
 
 
 async def read_host_size(commands: CommandRunner) -> Size:
-    memory = await commands.read(["cat", "/proc/meminfo"])
-    kib = next(
-        (parse_digits(fields[1]) for line in memory.splitlines() if (fields := [*line.split(), ""])[0] == "MemTotal:"),
-        None,
-    )
+    total = re.search(r"^MemTotal:\s+(\S+)", await commands.read(["cat", "/proc/meminfo"]), re.MULTILINE)
+    kib = parse_digits(total[1]) if total else None
     cpus = parse_digits((await commands.read(["nproc", "--all"])).strip())
     if kib is None or cpus is None:
         raise ReadError(f"cannot read the memory and the number of CPUs of {commands.host_label}")
@@ -54,6 +52,17 @@ class Usage(Immutable):
     """Memory in use; None if the kernel does not count it."""
     cpus: float | None = None
     """CPUs used since the previous reading; None for the first one, or if the kernel does not count them."""
+
+    def to_view(self, node: str, host: Size, *, live: bool, forbidden: str) -> SizeView:
+        return SizeView(
+            node=node,
+            size=get_effective_size(self.size, host),
+            in_use_bytes=self.memory_bytes,
+            cpus_used=self.cpus,
+            most=host,
+            live=live,
+            forbidden=forbidden,
+        )
 
 
 class CpuMeter:
@@ -88,25 +97,18 @@ class CgroupMeter:
         """Limits and usage, read with one command. Raises ReadError."""
         group = PurePosixPath(cgroup.strip("/"))
         parents = [parent for parent in group.parents if parent.name]
-        paths = [
-            UPTIME_FILE,
-            *_list_paths(group, LIMIT_FILES + USAGE_FILES),
-            *(path for parent in parents for path in _list_paths(parent, LIMIT_FILES)),
-        ]
+        paths = [UPTIME_FILE, *_list_paths(group, LIMIT_FILES + USAGE_FILES)]
+        paths += [path for parent in parents for path in _list_paths(parent, LIMIT_FILES)]
         # Each version has only some of these files: `head` prints those that exist.
         contents = _parse_head_output((await self._commands.run_unchecked(["head", "-v", "-n", "1", *paths])).stdout)
         try:
             # The limits of parent groups apply too, such as those of a systemd slice.
             limits = [_parse_limits(_select_values(level, contents)) for level in (group, *parents)]
             values, uptime_s = _select_values(group, contents), float(contents.get(UPTIME_FILE, "0").split()[0])
-            return Usage(
-                _find_lowest(limits),
-                _parse_memory_bytes(values),
-                self._cpu.measure(cgroup, uptime_s, _parse_cpu_s(values)),
-            )
+            cpus = self._cpu.measure(cgroup, uptime_s, _parse_cpu_s(values))
+            return Usage(_find_lowest(limits), _parse_memory_bytes(values), cpus)
         except MALFORMED as problem:
-            where = self._commands.host_label
-            raise ReadError(f"cannot read the limits of {cgroup} on {where}: {problem}") from None
+            raise ReadError(f"cannot read the limits of {cgroup} on {self._commands.host_label}: {problem}") from None
 
 
 def get_effective_size(size: Size, host: Size) -> Size:
@@ -123,11 +125,8 @@ def _list_paths(group: PurePosixPath, files: Iterable[str]) -> list[str]:
 
 def _select_values(group: PurePosixPath, contents: Mapping[str, str]) -> dict[str, str]:
     """The values found for one cgroup, by file name."""
-    return {
-        path.rpartition("/")[2]: contents[path]
-        for path in _list_paths(group, LIMIT_FILES + USAGE_FILES)
-        if path in contents
-    }
+    paths = _list_paths(group, LIMIT_FILES + USAGE_FILES)
+    return {path.rpartition("/")[2]: contents[path] for path in paths if path in contents}
 
 
 def _find_lowest(limits: Sequence[Size]) -> Size:

@@ -6,17 +6,9 @@ import time
 from collections.abc import Sequence
 
 from console.api import Completed, Context, Permission, Refused, Shell, ShellError, Unclear
+from plugins._shared.host import sudo
 from plugins._shared.host.output import get_message
-from plugins._shared.host.sudo import (
-    DENIAL_PATTERN,
-    SUDO_PREFIX,
-    SudoCommand,
-    find_denied_command,
-    format_sudoers_rule,
-    list_sudo_permissions,
-    make_sudoers_line,
-    with_sudo,
-)
+from plugins._shared.host.sudo import SUDO_PREFIX, SudoCommand, with_sudo
 
 TIMEOUT_MARGIN_S = 2.0
 """Extra seconds for the host to answer after the deadline of the command."""
@@ -111,7 +103,7 @@ class CommandRunner:
 
     async def list_permissions(self, commands: Sequence[SudoCommand]) -> tuple[Permission, ...]:
         """The lines for sudoers that allow these commands; none if they run without sudo."""
-        return await list_sudo_permissions(self._run_or_raise, self.host, commands) if self._sudo else ()
+        return await sudo.list_sudo_permissions(self._run_or_raise, self.host, commands) if self._sudo else ()
 
     async def list_group_permissions(self, group: str, note: str) -> tuple[Permission, ...]:
         """The command that adds the user to a group."""
@@ -120,9 +112,8 @@ class CommandRunner:
             user = (await self.read(["id", "-un"])).strip()
         except ReadError as problem:
             return (Permission(where=location, problem=str(problem)),)
-        return (
-            Permission(where=location, text=shlex.join(["usermod", "--append", "--groups", group, user]), note=note),
-        )
+        command = shlex.join(["usermod", "--append", "--groups", group, user])
+        return (Permission(where=location, text=command, note=note),)
 
     async def _run_or_raise(self, argv: Sequence[str]) -> Completed:
         """As `run_unchecked`, but raises ShellError."""
@@ -132,35 +123,33 @@ class CommandRunner:
             raise ShellError(str(problem)) from None
 
     async def _query_sudo(self, argvs: Sequence[Sequence[str]], pattern: str) -> str:
-        denied = await find_denied_command(self.run_unchecked, argvs)
+        denied = await sudo.find_denied_command(self.run_unchecked, argvs)
         if denied is None:
             return ""
         argv, result = denied
         if result is None:
             return await self._describe_denial(argv, " (its rule asks for a password)", pattern)
-        if result.stderr.strip() and not DENIAL_PATTERN.search(result.stderr):
+        if result.stderr.strip() and not sudo.DENIAL_PATTERN.search(result.stderr):
             return await self._describe_failure([*SUDO_PREFIX, *argv], result)
         return await self._describe_denial(argv, pattern=pattern)
 
     async def _describe_failure(self, argv: Sequence[str], result: Completed) -> str:
         """The error of a failed command, with the fix if it is known."""
         message = get_message(result) or f"exit status {result.status}"
-        if DENIAL_PATTERN.search(result.stderr):
-            return await self._describe_denial(
-                argv[len(SUDO_PREFIX) :] if tuple(argv[: len(SUDO_PREFIX)]) == SUDO_PREFIX else argv
-            )
+        uses_sudo = tuple(argv[: len(SUDO_PREFIX)]) == SUDO_PREFIX
+        if sudo.DENIAL_PATTERN.search(result.stderr):
+            return await self._describe_denial(argv[len(SUDO_PREFIX) :] if uses_sudo else argv)
         if result.status == 127 or "command not found" in result.stderr:
-            missing = "sudo" if list(argv[:2]) == list(SUDO_PREFIX) and "sudo" in message else argv[0]
-            return f"{missing} is not installed on {self.host_label} ({message})"
+            return f"{argv[0]} is not installed on {self.host_label} ({message})"
         return message
 
     async def _describe_denial(self, argv: Sequence[str], suffix: str = "", pattern: str = "") -> str:
         try:
-            format = await make_sudoers_line(self.run_unchecked, argv, pattern)
+            line = await sudo.make_sudoers_line(self.run_unchecked, argv, pattern)
         except ReadError:
-            format = ""
+            line = ""
         fix = (
-            f"add to sudoers: `{format}`" if format else f"add to sudoers for this user: `{format_sudoers_rule(argv)}`"
+            f"add to sudoers: `{line}`" if line else f"add to sudoers for this user: `{sudo.format_sudoers_rule(argv)}`"
         )
         return f"sudo does not allow this command without a password; {fix}{suffix}"
 

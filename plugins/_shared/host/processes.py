@@ -46,6 +46,10 @@ class HostProcess(Immutable, kw_only=True):
         """Its paths may not be those of the host."""
         return self.pid != self.namespace_pid
 
+    def get_option(self, option: str) -> list[str]:
+        """All values of an option in its command line."""
+        return find_option_values(self.arguments, option)
+
 
 async def list_processes(shell: Shell, name: str, deadline_s: float) -> list[HostProcess]:
     """The processes whose name matches a regular expression. Raises ProcessListError or ShellError."""

@@ -101,9 +101,8 @@ def _matches_pattern(text: str, pattern: str) -> bool:
             return re.fullmatch(pattern, text) is not None
         except re.error:  # a POSIX expression that Python does not support, such as [[:digit:]]
             return False
-    return fnmatchcase(
-        text, ESCAPE_PATTERN.sub(lambda match: f"[{match[1]}]" if match[1] in "*?[" else match[1], pattern)
-    )
+    wildcards = ESCAPE_PATTERN.sub(lambda match: f"[{match[1]}]" if match[1] in "*?[" else match[1], pattern)
+    return fnmatchcase(text, wildcards)
 
 
 class SudoEnvironment(Immutable):
@@ -171,9 +170,7 @@ async def list_sudo_permissions(run: RunCommand, host: str, commands: Sequence[S
 async def make_sudoers_line(run: RunCommand, argv: Sequence[str], pattern: str = "") -> str:
     """The line to add for a command; empty if the host does not answer. Raises the errors of `run`."""
     lines = (await run(["sh", "-c", LOOKUP_SCRIPT, "sh", argv[0]])).stdout.splitlines()
-    if len(lines) != 3:
-        return ""
-    return SudoEnvironment(*lines).format_line(argv[1:], pattern)
+    return SudoEnvironment(*lines).format_line(argv[1:], pattern) if len(lines) == 3 else ""
 
 
 def format_sudoers_rule(argv: Sequence[str]) -> str:

@@ -7,14 +7,9 @@ from contextlib import suppress
 from pathlib import PurePosixPath
 
 from console import api
+from plugins._shared.host import sudo
 from plugins._shared.host.output import get_message, raise_output_limit
-from plugins._shared.host.sudo import (
-    SudoCommand,
-    find_denied_command,
-    format_sudoers_rule,
-    make_sudoers_line,
-    with_sudo,
-)
+from plugins._shared.host.sudo import SudoCommand, with_sudo
 
 COMMAND_TIMEOUT_S = 10.0
 
@@ -33,14 +28,13 @@ class TextFile(api.Immutable):
 
     async def read(self) -> str:
         """The whole text. Raises Refused if it could not be written back unchanged."""
-        size = await self._run_checked("stat", "-L", "-c", "%s", "--", self.path)
-        if (api.parse_digits(size.strip()) or 0) > api.CONFIG_LIMIT_BYTES:
-            raise api.Refused(
-                f"cannot edit {self.path} on {self.host}: it is larger than {api.CONFIG_LIMIT_BYTES // 1024} KiB"
-            )
+        size = api.parse_digits((await self._run_checked("stat", "-L", "-c", "%s", "--", self.path)).strip())
+        if (size or 0) > api.CONFIG_LIMIT_BYTES:
+            limit_kib = api.CONFIG_LIMIT_BYTES // 1024
+            raise api.Refused(f"cannot edit {self.path} on {self.host}: it is larger than {limit_kib} KiB")
         with raise_output_limit(api.CONFIG_LIMIT_BYTES):
             text = await self._run_checked("cat", "--", self.path)
-        if "\ufffd" in text or len(text.encode()) != api.parse_digits(size.strip()):
+        if "\ufffd" in text or len(text.encode()) != size:
             raise api.Refused(f"cannot edit {self.path} on {self.host}: it is not UTF-8 text, or is too large")
         return text
 
@@ -50,13 +44,12 @@ class TextFile(api.Immutable):
             target = await self._resolve_path()
             await self.read()
             if self.sudo:
-                denied = await find_denied_command(self._run_as_user, self._list_write_commands(target))
+                denied = await sudo.find_denied_command(self._run_as_user, self._list_write_commands(target))
                 if not denied:
                     return ""
-                rule = await make_sudoers_line(self._run_as_user, denied[0]) or format_sudoers_rule(denied[0])
-                return api.Reason(
-                    f"sudo requires a password for '{shlex.join(denied[0])}'", fix=f"add `{rule}` to sudoers"
-                )
+                rule = await sudo.make_sudoers_line(self._run_as_user, denied[0]) or sudo.format_sudoers_rule(denied[0])
+                fix = f"add `{rule}` to sudoers"
+                return api.Reason(f"sudo requires a password for '{shlex.join(denied[0])}'", fix=fix)
             for argv in (("test", "-w", target), ("test", "-w", str(PurePosixPath(target).parent))):
                 if (await self._run_as_user(argv)).status:
                     fix = "set `sudo = true` if sudo is allowed there"
@@ -71,23 +64,21 @@ class TextFile(api.Immutable):
         Raises Refused (nothing changed) or Unclear.
         """
         target = await self._resolve_path()
-        new, backup = _make_sibling_path(target, "new"), _make_sibling_path(target, "before")
+        new, backup = _make_sibling_paths(target)
         try:
             await self._run_checked("cp", "-p", "--", target, new)
             await self._run_checked("cp", "-p", "--", target, backup)
             await self._run_checked(*_make_write_argv(new), stdin=after.encode())
             if await self._read_ownership(new) != await self._read_ownership(target):
-                raise api.Refused(
-                    f"the new {target} on {self.host} would have a different owner or mode: set `sudo = true`"
-                )
+                fix = "set `sudo = true`"
+                raise api.Refused(f"the new {target} on {self.host} would have a different owner or mode: {fix}")
             if await TextFile(self.host, self.shell, new, self.sudo).read() != after:
                 raise api.Refused(f"{new} on {self.host} differs from what was written: check for a full disk")
             if validate and (reason := await validate(new)):
                 raise api.Refused(reason)
             if (current := await self.read()) != before:
-                raise api.Refused(
-                    f"{target} on {self.host} was changed in the meantime: {_format_diff(before, current)}"
-                )
+                diff = _format_diff(before, current)
+                raise api.Refused(f"{target} on {self.host} was changed in the meantime: {diff}")
         except api.Refused:
             await self._remove(new)
             raise
@@ -96,22 +87,24 @@ class TextFile(api.Immutable):
     async def restore(self) -> None:
         """Restore the text from before the last `replace`. Raises Unclear with the path of the backup."""
         target = await self._resolve_path()
-        new, backup = _make_sibling_path(target, "new"), _make_sibling_path(target, "before")
+        new, backup = _make_sibling_paths(target)
         try:
             await self._run_checked("cp", "-p", "--", backup, new)
             await self._rename(new, target)
         except (api.Refused, api.Unclear) as problem:
             raise api.Unclear(f"cannot restore {target} on {self.host} from {backup}: {problem}") from None
 
-    async def list_sudo_commands(self, *, restores: bool = False) -> list[SudoCommand]:
-        """Every command that reads and replaces the file, and restores it; none without sudo."""
+    async def list_sudo_commands(
+        self, *, restores: bool = False, make_check_argv: Callable[[str], Sequence[str]] | None = None
+    ) -> list[SudoCommand]:
+        """Every command that reads, replaces, restores and checks the file; none without sudo."""
         if not self.sudo:
             return []
         target = self.path
         with suppress(api.ShellError):
             result = await self._run_as_user(("readlink", "-f", "--", self.path))
             target = result.stdout.rstrip("\n") or target
-        new, backup = _make_sibling_path(target, "new"), _make_sibling_path(target, "before")
+        new, backup = _make_sibling_paths(target)
         commands = [
             ("readlink", "-f", "--", self.path),
             *(("stat", "-L", "-c", "%s", "--", path) for path in (self.path, new)),
@@ -120,6 +113,7 @@ class TextFile(api.Immutable):
             *(("stat", "-c", "%u %g %a", "--", path) for path in (new, target)),
             ("rm", "-f", "--", new),
             *([("cp", "-p", "--", backup, new)] if restores else []),
+            *(map(make_check_argv, (self.path, new)) if make_check_argv else []),
         ]
         return [SudoCommand(command) for command in commands]
 
@@ -127,7 +121,7 @@ class TextFile(api.Immutable):
         return await self.shell.run(argv, timeout_s=COMMAND_TIMEOUT_S)
 
     def _list_write_commands(self, target: str) -> list[tuple[str, ...]]:
-        new, backup = _make_sibling_path(target, "new"), _make_sibling_path(target, "before")
+        new, backup = _make_sibling_paths(target)
         copies = [("cp", "-p", "--", target, copy) for copy in (new, backup)]
         return [*copies, _make_write_argv(new), ("mv", "-f", "-T", "--", new, target)]
 
@@ -169,10 +163,10 @@ def _make_write_argv(path: str) -> tuple[str, ...]:
     return ("dd", f"of={path}", "conv=fsync", "status=none")
 
 
-def _make_sibling_path(target: str, suffix: str) -> str:
-    """A hidden name in the same directory: not matched by `include *`, and atomic to rename."""
+def _make_sibling_paths(target: str) -> list[str]:
+    """The new file and the backup, hidden in the same directory: not matched by `include *`, and atomic to rename."""
     path = PurePosixPath(target)
-    return str(path.with_name(f".{path.name}.watchkeeper-{suffix}"))
+    return [str(path.with_name(f".{path.name}.watchkeeper-{suffix}")) for suffix in ("new", "before")]
 
 
 def _format_diff(before: str, current: str) -> str:

@@ -60,10 +60,8 @@ class ApiClient:
     async def get(self, *path: str, **query: str) -> Any:
         response = await self._request("GET", path, query)
         if response.status in (401, 403):
-            reason = Reason(
-                f"{describe_error(response)}: check the credentials in the cluster file", ReasonCode.LOGIN_REFUSED
-            )
-            raise RequestError(reason, Health.UNKNOWN)
+            message = f"{describe_error(response)}: check the credentials in the cluster file"
+            raise RequestError(Reason(message, ReasonCode.LOGIN_REFUSED), Health.UNKNOWN)
         if not response.ok:
             raise RequestError(f"{'/'.join(path)}: {describe_error(response)}", Health.UNKNOWN)
         return response.body

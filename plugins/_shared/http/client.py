@@ -9,14 +9,8 @@ from typing import Any
 import httpx
 
 from console.api import Health, describe_timeout
-from plugins._shared.http.settings import (
-    MAX_BODY_BYTES,
-    ClientSettings,
-    RequestError,
-    Response,
-    make_tls_context,
-    to_request_error,
-)
+
+from .settings import MAX_BODY_BYTES, ClientSettings, RequestError, Response, make_tls_context, to_request_error
 
 NO_HEADERS: Mapping[str, str] = {}
 

@@ -102,9 +102,8 @@ def to_request_error(error: Exception, host: str) -> RequestError:
     for cause in _walk_causes(error):
         match cause:
             case socket.gaierror():
-                return RequestError(
-                    Reason(f"name {host} cannot be resolved", ReasonCode.UNRESOLVED_NAME), Health.UNKNOWN
-                )
+                reason = Reason(f"name {host} cannot be resolved", ReasonCode.UNRESOLVED_NAME)
+                return RequestError(reason, Health.UNKNOWN)
             case ssl.SSLCertVerificationError():
                 return RequestError(Reason(f"TLS: {cause.verify_message}", ReasonCode.TLS), Health.UNKNOWN)
             case ssl.SSLError():

@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from console.api import Health, Immutable, open_connection
-from plugins._shared.http.settings import RequestError, Response
+from plugins._shared.http.settings import MAX_BODY_BYTES, RequestError, Response
 
 STATUS_LINE_PATTERN = re.compile(rb"HTTP/1\.[01] ([1-9]\d\d)(?: (.*))?")
 HEADER_PATTERN = re.compile(rb"([!#$%&'*+.^_`|~0-9A-Za-z-]+):(.*)")
@@ -39,7 +39,7 @@ class Request(Immutable, kw_only=True):
 
 
 async def send_request(
-    request: Request, host: str, port: int, *, tls: ssl.SSLContext | None, name: str, read: bool, limit_bytes: int
+    request: Request, host: str, port: int, *, tls: ssl.SSLContext | None, name: str, read: bool
 ) -> Response:
     """The final answer; `name` is the one in the certificate. Raises RequestError, OSError or ValueError."""
     data = request.encode()
@@ -49,28 +49,25 @@ async def send_request(
         not_after = (writer.get_extra_info("peercert") or {}).get("notAfter")
         expires_at = datetime.fromtimestamp(ssl.cert_time_to_seconds(not_after), UTC) if not_after else None
         writer.write(data)
-        return replace(await _read_response(reader, read, limit_bytes), certificate_expires_at=expires_at)
+        return replace(await _read_response(reader, read), certificate_expires_at=expires_at)
     except (IncompleteReadError, ValueError):
         raise RequestError("not an HTTP answer") from None
     finally:
         writer.close()
 
 
-async def _read_response(reader: StreamReader, read: bool, limit_bytes: int) -> Response:
+async def _read_response(reader: StreamReader, read: bool) -> Response:
     """Informational answers precede the final one."""
     while True:
         if not (first := await reader.readline()):
             raise RequestError("empty answer")
         if (status_line := STATUS_LINE_PATTERN.fullmatch(first.rstrip(b"\r\n"))) is None:
             raise ValueError
-        status, phrase, headers = (
-            int(status_line[1]),
-            (status_line[2] or b"").decode("latin-1"),
-            await _read_headers(reader),
-        )
+        status, phrase = int(status_line[1]), (status_line[2] or b"").decode("latin-1")
+        headers = await _read_headers(reader)
         if status >= 200:
-            raw = await _read_body(reader, headers, limit_bytes) if read and status not in BODYLESS_STATUSES else b""
-            return Response(status, phrase, headers, raw, limit_bytes)
+            raw = await _read_body(reader, headers) if read and status not in BODYLESS_STATUSES else b""
+            return Response(status, phrase, headers, raw, MAX_BODY_BYTES)
 
 
 async def _read_headers(reader: StreamReader) -> dict[str, str]:
@@ -90,29 +87,29 @@ async def _read_headers(reader: StreamReader) -> dict[str, str]:
     raise ValueError
 
 
-async def _read_body(reader: StreamReader, headers: Mapping[str, str], limit_bytes: int) -> bytes:
+async def _read_body(reader: StreamReader, headers: Mapping[str, str]) -> bytes:
     """The body, or its beginning if it exceeds the limit. Raises IncompleteReadError or ValueError."""
     if headers.get("transfer-encoding", "").lower().endswith("chunked"):
-        return await _read_chunks(reader, limit_bytes)
+        return await _read_chunks(reader)
     if (length := headers.get("content-length")) is not None:
         if not (length.isascii() and length.isdigit()):
             raise ValueError
-        return await reader.readexactly(min(int(length), limit_bytes + 1))
+        return await reader.readexactly(min(int(length), MAX_BODY_BYTES + 1))
     body = bytearray()
-    while len(body) <= limit_bytes and (chunk := await reader.read(limit_bytes)):
+    while len(body) <= MAX_BODY_BYTES and (chunk := await reader.read(MAX_BODY_BYTES)):
         body += chunk
     return bytes(body)
 
 
-async def _read_chunks(reader: StreamReader, limit_bytes: int) -> bytes:
+async def _read_chunks(reader: StreamReader) -> bytes:
     body = bytearray()
-    while len(body) <= limit_bytes:
+    while len(body) <= MAX_BODY_BYTES:
         if (size := CHUNK_SIZE_PATTERN.fullmatch(await _read_line(reader))) is None:
             raise ValueError
         if not (length := int(size[1], 16)):
             break
-        body += await reader.readexactly(min(length, limit_bytes + 1))
-        if len(body) <= limit_bytes:
+        body += await reader.readexactly(min(length, MAX_BODY_BYTES + 1))
+        if len(body) <= MAX_BODY_BYTES:
             await _read_line(reader)
     return bytes(body)
 

@@ -4,7 +4,8 @@ import pytest
 
 from console.cluster.snapshot import Health
 from console.ports.plugins import Context
-from plugins.http import HTTP, CheckClient, CheckSettings, RequestError
+from plugins._shared.http.settings import RequestError
+from plugins.http import HTTP, CheckClient, CheckSettings
 from tests.plugins.support.http_server import read_request, serving
 
 LARGE = b"x" * 100_000
