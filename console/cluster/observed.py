@@ -1,12 +1,13 @@
 """Observations, and whether they are recent enough to count."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any, Generic, TypeVar
 
 from console.cluster.base.freshness import NOT_READ_YET
 from console.cluster.base.immutable import Immutable
-from console.cluster.identity import NodeIndex, split
+from console.cluster.identity import NodeIndex
+from console.cluster.identity import split as split  # released plugins import it from here
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.snapshot import Health, Probe
 from console.cluster.views import (
@@ -20,17 +21,6 @@ from console.cluster.views import (
     SpareView,
     View,
 )
-
-__all__ = [
-    "AgedHealth",
-    "LatestObservations",
-    "Observed",
-    "get_source_key",
-    "is_unanswered",
-    "judge_health",
-    "node_at",
-    "split",
-]
 
 ViewT_co = TypeVar("ViewT_co", bound=View, covariant=True)
 ViewT = TypeVar("ViewT", bound=View)
@@ -71,10 +61,8 @@ class Observed(Immutable, Generic[ViewT_co]):
 class LatestObservations:
     """The latest observation of each source, by the kind of its view."""
 
-    def __init__(self, observed: Iterable[Observed[View]] = ()) -> None:
+    def __init__(self) -> None:
         self._by_kind: defaultdict[type, dict[str, Observed[Any]]] = defaultdict(dict)
-        for observation in observed:
-            self.put(get_source_key(observation.view), observation)
 
     def put(self, key: tuple[type[View], str], observed: Observed[View]) -> None:
         kind, name = key

@@ -150,6 +150,16 @@ def test_a_domain_with_the_majority_is_named() -> None:
     assert says(together)[0] == "Move a member out of rack-a, or add two elsewhere."
 
 
+@pytest.mark.parametrize(("domains", "arbiters", "critical"), [("aabbc", 1, False), ("abcaa", 2, True)])
+def test_arbiters_count_for_the_majority_of_a_domain(domains: str, arbiters: int, critical: bool) -> None:
+    secondary = calm().replica_set.members[2]
+    members = [
+        replace(secondary, name=f"db{n}", address=f"db{n}:27017", domain=domain, arbiter=n >= len(domains) - arbiters)
+        for n, domain in enumerate(domains)
+    ]
+    assert ("Move a member out of a, or add two elsewhere." in says(with_members(busy(), *members))) is critical
+
+
 def test_a_member_that_is_down_is_restored_first() -> None:
     dead = replace(with_member_down(busy(), "db2"), load=PEAK)
     advice = first(dead)

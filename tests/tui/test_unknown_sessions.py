@@ -1,8 +1,9 @@
 """Sessions that a balancer does not tell are shown as not known, and never as none."""
 
-from console.cluster.history.samples import find_peaks, make_sample
+from console.cluster.history.samples import make_sample
 from console.presentation.status_json import status_to_json
 from console.tui.screens.dashboard.tables import make_server_table
+from tests.cluster.history.test_samples import find_peaks
 from tests.cluster.pictures import calm, with_pools
 
 QUIET = with_pools(calm(), "app2", "lb2", sessions=None)
@@ -31,5 +32,5 @@ def test_the_document_says_null_for_the_place_alone() -> None:
 def test_a_peak_of_what_is_not_known_is_not_known() -> None:
     sample = make_sample(QUIET, 0.0)
     assert sample.sessions is None
-    assert find_peaks([sample], 60.0).peak_sessions is None
-    assert find_peaks([sample, make_sample(calm(), 5.0)], 60.0).peak_sessions is not None
+    assert find_peaks(QUIET).peak_sessions is None
+    assert find_peaks(QUIET, calm()).peak_sessions is not None

@@ -37,13 +37,10 @@ def advise(snapshot: Snapshot, sizing: Sizing | None = None, users: int | None =
 def _describe_basis(snapshot: Snapshot, *, enough: bool) -> Advice:
     load = snapshot.load
     if load.peak_requests_per_s is None:
-        return Advice(
-            subject=snapshot.cluster, message="No peak has been seen yet: it is unknown whether this is enough."
-        )
+        return Advice(snapshot.cluster, "No peak has been seen yet: it is unknown whether this is enough.")
     window = f"watched for {format_span(load.window_s)}" + (" only" if load.window_s < MIN_OBSERVATION_S else "")
-    sessions = (
-        "an unknown number of sessions" if load.peak_sessions is None else pluralize(load.peak_sessions, "session")
-    )
+    count = load.peak_sessions
+    sessions = "an unknown number of sessions" if count is None else pluralize(count, "session")
     peak = f"the peak was {load.peak_requests_per_s:.0f} requests/s and {sessions}, {window}"
     if not load.peak_requests_per_s:
         message = "No traffic was seen: it is unknown whether this is enough."
@@ -51,4 +48,4 @@ def _describe_basis(snapshot: Snapshot, *, enough: bool) -> Advice:
         message = "Watch for longer, with --for: this is too little data."
     else:
         message = "This is enough for the peak." if enough else "This advice is based on the peak seen so far."
-    return Advice(subject=snapshot.cluster, message=message, reasons=(peak,))
+    return Advice(snapshot.cluster, message, reasons=(peak,))

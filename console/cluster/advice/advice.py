@@ -10,7 +10,7 @@ SCALE_OUT_REASON = "a larger node remains a single point of failure; only more n
 WRITE_SCALING_NOTE = "every member applies all writes: more members add redundancy, not write throughput"
 
 
-class Advice(Immutable, kw_only=True):
+class Advice(Immutable):
     """One recommendation or note, and what it was computed from."""
 
     subject: str

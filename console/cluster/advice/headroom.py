@@ -21,10 +21,10 @@ class Headroom(Immutable, kw_only=True):
     """One measure of capacity."""
 
     label: str
-    current: str
-    after_loss: str
+    current: str = "unknown"
+    after_loss: str = "unknown"
     """With one server or member lost: the one whose loss has the largest impact."""
-    sufficient: bool | None
+    sufficient: bool | None = None
     """Whether it is enough with one lost; None while that is unknown."""
 
 
@@ -64,9 +64,8 @@ def count_needed_servers(snapshot: Snapshot) -> int | None:
 
 def list_unmeasured_nodes(snapshot: Snapshot) -> tuple[Node, ...]:
     """The nodes of serving application servers whose own CPU use is unknown."""
-    return tuple(
-        node for node in _list_serving_nodes(snapshot) if node.cpus_used is None or not get_effective_size(node).cpus
-    )
+    nodes = _list_serving_nodes(snapshot)
+    return tuple(node for node in nodes if node.cpus_used is None or not get_effective_size(node).cpus)
 
 
 def estimate_cpu_use(snapshot: Snapshot) -> CpuUse | None:
@@ -121,9 +120,7 @@ def _measure_servers(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> 
             sufficient=cpu.sufficient,
         )
     elif snapshot.load.peak_requests_per_s and list_unmeasured_nodes(snapshot):
-        yield Headroom(
-            label="CPU use of the application servers", current="unknown", after_loss="unknown", sufficient=None
-        )
+        yield Headroom(label="CPU use of the application servers")
 
 
 def _measure_members(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> Iterator[Headroom]:
@@ -134,13 +131,8 @@ def _measure_members(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> 
     yield _make_row(f"votes up, {now.majority} needed", now.votes_up, after.votes_up, enough, members)
     yield _make_row("members that can become Primary", now.electable, after.electable, after.electable > 0, members)
     enough = after.data_voters_up >= after.write_majority > 0
-    yield _make_row(
-        f"data-bearing members up, {now.write_majority} needed",
-        now.data_voters_up,
-        after.data_voters_up,
-        enough,
-        members,
-    )
+    label = f"data-bearing members up, {now.write_majority} needed"
+    yield _make_row(label, now.data_voters_up, after.data_voters_up, enough, members)
     concern = snapshot.replica_set.write_concern
     if concern and concern.w not in ("majority", 1) and now.concern_margin is not None:
         spare = max(0, now.concern_margin)
@@ -153,5 +145,5 @@ def _make_row(
 ) -> Headroom:
     """A number of parts that are up; it is unknown if too few are known to be up and others may be."""
     if not enough and any(part.health is Health.UNKNOWN for part in parts):
-        return Headroom(label=label, current="unknown", after_loss="unknown", sufficient=None)
+        return Headroom(label=label)
     return Headroom(label=label, current=str(now), after_loss=str(after_loss), sufficient=enough)

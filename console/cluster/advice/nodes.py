@@ -15,16 +15,10 @@ def advise_on_memory(snapshot: Snapshot) -> Iterator[Advice]:
     for node in snapshot.nodes:
         used, total = node.memory_used_bytes, node.memory_bytes
         if used and total and used > MAX_MEMORY_USAGE * total and node.health is Health.UP and not node.spare:
-            wanted = used / MAX_USAGE
-            yield Advice(
-                subject=node.name,
-                message=f"Give {node.name} {format_gb(wanted)} of memory.",
-                reasons=(
-                    f"{format_gb(used)} of {format_gb(total)} are in use; "
-                    f"with {format_gb(wanted)} the usage would be {MAX_USAGE:.0%}",
-                ),
-                action=suggest_resize(node),
-            )
+            wanted, usage = format_gb(used / MAX_USAGE), f"{format_gb(used)} of {format_gb(total)} are in use"
+            message = f"Give {node.name} {wanted} of memory."
+            reason = f"{usage}; with {wanted} the usage would be {MAX_USAGE:.0%}"
+            yield Advice(node.name, message, reasons=(reason,), action=suggest_resize(node))
 
 
 def advise_on_cache(snapshot: Snapshot) -> Iterator[Advice]:
@@ -45,28 +39,18 @@ def advise_on_vendor_sizing(snapshot: Snapshot, sizing: Sizing | None, users: in
     """Compare each node with the vendor's requirements for this number of users."""
     if sizing is None:
         return
-    row = None if users is None else sizing.row(users)
     if users is None:
-        yield Advice(
-            subject=snapshot.cluster,
-            message="Give --users N to compare the nodes with the vendor's table.",
-            reasons=(sizing.source,),
-        )
-    elif row is None:
-        yield Advice(
-            subject=snapshot.cluster,
-            message=f"Ask the vendor: the table ends at {sizing.rows[-1].users} users.",
-            reasons=(sizing.source,),
-        )
+        message = "Give --users N to compare the nodes with the vendor's table."
+        yield Advice(snapshot.cluster, message, reasons=(sizing.source,))
+    elif (row := sizing.row(users)) is None:
+        message = f"Ask the vendor: the table ends at {sizing.rows[-1].users} users."
+        yield Advice(snapshot.cluster, message, reasons=(sizing.source,))
     else:
         for node in snapshot.nodes:
             need = row.app if "app" in node.roles else row.member if "member" in node.roles else None
             if need is not None and (shortfalls := list_shortfalls(node, need)):
-                yield Advice(
-                    subject=node.name,
-                    message=f"Enlarge {node.name}: it has {', '.join(shortfalls)}.",
-                    reasons=(f"the vendor requires this for up to {row.users} users: {sizing.source}",),
-                    action=suggest_resize(node),
-                )
+                message = f"Enlarge {node.name}: it has {', '.join(shortfalls)}."
+                reason = f"the vendor requires this for up to {row.users} users: {sizing.source}"
+                yield Advice(node.name, message, reasons=(reason,), action=suggest_resize(node))
             elif need is not None and is_size_unknown(node):
-                yield Advice(subject=node.name, message=f"The size of {node.name} cannot be read: compare it by hand.")
+                yield Advice(node.name, f"The size of {node.name} cannot be read: compare it by hand.")

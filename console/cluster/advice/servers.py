@@ -35,11 +35,8 @@ def advise_on_servers(snapshot: Snapshot) -> Iterator[Advice]:
 
 def advise_on_balancers(snapshot: Snapshot) -> Iterator[Advice]:
     if (total := len(snapshot.balancers)) < MIN_BALANCERS:
-        yield Advice(
-            subject="balancers",
-            message=f"Add {spell_count(MIN_BALANCERS - total, 'load balancer')}.",
-            reasons=(f"{MIN_BALANCERS} are needed to tolerate the loss of one, the cluster has {total}",),
-        )
+        reason = f"{MIN_BALANCERS} are needed to tolerate the loss of one, the cluster has {total}"
+        yield Advice("balancers", f"Add {spell_count(MIN_BALANCERS - total, 'load balancer')}.", reasons=(reason,))
 
 
 def advise_on_unknown_cpu(snapshot: Snapshot) -> Iterator[Advice]:
@@ -62,18 +59,16 @@ def _advise_on_idle_servers(snapshot: Snapshot, total: int) -> Iterator[Advice]:
     known = count_serving(snapshot)
     reasons = (f"{known} of {total} {inflect(known, 'is', 'are')} known to serve in every backend",)
     if down := [s.name for s in idle if s.name not in unknown]:
-        yield Advice(subject=ADVICE_SUBJECT, message=f"Bring {join_names(down)} back into service.", reasons=reasons)
+        yield Advice(ADVICE_SUBJECT, f"Bring {join_names(down)} back into service.", reasons=reasons)
     if unknown:
-        yield Advice(subject=ADVICE_SUBJECT, message=suggest_checking(unknown), reasons=reasons)
+        yield Advice(ADVICE_SUBJECT, suggest_checking(unknown), reasons=reasons)
 
 
 def _advise_on_cpu(snapshot: Snapshot) -> Iterator[Advice]:
     cpu = estimate_cpu_use(snapshot)
     if cpu and cpu.sufficient is None:
-        message = (
-            "Run this again at a busier time: the CPU use at the peak cannot be estimated from the current traffic."
-        )
-        yield Advice(subject=ADVICE_SUBJECT, message=message, reasons=(cpu.basis,))
+        problem = "the CPU use at the peak cannot be estimated from the current traffic"
+        yield Advice(ADVICE_SUBJECT, f"Run this again at a busier time: {problem}.", reasons=(cpu.basis,))
     elif cpu and not cpu.sufficient:
         larger = f", or give each {cpu.after_loss / MAX_USAGE:.1f} times the CPUs"
         reason = f"with one lost, the others would use an estimated {cpu.after_loss:.0%} of their CPUs at the peak"

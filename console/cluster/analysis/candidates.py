@@ -18,7 +18,7 @@ HEARTBEAT_LIMIT_S = 4.0
 """A member without a heartbeat for longer does not answer, although its peers may report it healthy for 10 s."""
 
 
-class Criterion(Immutable, kw_only=True):
+class Criterion(Immutable):
     """One requirement for a candidate, with the measured value."""
 
     name: str
@@ -50,10 +50,7 @@ def list_candidates(snapshot: Snapshot) -> list[Candidate]:
     """Every other member as a candidate; the eligible first, in the order in which they are likely to take over."""
     primary = snapshot.replica_set.primary
     others = [member for member in snapshot.replica_set.members if member is not primary]
-    judged = [
-        (member, _with_election_bar(_make_candidate(member, snapshot.replica_set), member, snapshot))
-        for member in others
-    ]
+    judged = [(member, _make_candidate(member, snapshot)) for member in others]
     successor = _choose_successor([member for member, candidate in judged if candidate.eligible])
     judged.sort(key=lambda pair: (not pair[1].eligible, pair[0] is not successor, rank_for_election(pair[0])))
     return [candidate for _, candidate in judged]
@@ -132,57 +129,51 @@ def _is_lagging(member: Member) -> bool:
     return member.lag_s is None or member.lag_s > LAG_NOISE_S
 
 
-def _make_candidate(member: Member, replica_set: ReplicaSet) -> Candidate:
-    primary, cut_off = replica_set.primary, list_cut_off_peers(replica_set, member)
+def _make_candidate(member: Member, snapshot: Snapshot) -> Candidate:
+    primary, cut_off = snapshot.replica_set.primary, list_cut_off_peers(snapshot.replica_set, member)
     return Candidate(
         member=member.name,
         criteria=(
             _check_reachable(member),
-            _make_criterion("state", member.state is MemberState.SECONDARY, str(member.state), "SECONDARY"),
-            _make_criterion("votes", member.voting, "newly added" if member.newly_added else str(member.votes), "1"),
-            _make_criterion("priority", member.priority > 0, f"{member.priority:g}", "above 0"),
+            Criterion("state", member.state is MemberState.SECONDARY, str(member.state), "SECONDARY"),
+            Criterion("votes", member.voting, "newly added" if member.newly_added else str(member.votes), "1"),
+            Criterion("priority", member.priority > 0, f"{member.priority:g}", "above 0"),
             _check_full_member(member),
-            *([_make_criterion("backup lock", False, "held", "none")] if member.backup_lock else ()),
-            *([_make_criterion("link", False, f"to {join_names(cut_off)} broken", "to work")] if cut_off else ()),
+            *([Criterion("backup lock", False, "held", "none")] if member.backup_lock else ()),
+            *([Criterion("link", False, f"to {join_names(cut_off)} broken", "to work")] if cut_off else ()),
             _check_limit("lag", member.lag_s, LAG_LIMIT_S),
             _check_limit("heartbeat", get_heartbeat_age_s(member, primary), HEARTBEAT_LIMIT_S),
+            *_check_election_bar(member, snapshot),
         ),
         priority=member.priority,
         lag_s=member.lag_s,
     )
 
 
-def _with_election_bar(candidate: Candidate, member: Member, snapshot: Snapshot) -> Candidate:
-    """The candidate, with a known freeze or step-down period that keeps it from being elected."""
+def _check_election_bar(member: Member, snapshot: Snapshot) -> list[Criterion]:
+    """A known freeze or step-down period that keeps it from being elected."""
     bar = next((bar for bar in snapshot.election_bars if bar.address == member.address), None)
     if bar is None:
-        return candidate
+        return []
     left_s = (bar.until - snapshot.at).total_seconds()
     message = f"not allowed for {left_s:.0f} s more, or until `unfreeze {member.name}`"
-    return replace(candidate, criteria=(*candidate.criteria, _make_criterion("election", False, message, "allowed")))
-
-
-def _make_criterion(name: str, ok: bool, value: str, limit: str) -> Criterion:
-    return Criterion(name=name, ok=ok, value=value, limit=limit)
+    return [Criterion("election", False, message, "allowed")]
 
 
 def _check_reachable(member: Member) -> Criterion:
     ok = member.health is Health.UP and is_fresh(member.age_s)
-    return _make_criterion(
+    return Criterion(
         "answers", ok, f"{member.health}, {describe_age(member.age_s)}", f"up, seen within {MAX_AGE_S:g} s"
     )
 
 
 def _check_full_member(member: Member) -> Criterion:
-    kinds = [
-        kind
-        for kind, applies in (("arbiter", member.arbiter), ("hidden", member.hidden), ("delayed", member.delay_s > 0))
-        if applies
-    ]
-    return _make_criterion("kind", not kinds, " and ".join(kinds) or "full member", "full member")
+    flags = {"arbiter": member.arbiter, "hidden": member.hidden, "delayed": member.delay_s > 0}
+    kinds = [kind for kind, applies in flags.items() if applies]
+    return Criterion("kind", not kinds, " and ".join(kinds) or "full member", "full member")
 
 
 def _check_limit(name: str, measured_s: float | None, limit_s: float) -> Criterion:
     ok = measured_s is not None and measured_s <= limit_s
     value = "unknown" if measured_s is None else f"{measured_s:.1f} s"
-    return _make_criterion(name, ok, value, f"at most {limit_s:g} s")
+    return Criterion(name, ok, value, f"at most {limit_s:g} s")

@@ -105,9 +105,7 @@ def measure_quorum(replica_set: ReplicaSet) -> Quorum:
     quorum = _count_quorum(replica_set)
     if quorum.tolerated_losses and find_broken_links(replica_set):
         # Now it matters which member is lost. Each single loss is tried, and no second one is promised.
-        losses = (
-            _count_quorum(_with_member_down(replica_set, member.name)) for member in replica_set.members if member.up
-        )
+        losses = (_count_quorum(_with_member_down(replica_set, m.name)) for m in replica_set.members if m.up)
         return replace(quorum, tolerated_losses=int(all(left.can_write for left in losses)))
     return quorum
 

@@ -72,7 +72,7 @@ def with_node_started(snapshot: Snapshot, name: str) -> Snapshot:
     nodes = (replace(n, service=ServiceState.RUNNING) if n.name == name else n for n in snapshot.nodes)
     balancers = (replace(b, health=Health.UP, reason="") if b.name == name else b for b in snapshot.balancers)
     servers = (_with_balancer_up(_make_healthy(s) if s.name == name else s, name) for s in snapshot.app_servers)
-    members = (_make_caught_up(m, snapshot.replica_set) if m is member else m for m in _get_members(snapshot))
+    members = (_make_caught_up(m, snapshot.replica_set) if m is member else m for m in snapshot.replica_set.members)
     replica_set = simulate_election(replace(snapshot.replica_set, members=tuple(members)))
     changed = replace(snapshot, nodes=tuple(nodes), balancers=tuple(balancers), app_servers=tuple(servers))
     return _update_tolerance(replace(changed, replica_set=replica_set))
@@ -94,11 +94,8 @@ def predict_set_without(replica_set: ReplicaSet, names: Set[str]) -> ReplicaSet:
 def with_member_removed(snapshot: Snapshot, name: str) -> Snapshot:
     """That member is removed from the configuration, so votes and majority are counted without it."""
     removed = snapshot.member(name)
-    return (
-        snapshot
-        if removed is None
-        else _with_members(snapshot, (m for m in _get_members(snapshot) if m is not removed))
-    )
+    remaining = (member for member in snapshot.replica_set.members if member is not removed)
+    return _with_members(snapshot, remaining) if removed else snapshot
 
 
 def with_member_added(snapshot: Snapshot, name: str, votes: int = 1) -> Snapshot:
@@ -115,15 +112,14 @@ def with_member_added(snapshot: Snapshot, name: str, votes: int = 1) -> Snapshot
         lag_s=0.0,
     )
     spares = tuple(s for s in snapshot.spare_members if s is not spare)
-    return _with_members(replace(snapshot, spare_members=spares), (*_get_members(snapshot), joined))
+    return _with_members(replace(snapshot, spare_members=spares), (*snapshot.replica_set.members, joined))
 
 
 def with_priority(snapshot: Snapshot, name: str, priority: float) -> Snapshot:
     """That member has this priority; a frozen one has 0."""
     changed = snapshot.member(name)
-    return _with_members(
-        snapshot, (replace(m, priority=priority) if m is changed else m for m in _get_members(snapshot))
-    )
+    members = (replace(m, priority=priority) if m is changed else m for m in snapshot.replica_set.members)
+    return _with_members(snapshot, members)
 
 
 def _with_entries(snapshot: Snapshot, name: str, change: Callable[[PoolMember], PoolMember]) -> Snapshot:
@@ -139,10 +135,6 @@ def _with_members(snapshot: Snapshot, members: Iterable[Member]) -> Snapshot:
     votes = sum(member.voting for member in listed)
     replica_set = replace(snapshot.replica_set, members=listed, votes=votes, majority=votes // 2 + 1)
     return _update_tolerance(replace(snapshot, replica_set=simulate_election(replica_set)))
-
-
-def _get_members(snapshot: Snapshot) -> tuple[Member, ...]:
-    return snapshot.replica_set.members
 
 
 def _make_healthy(server: AppServer) -> AppServer:

@@ -1,4 +1,4 @@
-"""What a change or a loss would leave in service, and which member would take over. Nothing is changed."""
+"""What a change or a loss would leave in service. Nothing is changed."""
 
 from collections.abc import Iterator
 from enum import StrEnum
@@ -10,17 +10,9 @@ from console.cluster.analysis import oplog
 from console.cluster.analysis.candidates import Criterion
 from console.cluster.analysis.capacity import PeakLoad
 from console.cluster.analysis.reachability import describe_broken_links
-from console.cluster.analysis.redundancy import (
-    Redundancy,
-    count_serving,
-    measure_quorum,
-    measure_redundancy,
-)
+from console.cluster.analysis.redundancy import Redundancy, count_serving, measure_quorum, measure_redundancy
 from console.cluster.analysis.serving import group_by_backend, is_serving
-from console.cluster.analysis.simulation import (
-    predict_set_without,
-    with_server_in_maint,
-)
+from console.cluster.analysis.simulation import predict_set_without, with_server_in_maint
 from console.cluster.base.duration import format_duration, format_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import AppServer, Balancer, Member, ReplicaSet, Snapshot
@@ -58,19 +50,14 @@ def assess_impact(before: Snapshot, after: Snapshot, tier: str = "", absence_s: 
     `absence_s`: how long the members that go down are planned to be down; 0 if they do not come back.
     """
     tiers = (tier,) if tier else _list_changed_tiers(before, after)
-    now, then, further = (
-        measure_redundancy(before),
-        measure_redundancy(after),
-        measure_redundancy(_with_worst_loss(after, tiers)),
-    )
+    then, further = measure_redundancy(after), measure_redundancy(_with_worst_loss(after, tiers))
     exposed = _describe_domain_risks(before, after, tiers)
     oplog_checks = _check_absent_members(before, after, absence_s)
+    oplog_too_short = not all(check.ok for check in oplog_checks.values())
     return Impact(
-        grade=_grade(
-            then, further, tiers, exposed=bool(exposed) or not all(check.ok for check in oplog_checks.values())
-        ),
+        grade=_grade(then, further, tiers, exposed=bool(exposed) or oplog_too_short),
         summary="; ".join(_describe_servers(then) if tier == "app" else _describe_members(then) for tier in tiers),
-        before=now,
+        before=measure_redundancy(before),
         after=then,
         after_next_loss=further,
         considerations=(
@@ -109,10 +96,7 @@ def _format_window(seconds: float) -> str:
 
 
 def _list_changed_tiers(before: Snapshot, after: Snapshot) -> tuple[str, ...]:
-    differs = {
-        "app": before.app_servers != after.app_servers,
-        "replica_set": before.replica_set != after.replica_set,
-    }
+    differs = {"app": before.app_servers != after.app_servers, "replica_set": before.replica_set != after.replica_set}
     return tuple(tier for tier, changed in differs.items() if changed) or ("app",)
 
 
@@ -151,11 +135,7 @@ def _grade(after: Redundancy, further: Redundancy, tiers: tuple[str, ...], *, ex
 
 def _describe_domain_risks(before: Snapshot, after: Snapshot, tiers: tuple[str, ...]) -> tuple[str, ...]:
     """What the loss of one failure domain would stop after the change, but not before."""
-    parts: tuple[AppServer | Balancer | Member, ...] = (
-        *after.balancers,
-        *after.app_servers,
-        *after.replica_set.members,
-    )
+    parts: list[AppServer | Balancer | Member] = [*after.balancers, *after.app_servers, *after.replica_set.members]
     stops: dict[str, list[str]] = {}
     for domain in sorted({part.domain for part in parts if part.domain}):
         for tier in tiers:
@@ -183,17 +163,14 @@ def _describe_servers(after: Redundancy) -> str:
         none = inflect(after.app_servers, "no application server", f"none of {after.app_servers} application servers")
         return f"{none} stays in service{where}: {left}"
     left = f"{after.servers_up} of {after.app_servers} application servers" + (f" and {backups}" if backups else "")
-    return (
-        f"{left} {inflect(after.servers_up + after.backups, 'stays', 'stay')} in service{where}; "
-        f"{_describe_tolerance(after.servers_up - 1)}"
-    )
+    verb = inflect(after.servers_up + after.backups, "stays", "stay")
+    return f"{left} {verb} in service{where}; {_describe_tolerance(after.servers_up - 1)}"
 
 
 def _describe_members(after: Redundancy) -> str:
+    votes, needed = pluralize(after.votes_up, "vote"), f"{format_is_are(after.majority)} needed"
     if after.votes_up < after.majority:
-        return (
-            f"{pluralize(after.votes_up, 'vote')} would be up and {format_is_are(after.majority)} needed: writes stop"
-        )
+        return f"{votes} would be up and {needed}: writes stop"
     if not after.electable:
         return "no member can become Primary: writes stop"
     if after.data_voters_up < after.write_majority:
@@ -203,8 +180,8 @@ def _describe_members(after: Redundancy) -> str:
         )
     if not after.concern_met:
         return f"{after.concern_description}: writes wait"
-    votes = f"{pluralize(after.votes_up, 'vote')} {inflect(after.votes_up, 'stays', 'stay')} up"
-    return f"{votes} and {format_is_are(after.majority)} needed; {_describe_tolerance(after.tolerated_losses)}"
+    verb = inflect(after.votes_up, "stays", "stay")
+    return f"{votes} {verb} up and {needed}; {_describe_tolerance(after.tolerated_losses)}"
 
 
 def _describe_peak(after: Snapshot, then: PeakLoad, further: PeakLoad) -> Iterator[str]:

@@ -48,6 +48,4 @@ def find_subject_row(subject: str, snapshot: Snapshot) -> tuple[str, str] | None
 
 def list_row_findings(snapshot: Snapshot, tier: str, name: str) -> tuple[Finding, ...]:
     """The findings whose details are those of this row."""
-    return tuple(
-        finding for finding in snapshot.findings if find_subject_row(finding.subject, snapshot) == (tier, name)
-    )
+    return tuple(f for f in snapshot.findings if find_subject_row(f.subject, snapshot) == (tier, name))

@@ -4,6 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import TypeVar
 
+from msgspec.structs import replace
+
 from console.cluster.analysis.redundancy import Quorum, count_serving, measure_quorum
 from console.cluster.analysis.serving import is_serving
 from console.cluster.analysis.simulation import predict_set_without
@@ -80,9 +82,7 @@ def describe_server_conflicts(snapshot: Snapshot, server: AppServer) -> str:
     conflicts = []
     if differing := list_conflicting_entries(server):
         balancers = join_names(entry.balancer for entry in differing)
-        conflicts.append(
-            f"{str(differing[0].check).upper()} on {balancers}, own health check {str(server.health).upper()}"
-        )
+        conflicts.append(f"{differing[0].check.upper()} on {balancers}, own health check {server.health.upper()}")
     for backend in sorted({entry.backend for entry in server.entries}):
         admins: dict[str, object] = {p.balancer: p.admin for p in server.entries if p.known and p.backend == backend}
         if len(set(admins.values())) > 1:
@@ -90,10 +90,8 @@ def describe_server_conflicts(snapshot: Snapshot, server: AppServer) -> str:
     if server.database_health is Health.DOWN and snapshot.replica_set.primary is not None:
         conflicts.append("it reports that its database fails, but the replica set has a Primary")
     if server.health is Health.DOWN and server.database_health is Health.UP and not differing:
-        active = [
-            entry for entry in server.entries if entry.known and entry.admin is Admin.READY and entry.check is Health.UP
-        ]
-        conflicts += [f"it still gets traffic from {join_names(entry.balancer for entry in active)}"] if active else []
+        active = [e.balancer for e in server.known_entries if e.admin is Admin.READY and e.check is Health.UP]
+        conflicts += [f"it still gets traffic from {join_names(active)}"] if active else []
     return "; ".join(conflicts)
 
 
@@ -105,10 +103,8 @@ def describe_member_conflicts(snapshot: Snapshot, member: Member) -> str:
     ]
     primary = snapshot.replica_set.primary
     if member.health is Health.UP and primary and member.believes_primary not in (None, primary.address):
-        conflicts.append(
-            f"it reports {snapshot.get_member_name(str(member.believes_primary))} as Primary, "
-            f"but {primary.name} is Primary"
-        )
+        reported = snapshot.get_member_name(str(member.believes_primary))
+        conflicts.append(f"it reports {reported} as Primary, but {primary.name} is Primary")
     return "; ".join(conflicts)
 
 
@@ -124,14 +120,12 @@ def find_disagreeing_peers(snapshot: Snapshot, member: Member) -> Iterator[tuple
 def _assess_domain(
     snapshot: Snapshot, name: str, balancers: tuple[str, ...], servers: tuple[str, ...], members: tuple[str, ...]
 ) -> FailureDomain:
-    fields = {"name": name, "balancers": balancers, "app_servers": servers, "members": members}
+    domain = FailureDomain(name=name, balancers=balancers, app_servers=servers, members=members)
     if not name:
-        return FailureDomain(**fields, summary="no failure domain configured")  # type: ignore[arg-type]
+        return replace(domain, summary="no failure domain configured")
     left, now = count_serving(snapshot, without=name), count_serving(snapshot)
-    before, after = (
-        measure_quorum(snapshot.replica_set),
-        measure_quorum(predict_set_without(snapshot.replica_set, set(members))),
-    )
+    before = measure_quorum(snapshot.replica_set)
+    after = measure_quorum(predict_set_without(snapshot.replica_set, set(members)))
     failing = snapshot.service.requests.result is Result.NO
     service = left > 0 if now and not failing else None
     writes = after.can_write if before.can_write else None
@@ -143,7 +137,7 @@ def _assess_domain(
         outcome = "service continues, writes can resume"
     in_service = f"{left} of {len(snapshot.app_servers)} servers in service"
     summary = f"{outcome}: {in_service}, {_describe_votes(snapshot, after)}"
-    return FailureDomain(**fields, service_survives=service, writes_survive=writes, summary=summary)  # type: ignore[arg-type]
+    return replace(domain, service_survives=service, writes_survive=writes, summary=summary)
 
 
 def _describe_votes(snapshot: Snapshot, after: Quorum) -> str:

@@ -98,11 +98,8 @@ def _judge_without_findings(snapshot: Snapshot) -> Verdict:
     """Healthy only if everything that must serve has been read, and serves."""
     servers, replica_set = snapshot.app_servers, snapshot.replica_set
     out = [server for server in servers if server.admin_states - {Admin.READY}]
-    needed: tuple[Balancer | Member | AppServer, ...] = (
-        *snapshot.balancers,
-        *replica_set.members,
-        *(server for server in servers if server not in out),
-    )
+    ready = [server for server in servers if server not in out]
+    needed: list[Balancer | Member | AppServer] = [*snapshot.balancers, *replica_set.members, *ready]
     unread = [part for part in needed if part.age_s is None and part.health is Health.UNKNOWN]
     if unread or not replica_set.known:
         subject = "the replica set" if not replica_set.known else pluralize(len(unread), "node")

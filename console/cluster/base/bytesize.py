@@ -20,6 +20,7 @@ BYTES_PER_UNIT = {
     **dict.fromkeys(("t", "ti", "tib"), 2**40),
 }
 """`8G` is 8 GiB, as in systemd, Docker and Java; `8GB` is decimal."""
+BINARY_UNITS = ((2**30, "GiB"), (2**20, "MiB"), (2**10, "KiB"))
 SIZE_PATTERN = re.compile(rf"({NUMBER_PATTERN})\s*([a-z]*)")
 MIN_UNITLESS_BYTES = 2**20
 """A smaller number without a unit is not meant as bytes."""
@@ -46,16 +47,17 @@ class ByteSize(int):
 
 def format_exact_bytes(size_bytes: int) -> str:
     """The exact amount in the largest possible unit: `8 GiB`, `1495 MiB`, `1000 GB`, else plain bytes."""
-    candidates = (
-        format_bytes(size_bytes),
-        *(f"{size_bytes // BYTES_PER_UNIT[unit.lower()]} {unit}" for unit in ("MiB", "GB", "MB")),
-    )
+    truncated = (f"{size_bytes // BYTES_PER_UNIT[unit.lower()]} {unit}" for unit in ("MiB", "GB", "MB"))
+    candidates = (format_bytes(size_bytes), *truncated)
     return next((text for text in candidates if ByteSize(text) == size_bytes), f"{size_bytes} bytes")
 
 
 def format_bytes(size_bytes: int) -> str:
     """Rounded, in the largest binary unit: `8 GiB`, `1.5 GiB`, `512 MiB`."""
-    for unit, size in (("GiB", 2**30), ("MiB", 2**20), ("KiB", 2**10)):
-        if size_bytes >= size:
-            return f"{size_bytes / size:.2f}".rstrip("0").rstrip(".") + f" {unit}"
-    return f"{size_bytes} bytes"
+    size, unit = choose_unit(size_bytes)
+    return f"{size_bytes / size:.2f}".rstrip("0").rstrip(".") + f" {unit}"
+
+
+def choose_unit(size_bytes: int) -> tuple[int, str]:
+    """The size and the name of the largest binary unit that fits into this amount."""
+    return next(((size, unit) for size, unit in BINARY_UNITS if size_bytes >= size), (1, "bytes"))

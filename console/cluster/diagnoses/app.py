@@ -13,11 +13,7 @@ from console.cluster.analysis.serving import (
 from console.cluster.base.freshness import get_reason, is_unread
 from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, info, warning
 from console.cluster.diagnoses.pools import join_backends
-from console.cluster.diagnoses.steps import (
-    suggest_health_path_fix,
-    suggest_restoring_server,
-    suggest_start,
-)
+from console.cluster.diagnoses.steps import suggest_health_path_fix, suggest_restoring_server, suggest_start
 from console.cluster.service.visibility import is_silent
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, Snapshot
 from console.cluster.text import format_by_value, inflect, join_names, pluralize
@@ -56,8 +52,7 @@ def detect_server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """Its own health check gives no answer."""
     for server in snapshot.app_servers:
         if server.health is Health.UNKNOWN and not is_unread(server) and not _is_down(server):
-            text = f"The health of {server.name} is unknown: {get_reason(server)}."
-            yield warning(server.name, text)
+            yield warning(server.name, f"The health of {server.name} is unknown: {get_reason(server)}.")
 
 
 @diagnosis(
@@ -110,10 +105,8 @@ def detect_admin_state_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
         for backend in sorted({entry.backend for entry in server.known_entries}):
             admins = {entry.balancer: entry.admin for entry in server.known_entries if entry.backend == backend}
             if len(set(admins.values())) > 1:
-                text = (
-                    f"The state of {server.name} in {backend} differs between load balancers: "
-                    f"{format_by_value(admins)}."
-                )
+                states = format_by_value(admins)
+                text = f"The state of {server.name} in {backend} differs between load balancers: {states}."
                 taken_out = Admin.MAINT if Admin.MAINT in admins.values() else Admin.DRAIN
                 yield warning(server.name, text, f"{taken_out} {server.name}")
 
@@ -125,12 +118,8 @@ def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
         entries = server.known_entries
         if entries and all(entry.admin is not Admin.READY for entry in entries):
             states = join_names({str(entry.admin) for entry in entries})
-            left = (
-                "unknown number of sessions left"
-                if server.sessions is None
-                else f"{pluralize(server.sessions, 'session')} left"
-            )
-            text = f"{server.name} is out of service ({states}) on {_join_balancers(entries)}: {left}."
+            left = "unknown number of sessions" if server.sessions is None else pluralize(server.sessions, "session")
+            text = f"{server.name} is out of service ({states}) on {_join_balancers(entries)}: {left} left."
             yield info(server.name, text, f"ready {server.name}")
 
 
@@ -237,8 +226,7 @@ def detect_stopping_server(snapshot: Snapshot) -> Iterator[Finding]:
         if stopping := [entry for entry in server.known_entries if entry.stopping]:
             check = f" ({stopping[0].check_says})" if stopping[0].check_says else ""
             reports = f"its health check reports that it is stopping{check}"
-            text = f"{server.name} gets no new clients in {join_backends(stopping)}: {reports}."
-            yield info(server.name, text)
+            yield info(server.name, f"{server.name} gets no new clients in {join_backends(stopping)}: {reports}.")
 
 
 @diagnosis("agent-check-off", info=Rank.NOTICE + 60, advice="`ready SERVER` turns it on", scope=Scope.SERVER)
@@ -262,13 +250,9 @@ def detect_agent_check_off(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_missing_check(snapshot: Snapshot) -> Iterator[Finding]:
     """A load balancer has no health check for it, and sends it traffic even when it is down."""
     for server in snapshot.app_servers:
-        unchecked = [entry for entry in server.known_entries if not entry.checked]
-        if unchecked:
-            text = (
-                f"{server.name} has no health check in {join_backends(unchecked)}: "
-                "it gets traffic even when it is down."
-            )
-            yield warning(server.name, text)
+        if unchecked := [entry for entry in server.known_entries if not entry.checked]:
+            problem = f"{server.name} has no health check in {join_backends(unchecked)}"
+            yield warning(server.name, f"{problem}: it gets traffic even when it is down.")
 
 
 def _is_down(server: AppServer) -> bool:

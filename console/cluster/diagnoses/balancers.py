@@ -4,9 +4,7 @@ from collections.abc import Iterator
 
 from console.cluster.base.freshness import get_reason, is_unread
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
-from console.cluster.diagnoses.steps import (
-    suggest_start,
-)
+from console.cluster.diagnoses.steps import suggest_start
 from console.cluster.service.requests import has_failing_address
 from console.cluster.snapshot import Finding, Health, Snapshot
 
@@ -26,10 +24,8 @@ def detect_balancer_down(snapshot: Snapshot) -> Iterator[Finding]:
     none_up = not any(balancer.health is Health.UP for balancer in snapshot.balancers)
     for balancer in snapshot.balancers:
         if balancer.health is Health.DOWN:
-            text = f"{balancer.name} is down: {get_reason(balancer)}."
-            yield (critical if none_up or has_failing_address(balancer.name, snapshot) else warning)(
-                balancer.name, text
-            )
+            report = critical if none_up or has_failing_address(balancer.name, snapshot) else warning
+            yield report(balancer.name, f"{balancer.name} is down: {get_reason(balancer)}.")
 
 
 @diagnosis(
@@ -79,5 +75,4 @@ def detect_read_only_balancer(snapshot: Snapshot) -> Iterator[Finding]:
     for balancer in snapshot.balancers:
         if balancer.writable is False:
             reason = f": {balancer.read_only_reason}" if balancer.read_only_reason else ""
-            text = f"{balancer.name} is read-only for this console{reason}."
-            yield info(balancer.name, text)
+            yield info(balancer.name, f"{balancer.name} is read-only for this console{reason}.")

@@ -123,12 +123,8 @@ def diagnosis(
 
 def run_diagnoses(scope: Scope, snapshot: Snapshot) -> list[Finding]:
     """The findings of all diagnoses with this scope, unsorted."""
-    return [
-        finding
-        for declared in DECLARATIONS.values()
-        if declared.scope is scope
-        for finding in declared.detect(snapshot)
-    ]
+    detectors = (declared.detect for declared in DECLARATIONS.values() if declared.scope is scope)
+    return [finding for detect in detectors for finding in detect(snapshot)]
 
 
 def critical(subject: str, message: str, action: str = "") -> Finding:

@@ -64,8 +64,5 @@ def detect_pending_approval(snapshot: Snapshot) -> Iterator[Finding]:
         if request.agreed is None:
             since = format_time(request.since, "minutes")
             waiting = f"{request.owner} has been waiting for another operator's approval since {since}"
-            text = (
-                f"{waiting}: {request.says} ({request.reason}). To approve, "
-                f"run `watchkeeper runbook approve {request.run}`."
-            )
-            yield info(request.run, text)
+            fix = f"To approve, run `watchkeeper runbook approve {request.run}`."
+            yield info(request.run, f"{waiting}: {request.says} ({request.reason}). {fix}")

@@ -6,16 +6,13 @@ from console.cluster.analysis.candidates import HEARTBEAT_LIMIT_S, LAG_LIMIT_S, 
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.diagnoses.progress import describe_sync_progress
 from console.cluster.diagnoses.replica_set import find_peers_seeing_up
-from console.cluster.diagnoses.steps import (
-    suggest_login_fix,
-    suggest_start,
-)
+from console.cluster.diagnoses.steps import suggest_login_fix, suggest_start
+from console.cluster.events.kinds import SERVING_STATES
 from console.cluster.service.writes import measure_stall_s, needs_majority, refuses_connections
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
 from console.cluster.text import format_by_value, inflect, join_names
 
 SECTION = "Members"
-_SERVING_STATES = (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
 _STATE_MEANINGS = {
     MemberState.RECOVERING: "it serves no reads and cannot be elected",
     MemberState.ROLLBACK: "it is rolling back writes that were not majority-committed",
@@ -47,9 +44,8 @@ def detect_member_down(snapshot: Snapshot) -> Iterator[Finding]:
         if member.health is Health.DOWN and not outside and not find_peers_seeing_up(snapshot, member):
             message = f"{member.name} is down{_format_reason(member)}{_format_peer_views(member)}."
             if blocked and (waiting := [m.name for m in replica_set.members if m.sync_source == member.address]):
-                yield critical(
-                    member.name, f"{message} Writes wait: it is still the sync source of {join_names(waiting)}."
-                )
+                effect = f"Writes wait: it is still the sync source of {join_names(waiting)}."
+                yield critical(member.name, f"{message} {effect}")
             else:
                 yield warning(member.name, message)
 
@@ -69,8 +65,7 @@ def detect_unreachable_member(snapshot: Snapshot) -> Iterator[Finding]:
         if member.health is not Health.UP and (seen := find_peers_seeing_up(snapshot, member)):
             verb = inflect(len(seen), "sees", "see")
             peer_views = format_by_value({name: f"still {verb} it as {state}" for name, state in seen.items()})
-            text = f"{member.name} is unreachable from here{_format_reason(member)}; {peer_views}."
-            yield warning(member.name, text)
+            yield warning(member.name, f"{member.name} is unreachable from here{_format_reason(member)}; {peer_views}.")
 
 
 @diagnosis(
@@ -84,13 +79,9 @@ def detect_unreachable_member(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_member_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """Neither this machine nor the members get an answer."""
     for member in _list_diagnosable(snapshot):
-        if (
-            member.health is Health.UNKNOWN
-            and not find_peers_seeing_up(snapshot, member)
-            and not member.certificate_expired
-        ):
-            text = f"The state of {member.name} is unknown{_format_reason(member)}."
-            yield warning(member.name, text)
+        unexplained = member.health is Health.UNKNOWN and not member.certificate_expired
+        if unexplained and not find_peers_seeing_up(snapshot, member):
+            yield warning(member.name, f"The state of {member.name} is unknown{_format_reason(member)}.")
 
 
 @diagnosis(
@@ -103,7 +94,7 @@ def detect_member_not_serving(snapshot: Snapshot) -> Iterator[Finding]:
     """It is in a state in which it serves no clients, such as RECOVERING or ROLLBACK."""
     for member in _list_diagnosable(snapshot):
         # member-name-wrong reports REMOVED members that the configuration contains.
-        explained = (*_SERVING_STATES, MemberState.STARTUP2, MemberState.REMOVED)
+        explained = (*SERVING_STATES, MemberState.STARTUP2, MemberState.REMOVED)
         not_serving = member.health is Health.UP and member.state not in explained
         if not_serving and member.configured and not member.too_stale:
             meaning = _STATE_MEANINGS.get(member.state, "it does not serve clients")
@@ -185,7 +176,6 @@ def _format_reason(member: Member) -> str:
 
 
 def _format_peer_views(member: Member) -> str:
-    states = {
-        name: f"{inflect(len(member.seen_by), 'sees', 'see')} it as {view.state}" for name, view in member.seen_by
-    }
+    verb = inflect(len(member.seen_by), "sees", "see")
+    states = {name: f"{verb} it as {view.state}" for name, view in member.seen_by}
     return f"; {format_by_value(states)}" if states else ""

@@ -5,9 +5,7 @@ from collections.abc import Iterator
 from console.cluster.base.bytesize import format_bytes
 from console.cluster.base.freshness import get_reason, is_unread
 from console.cluster.diagnoses.finding import Rank, diagnosis, info, warning
-from console.cluster.diagnoses.steps import (
-    suggest_resize,
-)
+from console.cluster.diagnoses.steps import suggest_resize
 from console.cluster.sizing import GIB, MIB, compute_default_cache, get_effective_size
 from console.cluster.snapshot import Finding, Health, Member, Node, Snapshot
 
@@ -26,8 +24,7 @@ def detect_host_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """This console cannot read the host; its services may work."""
     for node in snapshot.nodes:
         if node.has_shell and node.health is Health.UNKNOWN and not is_unread(node):
-            message = f"The state of the host of {node.name} is unknown: {get_reason(node)}."
-            yield info(node.name, message)
+            yield info(node.name, f"The state of the host of {node.name} is unknown: {get_reason(node)}.")
 
 
 @diagnosis("host-down", warning=Rank.REDUNDANCY + 10, step="check the host of {subject}", advice="check the host")
@@ -65,7 +62,7 @@ def detect_nearly_full_disk(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_oversized_cache(snapshot: Snapshot) -> Iterator[Finding]:
     """The WiredTiger cache may grow beyond the node's memory."""
-    caches = {name: member.cache_bytes or 0 for member in snapshot.replica_set.members for name in _get_names(member)}
+    caches = {name: m.cache_bytes or 0 for m in snapshot.replica_set.members for name in (m.address, m.name)}
     for node in snapshot.nodes:
         if node.size is None and not caches.get(node.name):
             continue
@@ -81,10 +78,6 @@ def detect_oversized_cache(snapshot: Snapshot) -> Iterator[Finding]:
             f"{size.memory_bytes / GIB:.3g} GiB of memory: mongod may be killed. Limit the cache: {fix}."
         )
         yield warning(node.name, message)
-
-
-def _get_names(member: Member) -> tuple[str, str]:
-    return member.address, member.name
 
 
 @diagnosis("looks-alike", warning=Rank.CONSOLE + 50, step="rename {subject}")

@@ -26,10 +26,8 @@ def detect_lost_drain(snapshot: Snapshot) -> Iterator[Finding]:
             balancers = join_names(entry.balancer for entry in lost)
             text = (
                 f"{server.name} was in {admin} but takes traffic again in {join_backends(lost)}, "
-                "after a reload or restart "
-                f"of {balancers}. Run `{admin} {server.name}` to take it out of service again, "
-                f"or `ready {server.name}` "
-                "to leave it in service."
+                f"after a reload or restart of {balancers}. Run `{admin} {server.name}` to take it out of service "
+                f"again, or `ready {server.name}` to leave it in service."
             )
             yield (critical if was_maint else warning)(server.name, text, f"{admin} {server.name}")
 
@@ -54,10 +52,8 @@ def detect_weight_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
         for backend in sorted({entry.backend for entry in server.known_entries}):
             weights = {entry.balancer: entry.weight for entry in server.known_entries if entry.backend == backend}
             if len(set(weights.values())) > 1:
-                text = (
-                    f"The weight of {server.name} in {backend} differs between load balancers: "
-                    f"{format_by_value(weights)}."
-                )
+                values = format_by_value(weights)
+                text = f"The weight of {server.name} in {backend} differs between load balancers: {values}."
                 yield warning(server.name, text, f"set-weight {server.name}")
 
 
@@ -73,9 +69,7 @@ def detect_server_not_in_config(snapshot: Snapshot) -> Iterator[Finding]:
     for server in snapshot.app_servers:
         added = [entry for entry in server.known_entries if entry.dynamic]
         if added:
-            lines = dict.fromkeys(
-                f"to backend {entry.backend}: {_format_config_line(snapshot, entry)}" for entry in added
-            )
+            lines = dict.fromkeys(f"to backend {e.backend}: {_format_config_line(snapshot, e)}" for e in added)
             text = (
                 f"{server.name} was added at run time: the next reload of "
                 f"{join_names(entry.balancer for entry in added)} removes it. To keep it, add {'; '.join(lines)}"
@@ -97,10 +91,8 @@ def detect_server_only_in_config(snapshot: Snapshot) -> Iterator[Finding]:
             for server in pool.missing:
                 configured.setdefault(server, []).append(f"{pool.name} on {balancer.name}")
     for server, pools in sorted(configured.items()):
-        text = (
-            f"{server} was deleted at run time, but is still configured in {join_names(pools)}: a reload adds it again."
-        )
-        yield info(server, text)
+        problem = f"{server} was deleted at run time, but is still configured in {join_names(pools)}"
+        yield info(server, f"{problem}: a reload adds it again.")
 
 
 @diagnosis(

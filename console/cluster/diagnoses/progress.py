@@ -1,8 +1,7 @@
 """The progress of an initial sync as text."""
 
+from console.cluster.base.bytesize import choose_unit
 from console.cluster.snapshot import SyncProgress
-
-BYTE_UNITS = ((2**30, "GiB"), (2**20, "MiB"), (2**10, "KiB"))
 
 
 def describe_sync_progress(progress: SyncProgress | None) -> str:
@@ -13,7 +12,7 @@ def describe_sync_progress(progress: SyncProgress | None) -> str:
     percent = min(99, 100 * progress.copied_bytes // progress.total_bytes)
     # The total is an estimate from the start of the sync; beyond it, the remaining time is negative.
     total_bytes, left_s = max(progress.total_bytes, progress.copied_bytes), round(progress.remaining_s or 0)
-    size, unit = _choose_unit(total_bytes)
+    size, unit = choose_unit(total_bytes)
     left = f", about {left_s} s left" if left_s > 0 else ""
     failed = f", {progress.failed_attempts} failed attempts" if progress.failed_attempts else ""
     return f"{progress.copied_bytes / size:.1f} of {total_bytes / size:.1f} {unit}, {percent} %{left}{failed}"
@@ -21,9 +20,5 @@ def describe_sync_progress(progress: SyncProgress | None) -> str:
 
 def format_data_size(size_bytes: int) -> str:
     """`10.0 GiB`."""
-    size, unit = _choose_unit(size_bytes)
+    size, unit = choose_unit(size_bytes)
     return f"{size_bytes / size:.1f} {unit}"
-
-
-def _choose_unit(size_bytes: int) -> tuple[int, str]:
-    return next(((size, unit) for size, unit in BYTE_UNITS if size_bytes >= size), (1, "bytes"))

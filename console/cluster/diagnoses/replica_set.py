@@ -8,11 +8,7 @@ from console.cluster.analysis.primary import describe_votes_up, explain_unknown_
 from console.cluster.analysis.reachability import describe_split, find_broken_links
 from console.cluster.analysis.redundancy import Quorum, measure_quorum
 from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, info, warning
-from console.cluster.diagnoses.steps import (
-    suggest_login_fix,
-    suggest_majority_recovery,
-    suggest_starting_voter,
-)
+from console.cluster.diagnoses.steps import suggest_login_fix, suggest_majority_recovery, suggest_starting_voter
 from console.cluster.snapshot import Finding, Health, Member, ReplicaSet, Snapshot
 from console.cluster.text import format_by_value, format_is_are, join_names, pluralize
 
@@ -25,9 +21,8 @@ def _suggest_link_repair(finding: Finding, snapshot: Snapshot) -> NextStep | Non
     """If members are cut off, start a stopped one that may connect them, or repair the network."""
     if not find_broken_links(snapshot.replica_set):
         return None
-    return suggest_starting_voter(finding, snapshot) or NextStep(
-        label="check the network and the firewall between the members"
-    )
+    repair = NextStep(label="check the network and the firewall between the members")
+    return suggest_starting_voter(finding, snapshot) or repair
 
 
 @diagnosis(
@@ -80,10 +75,8 @@ def detect_two_primaries(snapshot: Snapshot) -> Iterator[Finding]:
     primary = snapshot.replica_set.primary
     if primary and len(writable) > 1:
         names = join_names(f"{m.name} (term {m.term})" for m in writable)
-        yield critical(
-            snapshot.replica_set.title,
-            f"{names} each accept writes as Primary. {primary.name} has the highest term and is the current Primary.",
-        )
+        current = f"{primary.name} has the highest term and is the current Primary."
+        yield critical(snapshot.replica_set.title, f"{names} each accept writes as Primary. {current}")
 
 
 @diagnosis(
@@ -106,14 +99,10 @@ def detect_lost_quorum(snapshot: Snapshot) -> Iterator[Finding]:
     seen = sum(m.voting and (m.up or bool(find_peers_seeing_up(snapshot, m))) for m in replica_set.members)
     if seen >= replica_set.majority:
         from_here = f"{replica_set.voters_up} of {replica_set.votes} votes can be reached from here"
-        text = (
-            f"Only {from_here} and {format_is_are(replica_set.majority)} needed, "
-            f"but the members themselves see {seen} up."
-        )
-        yield warning(snapshot.replica_set.title, text)
+        needed = f"{format_is_are(replica_set.majority)} needed"
+        yield warning(replica_set.title, f"Only {from_here} and {needed}, but the members themselves see {seen} up.")
     else:
-        text = f"{_describe_lost_majority(replica_set)}. {_describe_votes(replica_set)}."
-        yield critical(snapshot.replica_set.title, text)
+        yield critical(replica_set.title, f"{_describe_lost_majority(replica_set)}. {_describe_votes(replica_set)}.")
 
 
 def _suggest_regaining_margin(_: Finding, snapshot: Snapshot) -> NextStep | None:
@@ -122,11 +111,8 @@ def _suggest_regaining_margin(_: Finding, snapshot: Snapshot) -> NextStep | None
     members, quorum = [member for member in replica_set.members if member.configured], measure_quorum(replica_set)
     if any(member.backup_lock for member in members):
         return NextStep(label="wait for the end of the backup before you change a member")
-    if (
-        all(member.up for member in members)
-        and quorum.concern_margin == 0
-        and quorum.data_voters_up > quorum.write_majority
-    ):
+    limited_by_concern = quorum.concern_margin == 0 and quorum.data_voters_up > quorum.write_majority
+    if limited_by_concern and all(member.up for member in members):
         return NextStep(label="lower the default write concern, or add a member")
     return None
 
@@ -160,8 +146,7 @@ def detect_term_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Members are in different election terms."""
     terms = {m.name: m.term for m in list_answering(snapshot.replica_set) if m.term is not None}
     if len(set(terms.values())) > 1:
-        text = f"Members are in different election terms: {format_by_value(terms)}."
-        yield warning(snapshot.replica_set.title, text)
+        yield warning(snapshot.replica_set.title, f"Members are in different election terms: {format_by_value(terms)}.")
 
 
 @diagnosis(
@@ -199,8 +184,7 @@ def detect_version_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Members run different versions."""
     versions = {m.name: m.version for m in list_answering(snapshot.replica_set) if m.version}
     if len(set(versions.values())) > 1:
-        text = f"Members run different MongoDB versions: {format_by_value(versions)}."
-        yield info(snapshot.replica_set.title, text)
+        yield info(snapshot.replica_set.title, f"Members run different MongoDB versions: {format_by_value(versions)}.")
 
 
 def find_peers_seeing_up(snapshot: Snapshot, member: Member) -> dict[str, str]:

@@ -5,12 +5,11 @@ from collections.abc import Iterator
 from console.cluster.analysis.reachability import describe_broken_links, describe_split
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.analysis.write_concern import explain_unmet_concern
-from console.cluster.diagnoses import replica_set as set_findings
 from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, warning
 from console.cluster.diagnoses.steps import suggest_starting_any
 from console.cluster.snapshot import Finding, Snapshot
 
-SECTION = set_findings.SECTION
+SECTION = "Replica set"
 
 
 def _suggest_restoring_member(_: Finding, snapshot: Snapshot) -> NextStep | None:

@@ -30,9 +30,7 @@ def _suggest_drain(finding: Finding, snapshot: Snapshot) -> NextStep | None:
         return None
     # A drain would leave pinned clients on it.
     backends = [snapshot.backend(entry.balancer, entry.backend) for entry in entries]
-    needs_maint = any(entry.sticky for entry in entries) or any(
-        backend and backend.refuses_drain for backend in backends
-    )
+    needs_maint = any(entry.sticky for entry in entries) or any(b and b.refuses_drain for b in backends)
     return suggest_action("maint" if needs_maint else "drain", finding.subject)
 
 
@@ -57,9 +55,8 @@ def detect_failing_server(snapshot: Snapshot) -> Iterator[Finding]:
             where = f" in {join_backends(entries)}" if works_elsewhere else ""
             healthy = server.health is Health.UP
             check = ", but passes its health check" if healthy else f"; its health check: {get_reason(server)}"
-            yield (critical if harmful else warning)(
-                server.name, f"{server.name} {_describe_fault(entries)}{where}{check}."
-            )
+            report = critical if harmful else warning
+            yield report(server.name, f"{server.name} {_describe_fault(entries)}{where}{check}.")
 
 
 @diagnosis(
@@ -76,12 +73,9 @@ def detect_saturated_pool(snapshot: Snapshot) -> Iterator[Finding]:
         for backend in balancer.facts.backends:
             if _is_saturated(snapshot, balancer, backend):
                 effect = f", and it {_describe_fault([backend])}" if backend.fault else ""
-                queue = (
-                    f"{pluralize(backend.queue, 'request')} in its queue"
-                    if backend.queue
-                    else "all servers are at their limit"
-                )
-                message = f"Backend {backend.name} on {balancer.name} is saturated: {queue}{effect}."
+                queue = f"{pluralize(backend.queue, 'request')} in its queue"
+                evidence = queue if backend.queue else "all servers are at their limit"
+                message = f"Backend {backend.name} on {balancer.name} is saturated: {evidence}{effect}."
                 yield (critical if backend.fault else warning)(f"{balancer.name}/{backend.name}", message)
 
 
@@ -123,9 +117,8 @@ def detect_closed_frontend(snapshot: Snapshot) -> Iterator[Finding]:
     """A frontend does not listen. Critical if no other load balancer accepts clients, or if its address fails."""
     for balancer in snapshot.balancers:
         if names := [frontend.name for frontend in balancer.facts.frontends if frontend.closed]:
-            harmful = not any(b.accepts_clients for b in snapshot.balancers) or has_failing_address(
-                balancer.name, snapshot
-            )
+            all_refuse = not any(other.accepts_clients for other in snapshot.balancers)
+            harmful = all_refuse or has_failing_address(balancer.name, snapshot)
             commands = "; ".join(f"enable frontend {name}" for name in names)
             message = (
                 f"{balancer.name} refuses clients on the disabled {inflect(len(names), 'frontend', 'frontends')} "

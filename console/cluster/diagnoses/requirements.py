@@ -1,6 +1,6 @@
 """The requirements of a fault-tolerant deployment; each one that is not met is a finding."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from console.cluster.diagnoses.finding import (
     NextStep,
@@ -13,11 +13,8 @@ from console.cluster.diagnoses.finding import (
     warning,
 )
 from console.cluster.diagnoses.pools import join_backends
-from console.cluster.diagnoses.steps import (
-    suggest_adding_member,
-    suggest_adding_server,
-)
-from console.cluster.snapshot import Finding, Health, Member, Snapshot
+from console.cluster.diagnoses.steps import suggest_adding_member, suggest_adding_server
+from console.cluster.snapshot import Finding, Health, ReplicaSet, Snapshot
 from console.cluster.text import format_is_are, inflect, join_names, pluralize
 
 SECTION = "Requirements"
@@ -65,7 +62,7 @@ def detect_too_few_balancers(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_too_few_members(snapshot: Snapshot) -> Iterator[Finding]:
     """At least three voting members hold the data."""
-    total = sum(member.data_bearing for member in _list_voters(snapshot))
+    total = sum(member.voting and member.data_bearing for member in snapshot.replica_set.members)
     if total < MIN_MEMBERS and snapshot.replica_set.known:
         text = f"{pluralize(total, 'voting member')} with data: {MIN_MEMBERS} are needed to tolerate the loss of one."
         yield warning(snapshot.replica_set.title, text)
@@ -122,7 +119,7 @@ def detect_missing_domains(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_shared_domain(snapshot: Snapshot) -> Iterator[Finding]:
     """Members do not share a failure domain, and application servers do not all share one."""
-    for domain, names in _group_by_domain(_list_voters(snapshot)).items():
+    for domain, names in _group_voters_by_domain(snapshot.replica_set).items():
         if len(names) > 1:
             text = f"{join_names(names)} are all in {domain}: they may fail together."
             yield warning(snapshot.replica_set.title, text)
@@ -141,15 +138,13 @@ def detect_shared_domain(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_critical_domain(snapshot: Snapshot) -> Iterator[Finding]:
     """A majority of the votes is left after the loss of any one failure domain."""
     replica_set = snapshot.replica_set
-    for domain, names in _group_by_domain(_list_voters(snapshot)).items():
+    for domain, names in find_critical_domains(replica_set).items():
         left = replica_set.votes - len(names)
-        if left < replica_set.majority:
-            text = (
-                f"If {domain} fails ({join_names(names)}), {left} of {replica_set.votes} votes "
-                f"{inflect(left, 'is', 'are')} left and {format_is_are(replica_set.majority)} needed: "
-                "writes would stop."
-            )
-            yield warning(domain, text)
+        text = (
+            f"If {domain} fails ({join_names(names)}), {left} of {replica_set.votes} votes "
+            f"{inflect(left, 'is', 'are')} left and {format_is_are(replica_set.majority)} needed: writes would stop."
+        )
+        yield warning(domain, text)
 
 
 @diagnosis(
@@ -163,8 +158,7 @@ def detect_unchecked_server(snapshot: Snapshot) -> Iterator[Finding]:
     for server in snapshot.app_servers:
         unchecked = [entry for entry in server.entries if not entry.checked]
         if unchecked:
-            text = f"{server.name} has no health check in {join_backends(unchecked)}."
-            yield warning(server.name, text)
+            yield warning(server.name, f"{server.name} has no health check in {join_backends(unchecked)}.")
 
 
 @diagnosis(
@@ -189,10 +183,8 @@ def detect_status_only_check(snapshot: Snapshot) -> Iterator[Finding]:
             )
             yield warning(server.name, text)
         if unknown:
-            text = (
-                f"It is unknown whether the health check of {server.name} in {join_backends(unknown)} tests the body."
-            )
-            yield info(server.name, text)
+            check = f"the health check of {server.name} in {join_backends(unknown)}"
+            yield info(server.name, f"It is unknown whether {check} tests the body.")
 
 
 def _suggest_adding_shell(_: Finding, snapshot: Snapshot) -> NextStep | None:
@@ -215,13 +207,15 @@ def detect_unmonitored_hosts(snapshot: Snapshot) -> Iterator[Finding]:
         yield info(snapshot.cluster, text)
 
 
-def _list_voters(snapshot: Snapshot) -> list[Member]:
-    return [member for member in snapshot.replica_set.members if member.voting]
+def find_critical_domains(replica_set: ReplicaSet) -> dict[str, list[str]]:
+    """The failure domains whose loss leaves no majority of the votes, each with its voting members."""
+    spare_votes = replica_set.votes - replica_set.majority
+    return {domain: names for domain, names in _group_voters_by_domain(replica_set).items() if len(names) > spare_votes}
 
 
-def _group_by_domain(members: Iterable[Member]) -> dict[str, list[str]]:
+def _group_voters_by_domain(replica_set: ReplicaSet) -> dict[str, list[str]]:
     names: dict[str, list[str]] = {}
-    for member in members:
-        if member.domain:
+    for member in replica_set.members:
+        if member.voting and member.domain:
             names.setdefault(member.domain, []).append(member.name)
     return names

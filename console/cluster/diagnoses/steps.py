@@ -10,11 +10,8 @@ from console.cluster.snapshot import Admin, AppServer, Finding, Health, ServiceS
 
 def suggest_login_fix(_: Finding, snapshot: Snapshot) -> NextStep | None:
     """Correct the cluster file, if the members refuse its login."""
-    return (
-        NextStep(label="set username and password in [replica_set]")
-        if find_login_refusal(snapshot.replica_set)
-        else None
-    )
+    refusal = find_login_refusal(snapshot.replica_set)
+    return NextStep(label="set username and password in [replica_set]") if refusal else None
 
 
 def suggest_health_path_fix(_: Finding, snapshot: Snapshot) -> NextStep | None:
@@ -57,9 +54,7 @@ def suggest_majority_recovery(finding: Finding, snapshot: Snapshot) -> NextStep 
 def suggest_restoring_server(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Put another server of the same backends back into service, or start it; one that an operator holds comes last."""
     held = {hold.target for hold in snapshot.holds}
-    others = sorted(
-        _list_backend_peers(snapshot, finding.subject), key=lambda server: (server.name in held, server.name)
-    )
+    others = sorted(_list_backend_peers(snapshot, finding.subject), key=lambda peer: (peer.name in held, peer.name))
     if finding.severity is Severity.CRITICAL:
         return _suggest_ready_or_start(others, snapshot)
     free = [server for server in others if server.name not in held]

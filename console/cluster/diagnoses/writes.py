@@ -120,10 +120,8 @@ def detect_rolled_back_writes(snapshot: Snapshot) -> Iterator[Finding]:
             "needs no majority."
         )
         directory = rollback.directory or "the folder `rollback` of its data directory"
-        message = (
-            f"{member.name} {_describe_rollback(rollback)}. "
-            f"{loss} Read the saved documents with `bsondump` in {directory}."
-        )
+        fix = f"Read the saved documents with `bsondump` in {directory}."
+        message = f"{member.name} {_describe_rollback(rollback)}. {loss} {fix}"
         yield (info if protected or age > ROLLBACK_WARNING_PERIOD else warning)(member.name, message)
 
 

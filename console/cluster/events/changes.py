@@ -6,7 +6,7 @@ from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
-from console.cluster.events.kinds import SERVING_STATES
+from console.cluster.events.kinds import LOSS_STATES_BY_KIND, SERVING_STATES
 from console.cluster.merging.elections import describe_primary_gap
 from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import (
@@ -25,7 +25,6 @@ from console.cluster.snapshot import (
 from console.cluster.snapshot.activity import Activity, read_old_activity
 from console.cluster.text import pluralize
 
-LOST_STATES = ("down", "unknown", "DOWN", "UNKNOWN")
 ClusterPart = AppServer | Balancer | Member | Node
 
 
@@ -90,20 +89,17 @@ def _diff_all(before: Snapshot, after: Snapshot) -> Iterable[Change]:
     )
 
 
-def _is_stop(change: Change) -> bool:
-    """A starting member passes through states that are no stop."""
-    return change.after in LOST_STATES and (change.kind != "state" or change.before in SERVING_STATES)
-
-
 def _mark_planned(change: Change, lease: Lease, activity: Activity) -> Change:
     """A stop is planned if the change that is running stops this node: `db2: stopped by resize (ann@bastion1)`."""
     if change.kind == "lease" and change.subject == lease.run:
         return replace(change, target=activity.target)
     name = change.subject.rpartition("/")[2]
-    if not activity.effect.stops_service or name != activity.target or not _is_stop(change):
+    is_loss = change.after in LOSS_STATES_BY_KIND.get(change.kind, ())
+    if not activity.effect.stops_service or name != activity.target or not is_loss:
         return change
     actor = f"{activity.action} ({lease.owner})" if activity.effect.is_temporary else lease.owner
-    return replace(change, stopped_by=actor, message=f"{name}: stopped by {actor}")
+    starting = change.kind == "state" and change.before not in SERVING_STATES  # planned too, but no second stop
+    return replace(change, stopped_by=actor, message=change.message if starting else f"{name}: stopped by {actor}")
 
 
 def _diff_health(tier: str, before: Iterable[ClusterPart], after: Iterable[ClusterPart]) -> Iterator[Change]:
@@ -160,12 +156,9 @@ def _diff_replica_set(before: ReplicaSet, after: ReplicaSet) -> Iterator[Change]
     if before.term is None and not before.known:
         return  # it was not read before, so there is nothing to compare
     if (was and was.name) != (now and now.name):
-        none = "no Primary" if after.has_primary is False else "the Primary is unknown"
-        message = (
-            _describe_primary(now) + describe_primary_gap(after)
-            if now
-            else f"{none} (was {was.name if was else 'unknown'})"
-        )
+        absence = "no Primary" if after.has_primary is False else "the Primary is unknown"
+        former = was.name if was else "unknown"
+        message = _describe_primary(now) + describe_primary_gap(after) if now else f"{absence} (was {former})"
         change = _make_change("primary", "replica_set", name, was and was.name, now and now.name, message)
         yield replace(change, primary_gap_s=after.primary_gap_s) if now else change
     for kind, label, old, new in (
@@ -173,7 +166,7 @@ def _diff_replica_set(before: ReplicaSet, after: ReplicaSet) -> Iterator[Change]
         ("config", "configuration version", before.config_version, after.config_version),
     ):
         if old not in (None, new):  # a value that was unknown has not changed
-            message = f"{label} of {name} is {_format_number(new)}, was {_format_number(old)}"
+            message = f"{label} of {name} is {'unknown' if new is None else new}, was {old}"
             yield _make_change(kind, "replica_set", name, old, new, message)
 
 
@@ -228,14 +221,8 @@ def _diff_findings(before: Iterable[Finding], after: Iterable[Finding]) -> Itera
 
 
 def _make_change(kind: str, tier: str, subject: str, before: object, after: object, message: str) -> Change:
-    return Change(
-        kind=kind,
-        tier=tier,
-        subject=subject,
-        before=None if before is None else str(before),
-        after=None if after is None else str(after),
-        message=message,
-    )
+    old, new = (None if value is None else str(value) for value in (before, after))
+    return Change(kind=kind, tier=tier, subject=subject, before=old, after=new, message=message)
 
 
 def _index_changed_entries(snapshot: Snapshot, other: Snapshot) -> Mapping[str, PoolMember]:
@@ -243,7 +230,3 @@ def _index_changed_entries(snapshot: Snapshot, other: Snapshot) -> Mapping[str, 
     others = {server.name: server.entries for server in other.app_servers}
     changed = (server.entries for server in snapshot.app_servers if server.entries is not others.get(server.name))
     return {f"{entry.balancer}/{entry.backend}/{entry.server}": entry for entries in changed for entry in entries}
-
-
-def _format_number(number: int | None) -> str:
-    return "unknown" if number is None else str(number)

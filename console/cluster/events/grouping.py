@@ -127,11 +127,8 @@ def _get_direction(change: "Change") -> str:
 
 def _rank(change: "Change | TimelineEntry") -> int:
     ended = change.kind == "hold" and change.after is None
-    return (
-        KINDS_BY_PRIORITY.index(change.kind)
-        if change.kind in KINDS_BY_PRIORITY and not ended
-        else len(KINDS_BY_PRIORITY)
-    )
+    ranked = change.kind in KINDS_BY_PRIORITY and not ended
+    return KINDS_BY_PRIORITY.index(change.kind) if ranked else len(KINDS_BY_PRIORITY)
 
 
 def summarize(parts: "tuple[ChangeT, ...]") -> "ChangeT":

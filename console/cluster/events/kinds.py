@@ -29,3 +29,9 @@ SYMPTOM_KINDS = ("finding", "tolerates", "term", "config")
 """These follow from another change in the same snapshot, if there is one."""
 SERVING_STATES = ("PRIMARY", "SECONDARY", "ARBITER")
 """States of members; a starting member passes through several others."""
+LOSS_STATES_BY_KIND = {
+    "health": ("down", "unknown"),
+    "check": ("down", "unknown"),
+    "state": ("DOWN", "UNKNOWN", "REMOVED"),
+}
+"""Kinds of change that report a loss, and their values for it."""

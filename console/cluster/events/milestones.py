@@ -2,7 +2,8 @@
 
 from collections.abc import Iterator, Sequence
 
-from console.cluster.events.timeline_entry import LOSS_STATES_BY_KIND, TimelineEntry
+from console.cluster.events.kinds import LOSS_STATES_BY_KIND
+from console.cluster.events.timeline_entry import TimelineEntry
 
 RECOVERY_TEXTS = {
     "app": "application servers and pools recovered",
@@ -21,10 +22,8 @@ def find_milestones(entries: Sequence[TimelineEntry]) -> Iterator[tuple[Timeline
             name, losses = entry.node_name, lost.setdefault(entry.tier, set())
             if entry.is_loss and name not in reported:
                 reported.add(name)
-                yield (
-                    entry,
-                    f"{name} {'stopped' if entry.stopped_by else 'unknown' if entry.after == 'unknown' else 'lost'}",
-                )
+                state = "stopped" if entry.stopped_by else "unknown" if entry.after == "unknown" else "lost"
+                yield entry, f"{name} {state}"
             if entry.is_loss:
                 losses.add(f"{entry.kind} {entry.subject}")
             elif f"{entry.kind} {entry.subject}" in losses:
@@ -48,10 +47,8 @@ def describe_write_outages(entries: Sequence[TimelineEntry]) -> str:
             since = entry
         elif entry.primary_gap_s is not None:
             if entry.primary_gap_s > 0:
-                outages.append(
-                    f"for {entry.primary_gap_s:.1f} s (from the last "
-                    "report of the old Primary to the first of the new one)"
-                )
+                method = "from the last report of the old Primary to the first of the new one"
+                outages.append(f"for {entry.primary_gap_s:.1f} s ({method})")
             since = None
         elif since is not None:
             duration_s = (entry.at - since.at).total_seconds()

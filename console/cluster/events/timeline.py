@@ -9,9 +9,9 @@ from msgspec.structs import replace
 from console.cluster.base.duration import format_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.events.grouping import summarize
-from console.cluster.events.kinds import SERVING_STATES, SYMPTOM_KINDS
+from console.cluster.events.kinds import LOSS_STATES_BY_KIND, SERVING_STATES, SYMPTOM_KINDS
 from console.cluster.events.milestones import describe_write_outages, find_milestones
-from console.cluster.events.timeline_entry import LOSS_STATES_BY_KIND, TimelineEntry, to_timeline_entry
+from console.cluster.events.timeline_entry import TimelineEntry, to_timeline_entry
 from console.cluster.snapshot.activity import Activity
 
 __all__ = ["INCIDENT_GAP_S", "Incident", "TimelineEntry", "group_incidents", "to_timeline_entry"]
@@ -86,11 +86,8 @@ class Incident(Immutable, kw_only=True):
 
     @property
     def _open_losses(self) -> list[TimelineEntry]:
-        return [
-            entry
-            for entry in _list_open_losses(self.entries)
-            if not any(_has_same_subject(entry, end) for end in self.recoveries)
-        ]
+        losses = _list_open_losses(self.entries)
+        return [loss for loss in losses if not any(_has_same_subject(loss, end) for end in self.recoveries)]
 
     @property
     def write_outage_text(self) -> str:
@@ -169,22 +166,14 @@ def _list_open_losses(entries: Iterable[TimelineEntry]) -> list[TimelineEntry]:
 
 def _find_recoveries(group: Iterable[TimelineEntry], ordered: Iterable[TimelineEntry]) -> tuple[TimelineEntry, ...]:
     """For each open loss of a group the first later event that ended it, in order of time."""
-    ends = (
-        next(
-            (
-                entry
-                for entry in ordered
-                if entry.at > lost.at and _has_same_subject(entry, lost) and _is_recovery(entry)
-            ),
-            None,
-        )
-        for lost in _list_open_losses(group)
-    )
+    ends = (next((entry for entry in ordered if _is_recovery(entry, loss)), None) for loss in _list_open_losses(group))
     return tuple(sorted(filter(None, ends), key=lambda entry: entry.at))
 
 
-def _is_recovery(entry: TimelineEntry) -> bool:
-    """A starting member passes through states in which it does not serve."""
+def _is_recovery(entry: TimelineEntry, loss: TimelineEntry) -> bool:
+    """Whether an event ends a loss; a starting member passes through states in which it does not serve."""
+    if entry.at <= loss.at or not _has_same_subject(entry, loss):
+        return False
     return entry.after in SERVING_STATES if entry.kind == "state" else not entry.is_loss
 
 
@@ -207,20 +196,15 @@ def _find_cause(runs: Iterable[_OperatorRun], entry: TimelineEntry, failing: boo
     """The change that has caused an event: of its target, or of the whole cluster while nothing else fails."""
     running = [run for run in runs if run.begin <= entry.at <= run.end]
     own = (run for run in running if run.target and run.target == entry.node_name)
-    is_symptom = entry.kind in (*SYMPTOM_KINDS, "primary", "hold", "lease") or {entry.before, entry.after} <= set(
-        SERVING_STATES
-    )
+    is_role_change = entry.before in SERVING_STATES and entry.after in SERVING_STATES
+    is_symptom = is_role_change or entry.kind in (*SYMPTOM_KINDS, "primary", "hold", "lease")
     return next(own, running[-1] if running and is_symptom and not failing else None)
 
 
 def _mark_planned(entry: TimelineEntry, run: _OperatorRun) -> TimelineEntry:
     activity = run.activity
-    if (
-        not (activity and activity.effect.stops_service)
-        or not entry.is_loss
-        or entry.node_name != run.target
-        or entry.stopped_by
-    ):
+    target_lost = entry.is_loss and entry.node_name == run.target
+    if entry.stopped_by or not (target_lost and activity and activity.effect.stops_service):
         return entry
     return replace(entry, stopped_by=activity.action, message=f"{entry.node_name}: stopped by {activity.action}")
 

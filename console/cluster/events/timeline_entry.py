@@ -4,14 +4,8 @@ from datetime import datetime
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.events.changes import Change
+from console.cluster.events.kinds import LOSS_STATES_BY_KIND
 from console.cluster.snapshot.activity import Activity
-
-LOSS_STATES_BY_KIND = {
-    "health": ("down", "unknown"),
-    "check": ("down", "unknown"),
-    "state": ("DOWN", "UNKNOWN", "REMOVED"),
-}
-"""Kinds of change that report a loss, and their values for it."""
 
 
 class TimelineEntry(Immutable, kw_only=True):

@@ -10,16 +10,7 @@ from msgspec.structs import replace
 from console.cluster.base.immutable import Immutable
 from console.cluster.history.peaks import PeakTracker
 from console.cluster.service.requests import count_errors_per_s
-from console.cluster.snapshot import (
-    AppServer,
-    Health,
-    Load,
-    Member,
-    Node,
-    PoolMember,
-    Snapshot,
-    sum_sessions,
-)
+from console.cluster.snapshot import AppServer, Health, Load, Member, Node, PoolMember, Snapshot, sum_sessions
 
 SAMPLE_INTERVAL_S = 5.0
 RETENTION_S = 900.0
@@ -104,19 +95,18 @@ class History:
         if now_s - last_s >= SAMPLE_INTERVAL_S:
             while self._samples and self._samples[0].at_s <= now_s - RETENTION_S:
                 self._samples.popleft()
-            self._samples.append(make_sample(get_snapshot(), now_s, self._samples[-1] if self._samples else None))
-            _add_sample(self._peaks, self._samples[-1])
+            sample = make_sample(get_snapshot(), now_s, self._samples[-1] if self._samples else None)
+            self._samples.append(sample)
+            servers = ((server.server, server.requests_per_s, server.sessions) for server in sample.servers)
+            self._peaks.add(now_s, sample.requests_per_s, sample.sessions, servers)
             oldest_s = self._samples[0].at_s
             self._load = self._peaks.to_load(oldest_s, now_s - max(self._since_s, oldest_s - SAMPLE_INTERVAL_S))
 
     def compute_load(self, snapshot: Snapshot) -> Load:
         """The peaks so far, and the current rates of the snapshot."""
         entries = [entry for server in snapshot.app_servers for entry in server.entries]
-        return replace(
-            self._load,
-            requests_per_s=sum_known([p.requests_s for p in entries]),
-            errors_per_s=_sum_error_rates(snapshot, entries),
-        )
+        requests_per_s = sum_known([entry.requests_s for entry in entries])
+        return replace(self._load, requests_per_s=requests_per_s, errors_per_s=_sum_error_rates(snapshot, entries))
 
 
 def make_sample(snapshot: Snapshot, at_s: float, before: Sample | None = None) -> Sample:
@@ -127,6 +117,8 @@ def make_sample(snapshot: Snapshot, at_s: float, before: Sample | None = None) -
         by_balancer.setdefault(entry.balancer, []).append(entry)
     latencies = [s.latency_ms for s in snapshot.app_servers if s.latency_ms is not None]
     lags = [m.lag_s for m in snapshot.replica_set.members if m.up and m.lag_s is not None]
+    servers = [_sample_server(server) for server in snapshot.app_servers if server.entries]
+    nodes = [_sample_node(node) for node in snapshot.nodes if node.has_shell]
     return Sample(
         at_s=at_s,
         requests_per_s=sum_known(entry.requests_s for entry in entries),
@@ -135,14 +127,10 @@ def make_sample(snapshot: Snapshot, at_s: float, before: Sample | None = None) -
         latency_ms=median(latencies) if latencies else None,
         lag_s=max(lags, default=None),
         term=snapshot.replica_set.term,
-        servers=_reuse_equal(
-            before.servers if before else (), [_sample_server(s) for s in snapshot.app_servers if s.entries]
-        ),
+        servers=_reuse_equal(before.servers if before else (), servers),
         balancers=tuple(_sample_balancer(balancer.name, by_balancer[balancer.name]) for balancer in snapshot.balancers),
         members=tuple(_sample_member(member) for member in snapshot.replica_set.members),
-        nodes=_reuse_equal(
-            before.nodes if before else (), [_sample_node(node) for node in snapshot.nodes if node.has_shell]
-        ),
+        nodes=_reuse_equal(before.nodes if before else (), nodes),
     )
 
 
@@ -151,13 +139,6 @@ def _reuse_equal(before: Sequence[SampleT], after: Sequence[SampleT]) -> tuple[S
     if len(before) != len(after):
         return tuple(after)
     return tuple(old if old == new else new for old, new in zip(before, after, strict=True))
-
-
-def find_peaks(samples: Iterable[Sample], window_s: float) -> Load:
-    peaks = PeakTracker()
-    for sample in samples:
-        _add_sample(peaks, sample)
-    return peaks.to_load(float("-inf"), window_s)
 
 
 def sum_known(rates: Iterable[float | None]) -> float | None:
@@ -170,11 +151,6 @@ def _sum_error_rates(snapshot: Snapshot, entries: Iterable[PoolMember]) -> float
     """With the errors of the load balancers themselves, where they are counted."""
     totals = sum_known(map(count_errors_per_s, snapshot.balancers)), sum_known([entry.errors_s for entry in entries])
     return max((rate for rate in totals if rate is not None), default=None)
-
-
-def _add_sample(peaks: PeakTracker, sample: Sample) -> None:
-    servers = ((server.server, server.requests_per_s, server.sessions) for server in sample.servers)
-    peaks.add(sample.at_s, sample.requests_per_s, sample.sessions, servers)
 
 
 def _sample_server(server: AppServer) -> ServerSample:
@@ -199,11 +175,7 @@ def _sample_balancer(name: str, entries: Sequence[PoolMember]) -> BalancerSample
 def _sample_member(member: Member) -> MemberSample:
     """The sample of a member; all values are None if it does not answer."""
     up = member.health is Health.UP
-    return MemberSample(
-        member=member.name,
-        lag_s=member.lag_s if up else None,
-        ping_ms=member.ping_ms if up else None,
-    )
+    return MemberSample(member=member.name, lag_s=member.lag_s if up else None, ping_ms=member.ping_ms if up else None)
 
 
 def _sample_node(node: Node) -> NodeSample:

@@ -65,17 +65,16 @@ CLUSTER_METRICS = (
 
 def make_cluster_series(samples: Sequence[Sample]) -> tuple[Series, ...]:
     """Requests, errors, latency and replication lag of the whole cluster."""
-    return tuple(
-        Series(
-            title=metric.title, unit=metric.unit, points=tuple((sample.at_s, metric.read(sample)) for sample in samples)
-        )
-        for metric in CLUSTER_METRICS
-    )
+    return _make_series(CLUSTER_METRICS, [(sample.at_s, sample) for sample in samples])
 
 
 def make_row_series(samples: Sequence[Sample], tier: str, name: str) -> tuple[Series, ...]:
     """Every measurement of one row; None for times at which it did not exist."""
     rows = [(sample.at_s, _find_row(sample, tier, name)) for sample in samples]
+    return _make_series(METRICS_BY_TIER.get(tier, ()), rows)
+
+
+def _make_series(metrics: Iterable[_Metric], rows: Sequence[tuple[float, object]]) -> tuple[Series, ...]:
     return tuple(
         Series(
             title=metric.title,
@@ -83,22 +82,18 @@ def make_row_series(samples: Sequence[Sample], tier: str, name: str) -> tuple[Se
             points=tuple((at_s, None if row is None else metric.read(row)) for at_s, row in rows),
             maximum=metric.maximum,
         )
-        for metric in METRICS_BY_TIER.get(tier, ())
+        for metric in metrics
     )
 
 
-def _find_row(sample: Sample, tier: str, name: str) -> Any:
+def _find_row(sample: Sample, tier: str, name: str) -> object:
     match tier:
         case "app":
-            return _find_by_name(((row.server, row) for row in sample.servers), name)
+            return next((row for row in sample.servers if row.server == name), None)
         case "balancer":
-            return _find_by_name(((row.balancer, row) for row in sample.balancers), name)
+            return next((row for row in sample.balancers if row.balancer == name), None)
         case "replica_set":
-            return _find_by_name(((row.member, row) for row in sample.members), name)
+            return next((row for row in sample.members if row.member == name), None)
         case "node":
-            return _find_by_name(((row.node, row) for row in sample.nodes), name)
+            return next((row for row in sample.nodes if row.node == name), None)
     return None
-
-
-def _find_by_name(rows: Iterable[tuple[str, Any]], name: str) -> Any:
-    return next((row for row_name, row in rows if row_name == name), None)

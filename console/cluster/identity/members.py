@@ -80,9 +80,7 @@ def _match_nodes(
             opened_for[member][node.name] = node
     member_nodes = {member: next(iter(group.values())) for member, group in opened_for.items()}
     for find in (nodes.find, nodes.find_by_short_name):
-        taken = {node.name for group in opened_for.values() for node in group.values()} | {
-            n.name for n in member_nodes.values()
-        }
+        taken = {node.name for group in (*opened_for.values(), member_nodes) for node in group.values()}
         guesses: defaultdict[str, list[tuple[str, NodeLine]]] = defaultdict(list)
         for entry in config:
             node = None if entry.address in member_nodes else find(entry.address)
@@ -106,10 +104,8 @@ def _find_identity_problems(
             nodes_by_member[member] += [node.name] * (node.name not in nodes_by_member[member])
     for member, names in nodes_by_member.items():
         if len(names) > 1:
-            message = (
-                f"{' and '.join(names)} are the same process, {member}. Correct `address` in their [[nodes]] tables"
-            )
-            problems |= dict.fromkeys(names, message)
+            problem = f"{' and '.join(names)} are the same process, {member}"
+            problems |= dict.fromkeys(names, f"{problem}. Correct `address` in their [[nodes]] tables")
     unmatched = [entry.address for entry in config if entry.address not in member_nodes]
     answered = {node.name for view in views if view.itself.health is Health.UP and (node := nodes.find(view.address))}
     could_be = f"it could be {' or '.join(unmatched)} in the replica set's configuration"

@@ -52,11 +52,8 @@ class NodeIndex:
         """The node whose name is `db1` where the address says `db1.corp.example`, or the other way round."""
         name, port = split(address)
         short, dot, _ = normalize_host(name).partition(".")
-        return (
-            None
-            if is_ip(normalize_host(name))
-            else _pick_unique((self._by_host if dot else self._by_short_name).get(short, ()), port)
-        )
+        index = self._by_host if dot else self._by_short_name
+        return None if is_ip(normalize_host(name)) else _pick_unique(index.get(short, ()), port)
 
     def find_by_name(self, name: str) -> NodeLine | None:
         """The node that has this name in the cluster file, whatever its address is."""

@@ -70,15 +70,9 @@ def merge_replica_set(
     layout: Layout, nodes: NodeIndex, observed: Mapping[str, Observed[MemberView]], now_s: float
 ) -> tuple[ReplicaSet, Roster]:
     """The set by the configuration of its Primary, else by the newest one seen; and which node each member is."""
-    views = [
-        (observation.view, _judge_member_health(observation, now_s, layout.stale_after_s))
-        for observation in observed.values()
-    ]
-    source = max(
-        (_Witness(name="", view=view, aged=aged) for view, aged in views if view.config),
-        key=lambda w: w.authority,
-        default=None,
-    )
+    views = [(seen.view, _judge_member_health(seen, now_s, layout.stale_after_s)) for seen in observed.values()]
+    with_config = (_Witness(name="", view=view, aged=aged) for view, aged in views if view.config)
+    source = max(with_config, key=lambda w: w.authority, default=None)
     config = source.view.config if source else ()
     roster = make_roster(nodes, config, [view for view, _ in views])
     witnesses = [_Witness(name=_find_name(nodes, roster, view), view=view, aged=aged) for view, aged in views]
@@ -135,12 +129,9 @@ def _merge_facts(reports: Sequence[SetFacts]) -> SetFacts:
 
 def _judge_member_health(observation: Observed[MemberView], now_s: float, stale_after_s: float) -> AgedHealth:
     """The health of a member; unknown until its first read has ended."""
-    aged = judge_health(
-        observation, observation.view.itself.health, observation.view.itself.reason, now_s, stale_after_s
-    )
-    is_first_read = (
-        not observation.view.asked and aged.health is not Health.UP and observation.age_s(now_s) <= stale_after_s
-    )
+    view = observation.view
+    aged = judge_health(observation, view.itself.health, view.itself.reason, now_s, stale_after_s)
+    is_first_read = not view.asked and aged.health is not Health.UP and observation.age_s(now_s) <= stale_after_s
     return judge_health(None, Health.UNKNOWN, "", now_s, stale_after_s) if is_first_read else aged
 
 
@@ -167,15 +158,12 @@ def _list_other_members(
     shown = {node.name for node in roster.nodes.values()} | {node.name for node in nodes if node.spare}
     members = []
     for witness in witnesses:
+        node = nodes.find(witness.view.address)
         # An address that does not answer and is no node may be another name of a listed member.
-        stray = has_config and not witness.is_up and nodes.find(witness.view.address) is None
+        stray = has_config and not witness.is_up and node is None
         if witness.view.address not in roster.connections and witness.name not in shown and not stray:
             shown.add(witness.name)
-            members.append(
-                _merge_other_member(
-                    witness, nodes.find(witness.view.address), configured=_may_be_configured(witness, has_config)
-                )
-            )
+            members.append(_merge_other_member(witness, node, has_config=has_config))
     for node in nodes:
         if node.name not in shown:
             address = join_address(node.address, node.port)
@@ -186,20 +174,12 @@ def _list_other_members(
     return tuple(members)
 
 
-def _may_be_configured(witness: _Witness, has_config: bool) -> bool:
+def _merge_other_member(witness: _Witness, node: NodeLine | None, *, has_config: bool) -> Member:
     """While no configuration could be read, a member is outside only if it reports that itself."""
-    return not has_config and (not witness.is_up or bool(witness.view.set_name))
-
-
-def _merge_other_member(witness: _Witness, node: NodeLine | None, *, configured: bool) -> Member:
-    address = witness.view.address
-    return replace(
-        _make_own_report(address, witness),
-        name=witness.name,
-        address=address,
-        domain=node.domain if node else "",
-        configured=configured,
-    )
+    configured = not has_config and (not witness.is_up or bool(witness.view.set_name))
+    address, domain = witness.view.address, node.domain if node else ""
+    reported = _make_own_report(address, witness)
+    return replace(reported, name=witness.name, address=address, domain=domain, configured=configured)
 
 
 def _merge_member(entry: MemberConfig, roster: Roster, reports: _Reports) -> Member:

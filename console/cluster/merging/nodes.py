@@ -7,8 +7,9 @@ from operator import is_
 from msgspec.structs import replace
 
 from console.cluster.base.identity_cache import cache_by_identity
+from console.cluster.identity.address import split
 from console.cluster.layout import Layout, NodeLine
-from console.cluster.observed import Observed, judge_health, split
+from console.cluster.observed import Observed, judge_health
 from console.cluster.snapshot import Health, Member, Node, ServiceState
 from console.cluster.text import join_names
 from console.cluster.views import HostView, ServiceView, SizeView

@@ -1,9 +1,8 @@
 """Merges the latest observation of each source into one snapshot."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from datetime import UTC, datetime, timedelta
 
-import msgspec
 from msgspec.structs import replace
 
 from console.cluster.analysis.redundancy import measure_tolerance
@@ -13,7 +12,6 @@ from console.cluster.history.samples import History, Sample
 from console.cluster.identity import NodeIndex, ResolvedHosts, match_entries
 from console.cluster.layout import Layout
 from console.cluster.merging.elections import ElectionCounter, HandoverTimer
-from console.cluster.merging.lease import merge_shared_state
 from console.cluster.merging.members import explain_stopped_members, merge_replica_set, merge_spare_members
 from console.cluster.merging.nodes import NodeMerger, with_data_disks
 from console.cluster.merging.pool_reads import PoolReadMerger
@@ -27,7 +25,7 @@ from console.cluster.merging.pools import (
     update_lost_states,
 )
 from console.cluster.merging.stability import FlapDetector, UptimeCorrector
-from console.cluster.observed import LatestObservations, Observed, get_source_key
+from console.cluster.observed import LatestObservations, Observed, get_source_key, judge_health
 from console.cluster.service.requests import judge_requests
 from console.cluster.service.writes import judge_writes
 from console.cluster.snapshot import Answer, ConsoleState, Health, Probe, Service, Snapshot
@@ -57,7 +55,8 @@ class ObservationStore:
     def __init__(self, layout: Layout) -> None:
         self.layout = layout
         self._latest = LatestObservations()
-        self._cache = MergeCache()
+        self._nodes = NodeMerger()
+        self._servers = AppServerMerger()
         self._newest: tuple[float, Snapshot] | None = None
         """The newest snapshot, and when it was made."""
         self._reloads: dict[str, int] = {}
@@ -130,91 +129,62 @@ class ObservationStore:
 
     def _get_recent_snapshot(self, now_s: float) -> Snapshot:
         made_s, snapshot = self._newest or (now_s, None)
-        return (
-            snapshot if snapshot and 0 <= now_s - made_s < MAX_SNAPSHOT_AGE_S else self._merge(now_s, datetime.now(UTC))
-        )
+        is_recent = 0 <= now_s - made_s < MAX_SNAPSHOT_AGE_S
+        return snapshot if snapshot and is_recent else self._merge(now_s, datetime.now(UTC))
 
     def _merge(self, now_s: float, at: datetime) -> Snapshot:
-        elections = self._elections.count_recent(now_s)
-        merged = merge(
-            self.layout,
-            self._latest,
-            now_s,
-            at,
-            self._reloads,
-            self._lost_states,
-            elections,
-            self._cache,
-            self._console,
-        )
-        primary = merged.replica_set.primary
-        gap_s = self._handovers.get_gap_s(primary.term) if primary else None
-        self._newest = now_s, replace(merged, replica_set=replace(merged.replica_set, primary_gap_s=gap_s))
-        return self._newest[1]
-
-
-class MergeCache(msgspec.Struct):
-    """The merged nodes and servers, which the next snapshot reuses unless their observations have changed."""
-
-    nodes: NodeMerger = msgspec.field(default_factory=NodeMerger)
-    servers: AppServerMerger = msgspec.field(default_factory=AppServerMerger)
-
-
-def merge(
-    layout: Layout,
-    latest: LatestObservations,
-    now_s: float,
-    at: datetime,
-    reloads: Mapping[str, int] | None = None,
-    lost: LostAdminStates | None = None,
-    elections: int = 0,
-    cache: MergeCache | None = None,
-    console: ConsoleState | None = None,
-) -> Snapshot:
-    """One snapshot of all observations, with findings; old observations count as unknown."""
-    get_all, cache = latest.get_all, cache or MergeCache()
-    resolved = _index_ips(*(names.view for names in get_all(NamesView).values()))
-    shared = merge_shared_state(get_all(LeaseView).get(""), now_s, layout.stale_after_s)
-    replica_set, roster = merge_replica_set(
-        layout, _index_nodes(layout, "member", resolved), get_all(MemberView), now_s
-    )
-    reads = get_all(BalancerView)
-    matched = match_entries(
-        _index_nodes(layout, "app", resolved), merge_entries(reads, lost or {}, now_s, layout.stale_after_s)
-    )
-    servers = cache.servers.merge(layout, get_all(HealthView), matched, now_s)
-    # Spare servers in no pool are not counted; one that is in a pool is a normal server.
-    unused = {server.name for server in servers if not server.entries} & {n.name for n in layout.nodes if n.spare}
-    hosts = cache.nodes.merge(layout, get_all(HostView), get_all(ServiceView), get_all(SizeView), now_s)
-    hosts = with_data_disks(hosts, replica_set.members)
-    problems = {**roster.identity_problems, **matched.identity_problems}
-    return judge_snapshot(
-        Snapshot(
+        """One snapshot of all observations, with findings; old observations count as unknown."""
+        layout, get_all, stale_after_s = self.layout, self._latest.get_all, self.layout.stale_after_s
+        resolved = _index_ips(*(names.view for names in get_all(NamesView).values()))
+        member_nodes, app_nodes = _index_nodes(layout, "member", resolved), _index_nodes(layout, "app", resolved)
+        replica_set, roster = merge_replica_set(layout, member_nodes, get_all(MemberView), now_s)
+        reads = get_all(BalancerView)
+        matched = match_entries(app_nodes, merge_entries(reads, self._lost_states, now_s, stale_after_s))
+        servers = self._servers.merge(layout, get_all(HealthView), matched, now_s)
+        # Spare servers in no pool are not counted; one that is in a pool is a normal server.
+        unused = {server.name for server in servers if not server.entries} & {n.name for n in layout.nodes if n.spare}
+        hosts = self._nodes.merge(layout, get_all(HostView), get_all(ServiceView), get_all(SizeView), now_s)
+        hosts = with_data_disks(hosts, replica_set.members)
+        problems = {**roster.identity_problems, **matched.identity_problems}
+        snapshot = Snapshot(
             cluster=layout.cluster,
             environment=layout.environment,
             at=at,
             app_servers=tuple(server for server in servers if server.name not in unused),
-            balancers=merge_balancers(layout, reads, reloads or {}, now_s),
+            balancers=merge_balancers(layout, reads, self._reloads, now_s),
             replica_set=replace(
                 replica_set,
                 members=explain_stopped_members(replica_set.members, hosts),
-                elections_last_minute=elections,
+                elections_last_minute=self._elections.count_recent(now_s),
+                primary_gap_s=self._handovers.get_gap_s(replica_set.primary.term) if replica_set.primary else None,
             ),
             nodes=tuple(replace(n, identity_problem=problems[n.name]) if n.name in problems else n for n in hosts),
             spare_servers=tuple(server for server in servers if server.name in unused),
             spare_members=merge_spare_members(layout, get_all(SpareView), roster, now_s),
-            probes=tuple(
-                _merge_probe(probe, now_s, layout.stale_after_s) for _, probe in sorted(get_all(Probe).items())
-            ),
-            console=console or ConsoleState(),
-            lease=shared.lease,
-            expired_lease=shared.expired_lease,
-            lease_error=shared.reason,
-            holds=shared.holds,
-            election_bars=tuple(bar for bar in shared.election_bars if bar.until > at),
-            approvals=tuple(approval for approval in shared.approvals if at - approval.since < MAX_APPROVAL_AGE),
-            last_set_change=shared.last_set_change,
+            probes=tuple(_merge_probe(probe, now_s, stale_after_s) for _, probe in sorted(get_all(Probe).items())),
+            console=self._console,
         )
+        if shared := get_all(LeaseView).get(""):
+            snapshot = _with_shared_state(snapshot, shared, now_s, stale_after_s)
+        snapshot = judge_snapshot(snapshot)
+        self._newest = now_s, snapshot
+        return snapshot
+
+
+def _with_shared_state(snapshot: Snapshot, seen: Observed[LeaseView], now_s: float, stale_after_s: float) -> Snapshot:
+    """An expired lease counts as free; holds stay known while they cannot be read, because they do not expire."""
+    view, age_s = seen.view, seen.age_s(now_s)
+    aged = judge_health(seen, view.health, view.reason, now_s, stale_after_s)
+    lease = view.lease and replace(view.lease, left_s=view.lease.left_s - age_s)
+    return replace(
+        snapshot,
+        lease=lease if lease and lease.left_s > 0 and aged.health is Health.UP else None,
+        lease_error="" if aged.health is Health.UP else aged.reason,
+        expired_lease=view.expired,
+        holds=view.holds,
+        election_bars=tuple(bar for bar in view.bars if bar.until > snapshot.at),
+        approvals=tuple(approval for approval in view.approvals if snapshot.at - approval.since < MAX_APPROVAL_AGE),
+        last_set_change=view.set_change and replace(view.set_change, ago_s=view.set_change.ago_s + age_s),
     )
 
 

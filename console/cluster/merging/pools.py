@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from console.cluster.identity import MatchedEntries
 from console.cluster.identity.address import join_address
 from console.cluster.layout import BalancerLine, Layout, NodeLine
-from console.cluster.observed import AgedHealth, Observed, judge_health
+from console.cluster.observed import Observed, judge_health
 from console.cluster.service.meter import UNMEASURED_FIELDS
 from console.cluster.snapshot import Admin, AppServer, Balancer, BalancerFacts, Health, PoolMember, reuse_entries
 from console.cluster.views import BalancerView, HealthView
@@ -63,17 +63,8 @@ def merge_balancers(
     for name in reads:
         configs.setdefault(name, BalancerLine(name=name, plugin=""))
     nodes = {node.name: node for node in layout.nodes}
-    twins = {name: read.view.twin(other.view for other in reads.values()) for name, read in reads.items()}
     return tuple(
-        _merge_balancer(
-            config,
-            nodes.get(name),
-            reads.get(name),
-            reloads.get(name, 0),
-            twins.get(name, ""),
-            now_s,
-            layout.stale_after_s,
-        )
+        _merge_balancer(config, nodes.get(name), reads, reloads.get(name, 0), now_s, layout.stale_after_s)
         for name, config in configs.items()
     )
 
@@ -89,13 +80,9 @@ def update_lost_states(
     if view.health is not Health.UP or not (lost or reloaded):
         return lost
     states = {get_entry_key(entry): entry.admin for entry in view.servers}
-    before_reload = (
-        {get_entry_key(e): e.admin for e in before.servers if e.admin is not Admin.READY} if reloaded else {}
-    )
-    candidates = {**lost, **before_reload}
-    return {
-        key: admin for key, admin in candidates.items() if key[0] != view.balancer or states.get(key) is Admin.READY
-    }
+    if reloaded:
+        lost = {**lost, **{get_entry_key(e): e.admin for e in before.servers if e.admin is not Admin.READY}}
+    return {key: admin for key, admin in lost.items() if key[0] != view.balancer or states.get(key) is Admin.READY}
 
 
 def drop_outdated_states(
@@ -118,7 +105,7 @@ def drop_outdated_states(
 
 
 def _list_entries(read: Observed[BalancerView], now_s: float, stale_after_s: float) -> tuple[PoolMember, ...]:
-    aged = _judge_balancer_health(read, now_s, stale_after_s)
+    aged = judge_health(read, read.view.health, read.view.reason, now_s, stale_after_s)
     if aged.health is Health.UP:
         return read.view.servers
     # The last known list of servers; their health is unknown.
@@ -157,19 +144,14 @@ def _merge_server(
 
 
 def _merge_balancer(
-    config: BalancerLine,
-    node: NodeLine | None,
-    read: Observed[BalancerView] | None,
-    reloads: int,
-    twin: str,
-    now_s: float,
-    stale_after_s: float,
+    config: BalancerLine, node: NodeLine | None, reads: BalancerReads, reloads: int, now_s: float, stale_after_s: float
 ) -> Balancer:
+    read = reads.get(config.name)
     view = read.view if read else BalancerView(balancer=config.name, health=Health.UNKNOWN)
-    aged = _judge_balancer_health(read, now_s, stale_after_s)
+    aged = judge_health(read, view.health, view.reason, now_s, stale_after_s)
     up = aged.health is Health.UP
     writable, reason = view.writable, view.writable_reason
-    if writable and twin:
+    if writable and (twin := view.twin(other.view for other in reads.values())):
         writable, reason = False, f"it has the same address as {twin} in the cluster file"
     return Balancer(
         name=config.name,
@@ -189,8 +171,3 @@ def _merge_balancer(
         facts=view.facts if up else BalancerFacts(),
         age_s=aged.age_s,
     )
-
-
-def _judge_balancer_health(read: Observed[BalancerView] | None, now_s: float, stale_after_s: float) -> AgedHealth:
-    health = read.view.health if read else Health.UNKNOWN
-    return judge_health(read, health, read.view.reason if read else "", now_s, stale_after_s)

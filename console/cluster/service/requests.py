@@ -84,12 +84,8 @@ def _has_no_server(snapshot: Snapshot, balancer: str, backend: str) -> bool:
 def _judge_counters(snapshot: Snapshot) -> Iterator[Answer]:
     balancers = snapshot.balancers
     routes = [route for route in _list_routes(balancers) if route.fault]
-    entries = [
-        entry
-        for group in group_by_state(snapshot.app_servers)
-        for entry in group[0].entries
-        if affects_clients(entry, snapshot)
-    ]
+    groups = group_by_state(snapshot.app_servers)
+    entries = [entry for group in groups for entry in group[0].entries if affects_clients(entry, snapshot)]
     faulty: list[Route | PoolMember] = [*routes, *entries]
     if not faulty:
         return
@@ -126,9 +122,8 @@ def _find_success(snapshot: Snapshot) -> Answer:
     succeeded, failed = sum(part.succeeded for part in traffic), sum(part.failed for part in traffic)
     if succeeded > failed:
         window_s, rate = max(part.window_s for part in traffic), _count_successes_per_s(backends)
-        evidence = (
-            f"the load balancers counted {pluralize(succeeded + failed, 'answer')} in {window_s:.0f} s, {failed} failed"
-        )
+        answers = pluralize(succeeded + failed, "answer")
+        evidence = f"the load balancers counted {answers} in {window_s:.0f} s, {failed} failed"
         return _make_answer(Result.YES, evidence, balancers, f"{rate:.0f}/s" if rate >= 1 else "")
     if probes := [probe for probe in snapshot.probes if probe.result is Result.YES]:
         figure = f"{max(probe.latency_ms or 0.0 for probe in probes):.0f} ms"

@@ -22,13 +22,9 @@ def judge_writes(snapshot: Snapshot) -> Answer:
     primary, probe = replica_set.primary, replica_set.facts.write_probe
     answer = next(_find_failures(snapshot), None) or _judge_without_failure(replica_set)
     ages = [m.age_s for m in ((primary,) if primary else replica_set.members) if m.age_s is not None]
-    suspected = (
-        0 < (replica_set.facts.commit_wait_s or 0) < STALLED_AFTER_S
-        or bool(probe and probe.error)
-        or any(
-            member.rejecting_for_s is not None and member.may_vote and member.seen_by for member in replica_set.members
-        )
-    )
+    waiting = 0 < (replica_set.facts.commit_wait_s or 0) < STALLED_AFTER_S
+    rejecting = any(m.rejecting_for_s is not None and m.may_vote and m.seen_by for m in replica_set.members)
+    suspected = waiting or rejecting or bool(probe and probe.error)
     age_s = min(ages) + (answer.age_s or 0.0) if ages else None
     return replace(answer, age_s=age_s, pending=suspected and not answer.failing)
 

@@ -36,13 +36,8 @@ class FaultTolerance(Immutable, kw_only=True):
 
     @property
     def description(self) -> str:
-        return ", ".join(
-            (
-                pluralize(self.app_servers, "application server"),
-                pluralize(self.members, "member"),
-                pluralize(self.balancers, "load balancer"),
-            )
-        )
+        counts = {"application server": self.app_servers, "member": self.members, "load balancer": self.balancers}
+        return ", ".join(pluralize(count, noun) for noun, count in counts.items())
 
     @property
     def short_description(self) -> str:

@@ -90,9 +90,7 @@ class PoolMember(Immutable, kw_only=True):
         """Short text for a table: `ready/up`, `ready/stopping`, `drain/up (backup, agent check off)`."""
         check = "stopping" if self.stopping else str(self.check)
         agent = {True: "agent check", False: "agent check off", None: ""}[self.agent]
-        facts = ", ".join(
-            filter(None, ("backup" if self.backup else "", agent, self.fault, "saturated" * self.saturated))
-        )
+        facts = ", ".join(filter(None, ("backup" * self.backup, agent, self.fault, "saturated" * self.saturated)))
         return f"{self.admin}/{check}" + (f" ({facts})" if facts else "")
 
 

@@ -42,9 +42,8 @@ class Connections(Immutable, kw_only=True):
     def from_usage(cls, used: int, limit: int, *, rejects: bool = False) -> "Connections":
         """Compute the level from the numbers; a client needs two connections, one of them to monitor the member."""
         nearly_used = used >= NEARLY_FULL_SHARE * limit
-        return cls(
-            used=used, limit=limit, nearly_used=nearly_used, used_up=nearly_used and (rejects or limit - used < 2)
-        )
+        used_up = nearly_used and (rejects or limit - used < 2)
+        return cls(used=used, limit=limit, nearly_used=nearly_used, used_up=used_up)
 
 
 class Rollback(Immutable, kw_only=True):

@@ -1,9 +1,9 @@
 from dataclasses import replace
 
-from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S, History, find_peaks, make_sample
+from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S, History, make_sample
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.merging.observation_store import ObservationStore
-from console.cluster.snapshot import Load, ServerLoad
+from console.cluster.snapshot import Load, ServerLoad, Snapshot
 from console.cluster.views import HealthView, View
 from plugins.memory.members import MEMBERS
 from plugins.memory.views import make_balancer_view, make_health_view, make_member_view
@@ -19,6 +19,14 @@ def watched(seconds: int, requests: int = 10) -> tuple[ObservationStore, World]:
         board.put(make_balancer_view(world, "lb1"), float(second))
         world.add_requests("app1", requests)
     return board, world
+
+
+def find_peaks(*snapshots: Snapshot) -> Load:
+    history, remaining = History(), iter(snapshots)
+    for number in range(len(snapshots) + 1):
+        history.sample_if_due(number * SAMPLE_INTERVAL_S, lambda: next(remaining))
+    assert len(history.samples) == len(snapshots)
+    return history.compute_load(snapshots[-1])
 
 
 def test_samples_are_taken_at_an_interval_and_the_oldest_are_dropped() -> None:
@@ -64,7 +72,7 @@ def test_a_sample_of_an_unknown_state_is_empty() -> None:
     sample = make_sample(unknown(), 0.0)
     assert (sample.requests_per_s, sample.errors_per_s, sample.sessions) == (None, None, 0)
     assert (sample.latency_ms, sample.lag_s) == (None, None)
-    assert find_peaks([sample], 5.0).peak_requests_per_s is None
+    assert find_peaks(unknown()).peak_requests_per_s is None
 
 
 def test_the_samples_cover_every_tier() -> None:

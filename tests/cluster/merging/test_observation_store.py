@@ -4,8 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from console.cluster.layout import BalancerLine, Layout, NodeLine
-from console.cluster.merging.observation_store import ObservationStore, merge
-from console.cluster.observed import LatestObservations, Observed
+from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Health, Node, Snapshot
 from console.cluster.views import BalancerView, HealthView, HostView
 from tests.cluster.pictures import AT
@@ -107,6 +106,5 @@ def test_a_snapshot_has_findings_and_the_tolerated_losses() -> None:
 
 @given(st.permutations([(UP, 3.0), (replace(UP, health=Health.DOWN), 2.0), (LOOK, 1.0), (HOST, 4.0)]))
 def test_the_order_of_observations_does_not_matter(views: list[tuple[object, float]]) -> None:
-    assert board(*views).make_snapshot(5.0, AT) == merge(
-        LAYOUT, LatestObservations([Observed(UP, 3.0), Observed(LOOK, 1.0), Observed(HOST, 4.0)]), 5.0, AT
-    )
+    newest = board((LOOK, 1.0), (UP, 3.0), (HOST, 4.0))
+    assert board(*views).make_snapshot(5.0, AT) == newest.make_snapshot(5.0, AT)
