@@ -138,7 +138,9 @@ def asked(session: StillSession) -> dict[str, Any]:
 
 
 def unwinding(session: StillSession) -> dict[str, Any]:
-    run = progress(targets=TARGETS, unwinding=True, ended=dict.fromkeys((*FIRST, "back/5/db2/1/db2"), "done"))
+    run = progress(
+        targets=TARGETS, rolling_back=True, stage_outcomes=dict.fromkeys((*FIRST, "back/5/db2/1/db2"), "done")
+    )
     stage = StageTable(name="back: ready", action="ready", on="app1")
     here = Task(key="back/4/app1/1/app1", stage=stage, target="app1", values={})
     plan = session.make_plan("ready", "app1")
@@ -195,7 +197,7 @@ def problem(session: StillSession) -> dict[str, Any]:
 
 
 def resumed(session: StillSession) -> dict[str, Any]:
-    run = progress(targets=TARGETS, ended=dict.fromkeys(FIRST, "done"), reached="4/app2/1")
+    run = progress(targets=TARGETS, stage_outcomes=dict.fromkeys(FIRST, "done"), current_stage="4/app2/1")
     again = "Stop app1 (stage 4/app1/1) is no longer in effect: app1 is in drain. The stage is repeated"
     del run.stage_outcomes["4/app1/1"]
     told: list[Told] = [(0.0, RunbookEvent(kind="check", message=again)), (0.0, at(run, "4/app1/1", "stage"))]
