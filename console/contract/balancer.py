@@ -25,20 +25,15 @@ async def every_server_of_every_backend_is_reported(subject: BalancerSubject) ->
     expect(view.process_id, "expected a process ID, which shows restarts")
     keys = {(server.backend, server.server) for server in view.servers}
     expect(keys == set(subject.initial_entries), f"expected {sorted(subject.initial_entries)}, got {sorted(keys)}")
-    expect(
-        {s.balancer for s in view.servers} == {subject.name},
-        f"expected {subject.name} as the load balancer of every server",
-    )
+    balancers = {server.balancer for server in view.servers}
+    expect(balancers == {subject.name}, f"expected {subject.name} as the load balancer of every server")
 
 
 @BALANCER_SUITE.behaviour()
 async def sessions_that_are_not_counted_are_unknown_and_not_0(subject: BalancerSubject) -> None:
     for key, server in (await subject.read_entries()).items():
-        known = server.sessions is not None
-        expect(
-            known is subject.counts_sessions,
-            f"{key}: expected a number of sessions: {subject.counts_sessions}, got {server.sessions}",
-        )
+        known, expected = server.sessions is not None, subject.counts_sessions
+        expect(known is expected, f"{key}: expected a number of sessions: {expected}, got {server.sessions}")
 
 
 @BALANCER_SUITE.behaviour()
@@ -79,19 +74,15 @@ async def a_drained_server_gets_no_new_traffic_and_is_health_checked(subject: Ba
     await request
     entry = await subject.read_entry()
     expect(not entry.serving, "expected no new traffic for a drained server")
-    expect(
-        not pool.checks or entry.check is Health.UP,
-        f"expected a passing health check, got {entry.check_says}",
-    )
+    expect(not pool.checks or entry.check is Health.UP, f"expected a passing health check, got {entry.check_says}")
 
 
 @BALANCER_SUITE.behaviour(needs=(SetsAdmin,), changes=True)
 async def an_unknown_server_or_backend_is_refused_and_nothing_changes(subject: BalancerSubject) -> None:
     before = await subject.read_entries()
     for backend, server in ((subject.backend, "none"), ("nothing", subject.server)):
-        await expect_refusal(
-            subject.plugin.set_admin(backend, server, Admin.MAINT), f"maintenance of {backend}/{server}"
-        )
+        request = subject.plugin.set_admin(backend, server, Admin.MAINT)
+        await expect_refusal(request, f"maintenance of {backend}/{server}")
     await _expect_unchanged(subject, before)
 
 
@@ -121,9 +112,8 @@ async def every_backend_reports_how_to_add_servers(subject: BalancerSubject) -> 
         expect(not pool.refuses_servers, f"expected {pool.name} to accept servers, got {pool.refuses_servers}")
         expect(not pool.refuses_weights, f"expected {pool.name} to accept weights, got {pool.refuses_weights}")
         line = pool.line_of("x", "10.0.0.1:80", TEST_WEIGHT)
-        expect(
-            pool.lasts or "10.0.0.1:80" in line, f"expected the line that keeps the server after a reload, got {line!r}"
-        )
+        is_kept = pool.lasts or "10.0.0.1:80" in line
+        expect(is_kept, f"expected the line that keeps the server after a reload, got {line!r}")
 
 
 @BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.can_add_servers)
@@ -135,9 +125,8 @@ async def an_added_server_is_in_maintenance(subject: BalancerSubject) -> None:
     expect(added.sessions == expected, f"expected {expected} sessions, got {added.sessions}")
     expect(added.address == subject.new_address, f"expected {subject.new_address}, got {added.address}")
     expect(added.dynamic is not pool.lasts, f"expected dynamic to be {not pool.lasts}, got {added.dynamic}")
-    expect(
-        (await subject.read_entry()).dynamic is False, "expected a configured server not to be reported as temporary"
-    )
+    configured = await subject.read_entry()
+    expect(configured.dynamic is False, "expected a configured server not to be reported as temporary")
 
 
 @BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.can_add_servers)
@@ -168,19 +157,13 @@ async def an_existing_server_is_not_added_again(subject: BalancerSubject) -> Non
 @BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.can_add_servers)
 async def only_a_server_in_maintenance_can_be_deleted(subject: BalancerSubject) -> None:
     pool, _ = await subject.read_backend(), await _add_and_read(subject)
-    await subject.plugin.set_admin(
-        subject.backend, subject.new_server, Admin.READY if pool.refuses_drain else Admin.DRAIN
-    )
-    await expect_refusal(
-        subject.plugin.delete_server(subject.backend, subject.new_server),
-        "deleting a server that is not in maintenance",
-    )
-    await subject.plugin.set_admin(subject.backend, subject.new_server, Admin.MAINT)
-    await subject.plugin.delete_server(subject.backend, subject.new_server)
-    await subject.plugin.delete_server(subject.backend, subject.new_server)
-    expect(
-        (subject.backend, subject.new_server) not in await subject.read_entries(), "expected the server to be deleted"
-    )
+    backend, server = subject.backend, subject.new_server
+    await subject.plugin.set_admin(backend, server, Admin.READY if pool.refuses_drain else Admin.DRAIN)
+    await expect_refusal(subject.plugin.delete_server(backend, server), "deleting a server that is not in maintenance")
+    await subject.plugin.set_admin(backend, server, Admin.MAINT)
+    await subject.plugin.delete_server(backend, server)
+    await subject.plugin.delete_server(backend, server)
+    expect((backend, server) not in await subject.read_entries(), "expected the server to be deleted")
 
 
 @BALANCER_SUITE.behaviour(needs=(SetsAdmin, AddsServers), changes=True, when=BalancerSubject.can_add_servers)
@@ -198,11 +181,8 @@ async def a_deleted_server_can_be_added_again_unchanged(subject: BalancerSubject
     if before.checked:
         await subject.plugin.enable_check(backend, subject.server)
     await subject.plugin.set_admin(backend, subject.server, Admin.READY)
-    after = await poll_until(
-        lambda: subject.read_entry(backend),
-        lambda server: server.check is before.check,
-        "the same health check as before",
-    )
+    message = "the same health check as before"
+    after = await poll_until(lambda: subject.read_entry(backend), lambda server: server.check is before.check, message)
     for name in ("admin", "address", "weight", "options", "checked", "dynamic"):
         old, new = getattr(before, name), getattr(after, name)
         expect(new == old, f"expected {name} to be {old!r} again, got {new!r}")
@@ -219,9 +199,8 @@ async def a_weight_can_be_set_repeatedly_and_is_reported(subject: BalancerSubjec
     serves = subject.min_weight > 0
     expect(entry.serving is serves, f"expected traffic at weight {subject.min_weight}: {serves}, got {entry.serving}")
     if subject.other_backend:
-        expect(
-            (await subject.read_entry(subject.other_backend)).serving, f"expected no change in {subject.other_backend}"
-        )
+        other = await subject.read_entry(subject.other_backend)
+        expect(other.serving, f"expected no change in {subject.other_backend}")
 
 
 @BALANCER_SUITE.behaviour(needs=(SetsWeight,), changes=True)
@@ -255,10 +234,8 @@ async def a_configuration_line_can_be_added_and_deleted(subject: BalancerSubject
     await _write_line(subject, None, line)
     saved = (await subject.read_backend()).line_written(subject.new_server)
     expect(saved and saved.line == line, f"expected {line!r} to be written, got {saved}")
-    expect(
-        saved and saved.weighed.replace("{weight}", str(TEST_WEIGHT)) == line,
-        f"expected the line with a placeholder for its weight, got {saved}",
-    )
+    filled = saved and saved.weighed.replace("{weight}", str(TEST_WEIGHT))
+    expect(filled == line, f"expected the line with a placeholder for its weight, got {saved}")
     for other in before.written:
         new = (await subject.read_backend()).line_written(other.server)
         expect(new == other, f"expected {other.line!r} to be unchanged, got {new}")

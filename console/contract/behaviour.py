@@ -19,6 +19,8 @@ DEFAULT_TIMEOUT_S = 20.0
 
 Subject = TypeVar("Subject", bound="Restorable")
 Value = TypeVar("Value")
+BehaviourTest = Callable[[Subject], Awaitable[None]]
+Precondition = Callable[[Subject], Awaitable[bool]]
 MAX_RAW_LENGTH = 16 * 1024 * 1024
 """The maximum length of one document in characters."""
 
@@ -55,11 +57,11 @@ class Behaviour(Immutable, Generic[Subject]):
     """A sentence that describes the behaviour, and its test."""
 
     name: str
-    check: Callable[[Subject], Awaitable[None]]
+    check: BehaviourTest[Subject]
     capabilities: tuple[type, ...] = ()
     """Required capabilities of the port; if one is missing, the result is `not offered`."""
     makes_changes: bool = False
-    precondition: Callable[[Subject], Awaitable[bool]] | None = None
+    precondition: Precondition[Subject] | None = None
     """Whether the subject reports that it supports this; if not, the result is `not offered`."""
 
 
@@ -78,15 +80,11 @@ class Suite(Immutable, Generic[Subject]):
     behaviours: list[Behaviour[Subject]] = field(default_factory=list)
 
     def behaviour(
-        self,
-        *,
-        needs: tuple[type, ...] = (),
-        changes: bool = False,
-        when: Callable[[Subject], Awaitable[bool]] | None = None,
-    ) -> Callable[[Callable[[Subject], Awaitable[None]]], Callable[[Subject], Awaitable[None]]]:
+        self, *, needs: tuple[type, ...] = (), changes: bool = False, when: Precondition[Subject] | None = None
+    ) -> Callable[[BehaviourTest[Subject]], BehaviourTest[Subject]]:
         """Register the decorated test as a behaviour; its name, with spaces, is the sentence."""
 
-        def add(check: Callable[[Subject], Awaitable[None]]) -> Callable[[Subject], Awaitable[None]]:
+        def add(check: BehaviourTest[Subject]) -> BehaviourTest[Subject]:
             name = check.__name__.replace("_", " ").strip()
             self.behaviours.append(Behaviour(name, check, needs, changes, when))
             return check
@@ -149,12 +147,10 @@ async def poll_until(
 ) -> Value:
     """Read until the result is as expected, and return it. Raises ContractViolation with the last result."""
     deadline_s = time.monotonic() + timeout_s
-    while True:
-        value = await read()
-        if condition(value):
-            return value
+    while not condition(value := await read()):
         expect(time.monotonic() < deadline_s, f"{message}: not within {timeout_s:g} s; last result: {value}")
         await asyncio.sleep(POLL_INTERVAL_S)
+    return value
 
 
 async def run_suite(suite: Suite[Subject], subject: Subject, *, may_change: bool) -> AsyncIterator[Outcome]:
@@ -169,7 +165,6 @@ async def expect_raw_output(port: object, node: str) -> None:
     for doc in documents:
         expect(doc.title.strip(), "expected a title")
         expect(doc.text or doc.problem, f"{doc.title}: expected output, or the reason why it is missing")
-        expect(
-            len(doc.text) <= MAX_RAW_LENGTH, f"{doc.title}: expected a truncated text, got {len(doc.text)} characters"
-        )
+        length = len(doc.text)
+        expect(length <= MAX_RAW_LENGTH, f"{doc.title}: expected a truncated text, got {length} characters")
     expect(any(doc.text for doc in documents), f"expected output, got {[doc.problem for doc in documents]}")

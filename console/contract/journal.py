@@ -48,13 +48,13 @@ class JournalSubject(Immutable, kw_only=True):
     async def restore(self) -> None:
         """Nothing to restore: copies are permanent."""
 
-    async def expect_stored(self, records: Sequence[CopiedRecord], *, at_most_once: bool) -> None:
+    async def expect_stored(self, records: Sequence[CopiedRecord]) -> None:
         """Expect exactly these records in order, if the copy can be read back."""
         if self.read_back is None:
             return
         stored = list(await self.read_back(self.journal_id))
         expected = [(record.id, record.hash) for record in records]
-        if not at_most_once:
+        if not self.detects_forks:
             stored = list(dict.fromkeys(stored))
         expect(stored == expected, f"expected {expected}, found {stored}")
 
@@ -66,7 +66,7 @@ JOURNAL_SUITE: Suite[JournalSubject] = Suite("journal")
 async def records_are_stored_in_order(subject: JournalSubject) -> None:
     records = [make_record(subject.journal_id, seq) for seq in (1, 2, 3)]
     await subject.port.keep(records)
-    await subject.expect_stored(records, at_most_once=subject.detects_forks)
+    await subject.expect_stored(records)
 
 
 @JOURNAL_SUITE.behaviour(changes=True)
@@ -75,7 +75,7 @@ async def an_existing_record_can_be_sent_again(subject: JournalSubject) -> None:
     records = [make_record(fresh.journal_id, seq) for seq in (1, 2)]
     await fresh.port.keep(records[:1])
     await fresh.port.keep(records)
-    await fresh.expect_stored(records, at_most_once=subject.detects_forks)
+    await fresh.expect_stored(records)
 
 
 @JOURNAL_SUITE.behaviour(changes=True)
@@ -84,7 +84,7 @@ async def a_long_record_with_non_ascii_text_and_the_next_one_are_stored(subject:
     long = make_record(fresh.journal_id, 1, cluster="Prüfstand [A] 50 %", detail="äöü\n" * LONG_RECORD_LINES)
     records = [long, make_record(fresh.journal_id, 2)]
     await fresh.port.keep(records)
-    await fresh.expect_stored(records, at_most_once=subject.detects_forks)
+    await fresh.expect_stored(records)
 
 
 @JOURNAL_SUITE.behaviour(needs=(ReadsBack,), changes=True)

@@ -199,10 +199,7 @@ async def a_freeze_is_visible_to_every_console_until_it_is_deleted(subject: Leas
     expect(actual == [until], f"expected a freeze until {until}, got {actual}")
     await bob.bar(FROZEN_ADDRESS, None)
     await bob.bar(FROZEN_ADDRESS, None)
-    expect(
-        not [bar for bar in (await ann.look()).bars if bar.address == FROZEN_ADDRESS],
-        "expected the freeze to be deleted",
-    )
+    expect(all(bar.address != FROZEN_ADDRESS for bar in (await ann.look()).bars), "expected the freeze to be deleted")
 
 
 @LEASE_SUITE.behaviour(changes=True)
@@ -224,9 +221,7 @@ async def a_request_for_approval_can_be_answered_and_deleted(subject: LeaseSubje
 @LEASE_SUITE.behaviour(changes=True)
 async def exactly_one_of_several_simultaneous_requests_gets_the_lease(subject: LeaseSubject) -> None:
     stores = (subject.port, subject.other_store)
-    requests = [
-        stores[number % 2].acquire(make_claim(f"r{number}", f"run{number}")) for number in range(CONCURRENT_CLAIMS)
-    ]
-    states = await asyncio.gather(*requests)
+    claims = [make_claim(f"r{number}", f"run{number}") for number in range(CONCURRENT_CLAIMS)]
+    states = await asyncio.gather(*(stores[number % 2].acquire(claim) for number, claim in enumerate(claims)))
     answers = {(state.rid, state.fence) for state in states}
     expect(len(answers) == 1, f"expected the same holder for all requests, got {answers}")

@@ -80,7 +80,6 @@ class SizeSubject(Immutable, kw_only=True):
             await self.service.turn("start")
 
     async def wait_for_size(self, size: Size) -> SizeView:
-
         def has_size(view: SizeView) -> bool:
             return view.size is not None and view.size.only(size) == size
 
@@ -131,9 +130,6 @@ async def other_values_are_not_changed(subject: SizeSubject) -> None:
         await subject.resize(Size(**{name: value}))
         view = await subject.wait_for_size(Size(**{name: value}))
         for other in Size.__struct_fields__:
-            if other != name:
-                expect(
-                    getattr(view.size, other) == getattr(subject.initial_size, other),
-                    f"a change of {name} also changed {other}",
-                )
+            unchanged = getattr(view.size, other) == getattr(subject.initial_size, other)
+            expect(other == name or unchanged, f"a change of {name} also changed {other}")
         await subject.restore()

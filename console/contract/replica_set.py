@@ -93,9 +93,8 @@ async def following_the_replica_set_returns_every_member_immediately(subject: Re
 
 @REPLICA_SET_SUITE.behaviour(needs=(StepsDown,))
 async def the_step_down_command_is_shown_with_its_times_and_without_force(subject: ReplicaSetSubject) -> None:
-    command = subject.plugin.step_down_command(
-        "db1:27017", period_s=61, catch_up_s=9, follow=[("db3:27017", "db2:27017")]
-    )
+    follow = [("db3:27017", "db2:27017")]
+    command = subject.plugin.step_down_command("db1:27017", period_s=61, catch_up_s=9, follow=follow)
     for expected in ("61", "9", "db3:27017", "db2:27017"):
         expect(expected in command, f"expected {expected} in {command!r}")
     expect("force" not in command, f"expected no `force` in {command!r}")
@@ -132,9 +131,8 @@ async def a_step_down_elects_the_first_secondary_as_new_sync_source(subject: Rep
         primaries = [address for address, member in by_address.items() if member.writable]
         return primaries == [successor] and all(by_address[other].sync_source == successor for other in others)
 
-    views = await poll_until(
-        subject.port.look, is_handed_over, f"expected {successor} as Primary and as the sync source of the others"
-    )
+    message = f"expected {successor} as Primary and as the sync source of the others"
+    views = await poll_until(subject.port.look, is_handed_over, message)
     new_term = next(view.itself.term for view in views if view.address == successor)
     expect((new_term or 0) > term, f"expected a term above {term}, got {new_term}")
 
@@ -182,9 +180,8 @@ async def a_rollback_keeps_changes_by_others(subject: ReplicaSetSubject) -> None
 async def a_reconfiguration_in_another_term_is_refused(subject: ReplicaSetSubject) -> None:
     term = (await subject.find_primary()).itself.term or 0
     before, after = await subject.read_config(), await subject.make_config_with_priority(2.0)
-    error = await expect_refusal(
-        subject.plugin.reconfigure(before, after, term=term + 1), "a reconfiguration in another term"
-    )
+    request = subject.plugin.reconfigure(before, after, term=term + 1)
+    error = await expect_refusal(request, "a reconfiguration in another term")
     expect(str(term) in error and str(term + 1) in error, f"expected both terms in {error!r}")
     await subject.expect_unchanged(before)
 
@@ -202,10 +199,8 @@ async def the_primary_cannot_be_removed_or_made_unelectable(subject: ReplicaSetS
 @REPLICA_SET_SUITE.behaviour(needs=(Reconfigures,), changes=True)
 async def a_forced_reconfiguration_is_refused_while_there_is_a_primary(subject: ReplicaSetSubject) -> None:
     before, address = await subject.read_config(), (await subject.find_secondary()).address
-    error = await expect_refusal(
-        subject.plugin.force_reconfigure(address, before, before[:2]),
-        "a forced reconfiguration while there is a Primary",
-    )
+    request = subject.plugin.force_reconfigure(address, before, before[:2])
+    error = await expect_refusal(request, "a forced reconfiguration while there is a Primary")
     expect("Primary" in error, f"expected the reason in {error!r}")
     await subject.expect_unchanged(before)
 
@@ -225,9 +220,8 @@ async def a_secondary_can_be_frozen_and_unfrozen_and_the_primary_cannot(subject:
     address = (await subject.find_secondary()).address
     await subject.plugin.freeze(address, 60)
     await subject.plugin.freeze(address, 0)
-    error = await expect_refusal(
-        subject.plugin.freeze((await subject.find_primary()).address, 60), "freezing the Primary"
-    )
+    request = subject.plugin.freeze((await subject.find_primary()).address, 60)
+    error = await expect_refusal(request, "freezing the Primary")
     expect("Primary" in error, f"expected the reason in {error!r}")
     expect("60" in subject.plugin.freeze_command("a:1", 60), "expected the seconds in the command")
 
@@ -235,9 +229,9 @@ async def a_secondary_can_be_frozen_and_unfrozen_and_the_primary_cannot(subject:
 @REPLICA_SET_SUITE.behaviour(needs=(ExplainsLog,))
 async def only_lines_of_its_own_log_are_explained(subject: ReplicaSetSubject) -> None:
     assert isinstance(subject.port, ExplainsLog)
-    for member in ("", "a plain line", "{", '{"level":"error","msg":"of another program"}', "[" * 10_000):
-        record = subject.port.explained(member)
-        expect(record is None, f"expected no record for {member[:60]!r}, got {record}")
+    for line in ("", "a plain line", "{", '{"level":"error","msg":"of another program"}', "[" * 10_000):
+        record = subject.port.explained(line)
+        expect(record is None, f"expected no record for {line[:60]!r}, got {record}")
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(TellsRaw,))

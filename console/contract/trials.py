@@ -3,6 +3,8 @@
 from collections.abc import Iterator
 from typing import Any
 
+from msgspec.structs import replace
+
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import PoolMember, Size
 from console.contract.balancer import BALANCER_SUITE
@@ -108,18 +110,14 @@ def _list_host_runs(file: ClusterFile, plugins: PluginInstances, plugin: str) ->
     apps = [node for node in table.nodes if "app" in node.roles and not node.spare]
     if plugins.health and table.health and table.health.get("plugin") == plugin and apps:
         server = apps[0]
-        yield SuiteRun(
-            HEALTH_SUITE,
-            "health",
-            HealthSubject(
-                port=plugins.health,
-                server=server.name,
-                address=server.address,
-                server_port=server.port,
-                closed_endpoint=CLOSED_ENDPOINT,
-            ),
-            False,
+        health = HealthSubject(
+            port=plugins.health,
+            server=server.name,
+            address=server.address,
+            server_port=server.port,
+            closed_endpoint=CLOSED_ENDPOINT,
         )
+        yield SuiteRun(HEALTH_SUITE, "health", health, False)
     if plugins.shells is None or not plugins.hosts:
         return
     node, host = next(iter(plugins.hosts.items()))
@@ -146,13 +144,9 @@ async def _with_sizes(run: SuiteRun) -> SuiteRun:
     """Test a size with slightly lower values than now."""
     if not isinstance(run.subject, SizeSubject):
         return run
-    subject = run.subject
-    before = (await subject.port.look()).size or Size()
+    before = (await run.subject.port.look()).size or Size()
     smaller = Size(
         cpus=before.cpus - 1 if before.cpus and before.cpus >= 2 else None,
         memory_bytes=int(before.memory_bytes * MEMORY_SHRINK_FACTOR) // MIB * MIB if before.memory_bytes else None,
     )
-    sized = SizeSubject(
-        port=subject.port, node=subject.node, initial_size=before, test_size=smaller, service=subject.service
-    )
-    return SuiteRun(run.suite, run.name, sized, run.may_change)
+    return replace(run, subject=replace(run.subject, initial_size=before, test_size=smaller))

@@ -31,9 +31,8 @@ def _add_refusals(missing: list[type], backend: Backend) -> Backend:
         capability.backend_field: reason for capability, reason in reasons.items() if capability.backend_field
     }
     fields["refuses_drain"] = backend.refuses_drain or reasons[CAPABILITIES[SetsAdmin]]
-    return replace(
-        backend, unsupported={capability.name: reason for capability, reason in reasons.items() if reason}, **fields
-    )
+    unsupported = {capability.name: reason for capability, reason in reasons.items() if reason}
+    return replace(backend, unsupported=unsupported, **fields)
 
 
 def find_refusal(backend: Backend | None, protocol: type) -> str:
@@ -50,6 +49,4 @@ def _list_protocols(port: str) -> list[type]:
 
 def list_capabilities(port: str, provider: type) -> tuple[str, ...]:
     """The names of the capabilities that a plugin's class has."""
-    return tuple(
-        CAPABILITIES[protocol].name for protocol in _list_protocols(port) if not list_missing_names(provider, protocol)
-    )
+    return tuple(CAPABILITIES[kind].name for kind in _list_protocols(port) if not list_missing_names(provider, kind))

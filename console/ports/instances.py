@@ -9,7 +9,7 @@ from msgspec import field
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import suggest_name
-from console.ports.config.clusterfile import ClusterFile, get_probe_name
+from console.ports.config.clusterfile import ClusterFile, get_copy_name, get_probe_name
 from console.ports.prober import Prober
 from console.ports.protocols import (
     BalancerPort,
@@ -58,35 +58,31 @@ class PluginInstances(Immutable, kw_only=True):
         def make(port: str, settings: Mapping[str, Any], index: int, node: str) -> Any:
             return file.make_plugin(port, settings, f"$.nodes[{index}].{port}", node, shells)
 
+        def make_optional(port: str, settings: Mapping[str, Any] | None, name: str) -> Any:
+            return file.make_plugin(port, settings, f"$.{port}", name, shells) if settings else None
+
         facts = table.facts or ({"plugin": "linux"} if table.shell else None)
         return cls(
             balancers={
-                balancer["name"]: file.make_plugin(
-                    "balancer", balancer, f"$.balancers[{index}]", balancer["name"], shells
-                )
-                for index, balancer in enumerate(table.balancers)
+                entry["name"]: file.make_plugin("balancer", entry, f"$.balancers[{index}]", entry["name"], shells)
+                for index, entry in enumerate(table.balancers)
             },
-            replica_set=(
-                file.make_plugin("replica_set", table.replica_set, "$.replica_set", table.name, shells)
-                if table.replica_set
-                else None
-            ),
-            health=file.make_plugin("health", table.health, "$.health", "health", shells) if table.health else None,
+            replica_set=make_optional("replica_set", table.replica_set, table.name),
+            health=make_optional("health", table.health, "health"),
             health_overrides={
                 n.name: make("health", _merge_health_settings(table.health, n.health), i, n.name)
                 for i, n in enumerate(table.nodes)
                 if n.health
             },
             shells=shells,
-            host_facts=file.make_plugin("facts", facts, "$.facts", "facts", shells) if facts else None,
+            host_facts=make_optional("facts", facts, "facts"),
             services={n.name: make("service", n.service, i, n.name) for i, n in enumerate(table.nodes) if n.service},
             sizes={n.name: make("size", n.size, i, n.name) for i, n in enumerate(table.nodes) if n.size},
             hosts=file.shell_names,
             probers=tuple(_make_prober(file, index, shells) for index in range(len(table.probes))),
             journal_copies={
-                name: file.make_plugin("journal", copy, f"$.journal[{index}]", name, shells)
-                for index, copy in enumerate(table.journal)
-                for name in [str(copy.get("name") or copy["plugin"])]
+                get_copy_name(copy): file.make_plugin("journal", copy, f"$.journal[{i}]", get_copy_name(copy), shells)
+                for i, copy in enumerate(table.journal)
             },
         )
 
@@ -101,9 +97,8 @@ class PluginInstances(Immutable, kw_only=True):
         """The plugin of a load balancer, or else of the replica set. Raises Refused if it lacks this capability."""
         port = self.get_balancer(balancer) if balancer else self.replica_set
         if not isinstance(port, protocol):
-            raise Refused(
-                f"Cannot {CAPABILITIES[protocol].task} on {balancer or 'the replica set'}: {UNSUPPORTED_REASON}"
-            )
+            target = balancer or "the replica set"
+            raise Refused(f"Cannot {CAPABILITIES[protocol].task} on {target}: {UNSUPPORTED_REASON}")
         return port
 
     def get_health_check(self, node: str) -> HealthCheck | None:

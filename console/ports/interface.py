@@ -6,30 +6,19 @@ from contextlib import suppress
 from functools import cache, wraps
 from typing import Any, get_args
 
-from console.ports.protocols import (
-    BalancerPort,
-    Closes,
-    HealthCheck,
-    HostFacts,
-    JournalCopy,
-    ProbePort,
-    ReplicaSetPort,
-    ServicePort,
-    Shells,
-    SizePort,
-)
+from console.ports import protocols
 from console.ports.system.error import OperatorError
 
 PROTOCOL_BY_PORT: Mapping[str, type] = {
-    "replica_set": ReplicaSetPort,
-    "balancer": BalancerPort,
-    "health": HealthCheck,
-    "shell": Shells,
-    "facts": HostFacts,
-    "service": ServicePort,
-    "size": SizePort,
-    "journal": JournalCopy,
-    "probe": ProbePort,
+    "replica_set": protocols.ReplicaSetPort,
+    "balancer": protocols.BalancerPort,
+    "health": protocols.HealthCheck,
+    "shell": protocols.Shells,
+    "facts": protocols.HostFacts,
+    "service": protocols.ServicePort,
+    "size": protocols.SizePort,
+    "journal": protocols.JournalCopy,
+    "probe": protocols.ProbePort,
 }
 
 
@@ -46,7 +35,7 @@ def list_missing_names(provider: type, protocol: type) -> tuple[str, ...]:
 
 def list_missing_methods(provider: type, port: str) -> tuple[str, ...]:
     """The required methods that a class lacks; `close` is optional, because many plugins keep no connections."""
-    return tuple(name for name in list_missing_names(provider, PROTOCOL_BY_PORT[port]) if name not in vars(Closes))
+    return tuple(name for name in list_missing_names(provider, PROTOCOL_BY_PORT[port]) if name != "close")
 
 
 def with_result_check(instance: Any, port: str, plugin: str) -> Any:
@@ -75,11 +64,8 @@ def _wrap_look(look: Callable[..., Awaitable[Any]], expected: Any, plugin: str) 
             raise ResultTypeError(f"plugin '{plugin}': `look` must be declared with `async def`")
         result = await reading
         if item_types and isinstance(result, list | tuple):
-            wrong = [
-                f"{_describe_type(result)} of {_describe_type(value)}"
-                for value in result
-                if not isinstance(value, item_types)
-            ]
+            items = [item for item in result if not isinstance(item, item_types)]
+            wrong = [f"{_describe_type(result)} of {_describe_type(item)}" for item in items]
         else:
             wrong = [] if not item_types and isinstance(result, expected) else [_describe_type(result)]
         if wrong:

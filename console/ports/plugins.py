@@ -101,25 +101,21 @@ class PluginLoader(Immutable):
 
     def load(self, name: str, port: str) -> type[Any]:
         """The class that plugin `name` provides for `port`. Raises PluginError."""
-        module = self._import(name)
+        with IMPORT_LOCK:
+            module = self._import(name)
         provides: Mapping[str, type[Any]] = getattr(module, "PROVIDES", {})
         if port in provides:
             _check_provider(name, port, provides[port])
             return provides[port]
         ports = f"ports are: {', '.join(PORT_NAMES)}"
         if unknown := next((key for key in provides if key not in (*PORT_NAMES, *INIT_PORT_NAMES)), None):
-            raise PluginError(
-                f"plugin '{name}': PROVIDES has an unknown port '{unknown}'; {suggest_name(unknown, PORT_NAMES)}{ports}"
-            )
+            suggestion = suggest_name(unknown, PORT_NAMES)
+            raise PluginError(f"plugin '{name}': PROVIDES has an unknown port '{unknown}'; {suggestion}{ports}")
         if not provides:
             raise PluginError(f"plugin '{name}' provides nothing: add PROVIDES = {{\"PORT\": CLASS}}; {ports}")
         raise PortNotProvided(f"plugin '{name}' does not provide {port}; it provides {', '.join(sorted(provides))}")
 
     def _import(self, name: str) -> ModuleType:
-        with IMPORT_LOCK:
-            return self._import_unlocked(name)
-
-    def _import_unlocked(self, name: str) -> ModuleType:
         qualified = f"plugins.{_to_module_name(name)}"
         if qualified in sys.modules:
             return sys.modules[qualified]

@@ -41,10 +41,8 @@ class Prober:
             failed=len(failures),
             succeeded_per_s=len(successes),  # at most, because rounds are a second or more apart
         )
-        expiries = [reply.certificate_expires_at for reply in replies if reply.certificate_expires_at]
-        probe = replace(
-            self.empty_result, traffic=traffic, sent=self._sent, certificate_expires_at=min(expiries, default=None)
-        )
+        expiry = min((reply.certificate_expires_at for reply in replies if reply.certificate_expires_at), default=None)
+        probe = replace(self.empty_result, traffic=traffic, sent=self._sent, certificate_expires_at=expiry)
         if has_too_many_failures(traffic):
             result = Result.PARTLY if successes else Result.NO
             return replace(probe, result=result, failure=failures[-1].failure, reason=failures[-1].reason)
@@ -55,14 +53,9 @@ class Prober:
         try:
             done, slow = await asyncio.wait(requests, timeout=SLOW_REPLY_S)
             failures = {reply.failure for reply in (*(request.result() for request in done), *self._list_failures())}
-            extra = (
-                RETRIES_ON_ERROR
-                if ProbeFailure.ERROR in failures
-                else RETRIES_ON_TIMEOUT
-                if slow or any(failures)
-                else 0
-            )
-            requests += [asyncio.create_task(self.port.look()) for _ in range(extra)]
+            if slow or any(failures):
+                retries = RETRIES_ON_ERROR if ProbeFailure.ERROR in failures else RETRIES_ON_TIMEOUT
+                requests += [asyncio.create_task(self.port.look()) for _ in range(retries)]
             return await asyncio.gather(*requests)
         finally:
             for request in requests:

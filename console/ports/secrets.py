@@ -1,6 +1,7 @@
 """Secrets: the cluster file refers to them, but never contains them; they are never printed."""
 
 import os
+from collections.abc import Collection
 from pathlib import Path
 
 from console.cluster.base.reason import Reason
@@ -8,6 +9,7 @@ from console.ports.system.files import read_limited
 from console.ports.toml.textfile import decode_text
 
 MAX_SECRET_BYTES = 64 * 1024
+SECRET_MASK = "***"
 SECRET_SOURCES = ("env", "file", "keyring")
 _SECRET_VARIABLES: set[str] = set()
 """The environment variables from which secrets were read."""
@@ -29,14 +31,14 @@ class Secret:
         return self._value
 
     def __repr__(self) -> str:
-        return "***"
+        return SECRET_MASK
 
 
-def hide_secrets(message: str) -> str:
+def hide_secrets(message: str, secrets: Collection[str] = _SECRET_VALUES) -> str:
     """The message with `***` for every secret; the longest first, because one may contain another."""
-    for secret in sorted(_SECRET_VALUES, key=len, reverse=True):
+    for secret in sorted(secrets, key=len, reverse=True):
         if secret and secret in message:
-            message = message.replace(secret, "***")
+            message = message.replace(secret, SECRET_MASK)
     return message
 
 

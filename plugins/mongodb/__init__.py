@@ -2,17 +2,17 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Iterator, Sequence
-from contextlib import AbstractAsyncContextManager, AsyncExitStack, suppress
+from contextlib import AbstractAsyncContextManager, AsyncExitStack
 from functools import lru_cache, partial
 
 from console import api
-from plugins.mongodb.journal_copy import MongoJournalCopy
 
 from . import driver  # noqa: F401 - before pymongo
 from . import uri as uris
-from .client import Client, Login
+from .client import Client, Login, wait_for_event
 from .discovery import ReplicaSetDiscovery
 from .handover import Follower, format_step_down, prepare_sync_sources, require_primary, step_down
+from .journal_copy import MongoJournalCopy
 from .lease import CALL_TIMEOUT_S as LEASE_TIMEOUT_S
 from .lease import MongoLease
 from .log import parse_log_line
@@ -76,9 +76,7 @@ class MongoDB(ReconfigureMixin):
     async def look(self) -> tuple[api.MemberView, ...]:
         """Read every member once, each within its own deadline, and the rights of the operator's user."""
         self._start()
-        with suppress(TimeoutError):
-            async with asyncio.timeout(2 * self._settings.deadline_s):
-                await self._rights_read.wait()
+        await wait_for_event(self._rights_read, 2 * self._settings.deadline_s)
         views: dict[str, api.MemberView] = {}
         while unread := [watch for address, watch in self._watches.items() if address not in views]:
             # The configuration that these members return may contain spare members that have joined.
@@ -88,8 +86,7 @@ class MongoDB(ReconfigureMixin):
         return tuple(self._watches[address].view for address in views)  # the answers of others may explain a failure
 
     def start_write_probe(self) -> None:
-        settings = self._settings
-        if settings.write_probe and self._prober is None:
+        if self._settings.write_probe and self._prober is None:
             timeout_ms = int(SOCKET_TIMEOUT_S * 1000)
             self._prober = WriteProber(
                 self._find_writable,
@@ -117,13 +114,9 @@ class MongoDB(ReconfigureMixin):
         if address is None:
             known = ", ".join(self._watches or self._addresses)
             return (api.RawDocument(title=node, problem=f"not a known member; known members: {known}"),)
-        timeout_s = self._settings.deadline_s
-        return await read_raw_documents(
-            address,
-            lambda login: self._users.connect_monitor(address, login),
-            self._settings.login.format_user(self._uri.options),
-            timeout_s,
-        )
+        connect = partial(self._users.connect_monitor, address)
+        user = self._settings.login.format_user(self._uri.options)
+        return await read_raw_documents(address, connect, user, self._settings.deadline_s)
 
     def explained(self, line: str) -> api.LogRecord | None:
         return parse_log_line(line)
@@ -139,9 +132,7 @@ class MongoDB(ReconfigureMixin):
             primary = await connect(address, catch_up_s + 5.0)
             await require_primary(primary, address, term)
             if follow:
-                followers = [
-                    Follower(address=member, source=source, client=await connect(member)) for member, source in follow
-                ]
+                followers = [Follower(member, source, await connect(member)) for member, source in follow]
                 await prepare_sync_sources(await connect(address), followers)
             await step_down(primary, address, period_s, catch_up_s, term)
 
@@ -160,9 +151,8 @@ class MongoDB(ReconfigureMixin):
             _, pending = await asyncio.wait(self._tasks, timeout=2 * self._settings.deadline_s)
             for task in pending:
                 task.cancel()
-        await asyncio.gather(
-            self._spares.close(), self.lease.close(), *(watch.close() for watch in self._watches.values())
-        )
+        watches = self._watches.values()
+        await asyncio.gather(self._spares.close(), self.lease.close(), *(watch.close() for watch in watches))
 
     def _start(self) -> None:
         if not self._tasks:
@@ -200,9 +190,8 @@ class MongoDB(ReconfigureMixin):
         for member in view.config:
             if address := self._find_trusted_address(member.address):
                 self._watch(address)
-        if api.classify(view.itself.reason).code is api.ReasonCode.UNRESOLVED_NAME and (
-            node := self._find_node(view.address)
-        ):
+        is_unresolved = api.classify(view.itself.reason).code is api.ReasonCode.UNRESOLVED_NAME
+        if is_unresolved and (node := self._find_node(view.address)):
             self._watch(get_node_address(node, self._uri.port))
         for queue in self._queues:
             queue.put_nowait(view)
@@ -229,13 +218,11 @@ class MongoDB(ReconfigureMixin):
             for watch in self._watches.values():
                 watch.allowed_changes = self._allowed
             self._rights_read.set()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(RIGHTS_POLL_INTERVAL_S if allowed is not None else 1.0):
-                    await self._closing.wait()
+            await wait_for_event(self._closing, RIGHTS_POLL_INTERVAL_S if allowed is not None else 1.0)
 
     async def rights(self) -> tuple[api.Right, ...]:
         self._start()
-        return await self._users.rights()
+        return await self._users.read_rights()
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         self._start()

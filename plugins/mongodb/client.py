@@ -5,7 +5,7 @@ import logging
 import ssl
 from collections.abc import Callable, Coroutine, Mapping
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 
 from msgspec.structs import replace
 from pymongo import AsyncMongoClient, MongoClient
@@ -27,6 +27,13 @@ After a refused login, PyMongo sends no command before the next answer, so the i
 POLLING_OPTIONS = {"heartbeatFrequencyMS": 60_000, "serverMonitoringMode": "poll"}
 """For all other clients: they notice a change with their next command."""
 T = TypeVar("T")
+
+
+async def wait_for_event(event: asyncio.Event, timeout_s: float) -> None:
+    """Return when the event is set, or after this time."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(timeout_s):
+            await event.wait()
 
 
 class ShieldedCalls:
@@ -58,6 +65,9 @@ class ShieldedCalls:
 
 class Client(AsyncMongoClient[dict[str, Any]]):
     """PyMongo's client, whose `close` does not wait for a member that does not answer."""
+
+    async def __aenter__(self) -> Self:
+        return self
 
     async def close(self) -> None:
         """End the sessions on the server if it answers in time, and close the connections."""
@@ -95,11 +105,8 @@ class Login(Immutable, kw_only=True):
 
     async def find_database(self, address: str, options: Options, timeout_s: float) -> None:
         """Try the possible databases on a member, unless the right one is known."""
-        timeout_ms = int(timeout_s * 1000)
         with suppress(*CALL_ERRORS):
-            await self.try_databases(
-                lambda login: make_client(address, options, login, timeout_s, timeoutMS=timeout_ms)
-            )
+            await self.try_databases(lambda login: make_read_client(address, options, login, timeout_s))
 
     async def try_databases(self, connect: Callable[["Login"], Client]) -> None:
         """Keep the first of several possible databases that accepts this login. Raises one of CALL_ERRORS."""
@@ -141,16 +148,12 @@ class Login(Immutable, kw_only=True):
 
     def get_database(self, options: Options) -> str:
         merged = self.apply_to(options)
-        return (
-            "$external"
-            if merged.get("authmechanism") in EXTERNAL_MECHANISMS
-            else str(merged.get("authsource", "admin"))
-        )
+        is_external = merged.get("authmechanism") in EXTERNAL_MECHANISMS
+        return "$external" if is_external else str(merged.get("authsource", "admin"))
 
     def is_configured(self, options: Options) -> bool:
-        return bool(
-            self.username or self.certificate_key_file or options.get("authmechanism") in NO_USERNAME_MECHANISMS
-        )
+        needs_no_name = options.get("authmechanism") in NO_USERNAME_MECHANISMS
+        return bool(self.username or self.certificate_key_file or needs_no_name)
 
     def validate(self, options: Options) -> None:
         """Raises ValueError if a file or password for the login is missing or invalid."""
@@ -178,13 +181,14 @@ def strip_login(options: Options) -> dict[str, Any]:
 def make_client(address: str, options: Options, login: Login | None, timeout_s: float, **extra: Any) -> Client:
     """A client for this member only, whatever its state; with `login=None` it does not authenticate."""
     merged = login.apply_to(options) if login and login.is_configured(options) else strip_login(options)
-    fixed = {
-        "directConnection": True,
-        **POLLING_OPTIONS,
-        "connectTimeoutMS": int(timeout_s * 1000),
-        "serverSelectionTimeoutMS": int(timeout_s * 1000),
-    }
+    timeouts = dict.fromkeys(("connectTimeoutMS", "serverSelectionTimeoutMS"), int(timeout_s * 1000))
+    fixed = {"directConnection": True, **POLLING_OPTIONS, **timeouts}
     return Client(f"mongodb://{address}/", **{"appname": "watchkeeper", **merged, **fixed, **extra})
+
+
+def make_read_client(address: str, options: Options, login: Login | None, timeout_s: float, **extra: Any) -> Client:
+    """A client whose commands have the same time limit as its connection."""
+    return make_client(address, options, login, timeout_s, timeoutMS=int(timeout_s * 1000), **extra)
 
 
 def get_ping_ms(client: Client) -> float | None:

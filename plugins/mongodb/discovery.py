@@ -2,12 +2,12 @@
 
 import socket
 from collections.abc import Sequence
-from typing import Any
 
+from bson.errors import BSONError
 from pymongo import MongoClient
 from pymongo.errors import ConfigurationError, PyMongoError
 
-from console.api import WrittenServer, WrittenSet, split
+from console.api import MALFORMED, WrittenServer, WrittenSet, split
 
 from . import uri as uris
 from .client import Login, strip_login
@@ -30,12 +30,10 @@ class ReplicaSetDiscovery:
             parsed = uris.resolve(uri)
         except ValueError as error:
             raise ValueError(f"expected mongodb://HOST:PORT,…/?replicaSet=NAME: {error}") from None
-        hello, notes = _read_hello(parsed)
-        set_name = str(hello.get("setName") or parsed.set_name)
-        members = _list_members(hello) or [
-            WrittenServer(name=host, address=host, port=port) for host, port in parsed.hosts
-        ]
-        lost = [member.name for member in members if hello and not _can_resolve(member.address)]
+        reported_name, reported, notes = _ask_hosts(parsed)
+        set_name = reported_name or parsed.set_name
+        members = reported or [WrittenServer(name=host, address=host, port=port) for host, port in parsed.hosts]
+        lost = [member.name for member in members if not notes and not _can_resolve(member.address)]
         notes += [
             f"{host} cannot be resolved from this machine: set `address` of its node to its IP address" for host in lost
         ]
@@ -46,53 +44,49 @@ class ReplicaSetDiscovery:
                 "the password was not saved: export WK_MONGO_PASSWORD, or change `password` in the cluster file"
             )
         hosts = [(member.address, member.port or DEFAULT_PORT) for member in members if member.name not in lost]
-        return WrittenSet(
-            uri=uris.format_without_user(uri, hosts, set_name),
-            username=parsed.username,
-            members=tuple(members),
-            notes=tuple(notes),
-        )
+        public_uri = uris.format_without_user(uri, hosts, set_name)
+        return WrittenSet(uri=public_uri, username=parsed.username, members=tuple(members), notes=tuple(notes))
 
 
-def _read_hello(uri: MongoUri) -> tuple[Document, list[str]]:
-    """The answer of the first host that answers, with its address as `asked`; otherwise a note."""
+def _ask_hosts(uri: MongoUri) -> tuple[str, list[WrittenServer], list[str]]:
+    """The name and the members of the set, from the first host that answers; otherwise only a note."""
     problem = ""
     try:
         Login().validate(uri.options)
     except ValueError as error:
-        return {}, [f"the members of the replica set were not read: {error}"]
+        return "", [], [f"the members of the replica set were not read: {error}"]
     for host, port in uri.hosts:
         timeout_ms = int(1000 * DISCOVERY_TIMEOUT_S / len(uri.hosts))
         options = strip_login(uri.options) | {"serverSelectionTimeoutMS": timeout_ms, "connectTimeoutMS": timeout_ms}
         try:
-            client: MongoClient[dict[str, Any]] = MongoClient(
-                uris.format_address(host, port), directConnection=True, **options
-            )
-            with client:
+            with MongoClient[Document](uris.format_address(host, port), directConnection=True, **options) as client:
                 try:
-                    return {**client.admin.command("hello"), "asked": host}, []
+                    hello = client.admin.command("hello")
+                    return str(hello.get("setName") or ""), _list_members(hello, host), []
                 except ConfigurationError as error:
                     [server] = client.topology_description.server_descriptions().values()
                     problem = describe_unsupported(server.max_wire_version) or str(error)
         except (PyMongoError, OSError, ValueError) as error:
             problem = classify_connection_error(error, timeout_ms / 1000)[1]
+        except (BSONError, *MALFORMED) as error:
+            problem = f"unexpected answer: {type(error).__name__}: {error}"
     addresses = " or ".join(uri.addresses)
-    return {}, [f"no answer from {addresses} ({problem}): the other members of the replica set are unknown"]
+    return "", [], [f"no answer from {addresses} ({problem}): the other members of the replica set are unknown"]
 
 
-def _list_members(hello: Document) -> list[WrittenServer]:
+def _list_members(hello: Document, uri_host: str) -> list[WrittenServer]:
     """The configured members that are not hidden; the member that answered keeps the address from the URI."""
     hosts: Sequence[str] = [*hello.get("hosts", ()), *hello.get("passives", ()), *hello.get("arbiters", ())]
     members = []
     for address in hosts:
         host, port = split(address)
         use_uri_host = address == hello.get("me") and not _can_resolve(host)
-        members.append(WrittenServer(name=host, address=hello["asked"] if use_uri_host else host, port=port))
+        members.append(WrittenServer(name=host, address=uri_host if use_uri_host else host, port=port))
     return members
 
 
 def _can_resolve(host: str) -> bool:
     try:
         return bool(socket.getaddrinfo(host, None))
-    except OSError:
+    except (OSError, UnicodeError):
         return False

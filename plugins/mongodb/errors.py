@@ -15,6 +15,8 @@ from pymongo.errors import (
 
 from console.api import Health, Reason, ReasonCode, Refused, Unclear, describe_timeout
 
+BAD_VALUE = 2
+LOCK_TIMEOUT = 24
 AUTHENTICATION_FAILED = 18
 UNAUTHORIZED = 13
 INVALID_CONFIG = 93
@@ -32,7 +34,7 @@ ADDRESS_PATTERN = re.compile(r"(?<![\w.-])(?!_ssl\.c:)[\w.-]+:\d+\b|\('[^']*', \
 RECONFIGURE_REFUSALS = {
     UNAUTHORIZED: "MongoDB refused the operator's credentials",
     AUTHENTICATION_FAILED: "MongoDB refused the operator's credentials",
-    2: "MongoDB refused the configuration",
+    BAD_VALUE: "MongoDB refused the configuration",
     74: "no majority of the members in the new configuration answered the Primary; nothing was changed",
     INVALID_CONFIG: "MongoDB refused the configuration",
     103: "the configuration was changed at the same time by another client, or MongoDB does not allow this change",
@@ -45,7 +47,7 @@ RECONFIGURE_REFUSALS = {
 
 def classify_connection_error(error: BaseException, timeout_s: float) -> tuple[Health, str]:
     """The health of a member that could not be queried, and the reason."""
-    causes = list(_list_causes(error))
+    causes = _list_causes(error)
     # PyMongo's monitor drops the cause of an error, and adds the configured timeouts to every message.
     text = " ".join(str(cause).partition(" (configured timeouts")[0] for cause in causes).lower()
     text = ADDRESS_PATTERN.sub("", text)
@@ -83,9 +85,8 @@ def describe_command_error(error: PyMongoError, user: str) -> str:
     if code == AUTHENTICATION_FAILED:
         return describe_login_error(error, user)
     if code == UNAUTHORIZED:
-        return Reason(
-            f"the user '{user}' may not read the status: grant it the role clusterMonitor", ReasonCode.MISSING_ROLE
-        )
+        problem = f"the user '{user}' may not read the status: grant it the role clusterMonitor"
+        return Reason(problem, ReasonCode.MISSING_ROLE)
     return get_error_message(error)
 
 
@@ -122,11 +123,9 @@ def convert_step_down_error(error: BaseException, member: str) -> Refused | Uncl
         message = get_error_message(error)
         if error.code == OPERATION_IN_PROGRESS:
             return Unclear(f"another client is already stepping down {member}: {message}")
-        if error.code == EXCEEDED_TIME_LIMIT:
-            return Refused(f"MongoDB refused: {message}")
         if error.code in (UNAUTHORIZED, AUTHENTICATION_FAILED):
             return Refused(f"MongoDB refused the operator's credentials: {message}")
-        if error.code in (2, 24):
+        if error.code in (EXCEEDED_TIME_LIMIT, BAD_VALUE, LOCK_TIMEOUT):
             return Refused(f"MongoDB refused: {message}")
         return Unclear(message)
     if isinstance(error, AutoReconnect):

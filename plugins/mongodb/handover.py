@@ -43,14 +43,14 @@ OPLOG_NOTE = "before a step-down"
 """The text of the oplog entry that makes the waiting members check their sync source."""
 
 
-class Follower(msgspec.Struct, kw_only=True):
+class Follower(msgspec.Struct):
     """A member that should replicate from `source` when the Primary steps down."""
 
     address: str
     source: str
     client: Client
-    asks_left: int = MAX_ATTEMPTS
-    seen: str = ""
+    attempts_left: int = MAX_ATTEMPTS
+    current_source: str = ""
     """The sync source that it reported last; empty if it has none."""
 
     async def read_status(self) -> tuple[str, tuple[int, Timestamp] | None]:
@@ -58,17 +58,17 @@ class Follower(msgspec.Struct, kw_only=True):
         try:
             status = await self.client.admin.command("replSetGetStatus")
         except CALL_ERRORS:
-            self.seen, self.asks_left = "", 0
+            self.current_source, self.attempts_left = "", 0
             return "", None
-        self.seen = status.get("syncSourceHost") or ""
-        return self.seen, _get_applied_optime(status)
+        self.current_source = status.get("syncSourceHost") or ""
+        return self.current_source, _get_applied_optime(status)
 
     async def switch_source(self, deadline_s: float) -> None:
         """Send the command once, and wait until the member reports a different source."""
-        before = self.seen
-        self.asks_left -= 1
+        before = self.current_source
+        self.attempts_left -= 1
         deadline_s = min(deadline_s, time.monotonic() + RETRY_DELAY_S) if await self.send_sync_from() else 0.0
-        while time.monotonic() < deadline_s and self.seen == before:
+        while time.monotonic() < deadline_s and self.current_source == before:
             await asyncio.sleep(POLL_INTERVAL_S)
             await self.read_status()
 
@@ -77,7 +77,7 @@ class Follower(msgspec.Struct, kw_only=True):
         try:
             await self.client.admin.command("replSetSyncFrom", self.source)
         except CALL_ERRORS:
-            self.asks_left = 0
+            self.attempts_left = 0
             return False
         return True
 
@@ -94,15 +94,14 @@ async def prepare_sync_sources(primary: Client, followers: Sequence[Follower]) -
         while needed and time.monotonic() < deadline_s:
             unready = await _list_unready(primary, followers)
             chosen = _choose_next(followers, unready)
-            if len(followers) - len(unready) >= needed and (
-                chosen is None or time.monotonic() - start_s > PREPARE_ALL_TIMEOUT_S
-            ):
-                await _pause_chained(primary, [follower for follower in followers if follower not in unready], needed)
+            ready = [follower for follower in followers if follower not in unready]
+            if len(ready) >= needed and (chosen is None or time.monotonic() - start_s > PREPARE_ALL_TIMEOUT_S):
+                await _pause_chained(primary, ready, needed)
                 return
             # One at a time: a member may pause for a second, and the majority must continue to replicate.
             if chosen is not None:
                 await chosen.switch_source(deadline_s)
-            elif not any(follower.seen == follower.source for follower in unready):
+            elif not any(follower.current_source == follower.source for follower in unready):
                 return
 
 
@@ -125,9 +124,14 @@ async def require_primary(client: Client, address: str, expected_term: int) -> N
         hello = await client.admin.command("hello")
     except PyMongoError as error:
         raise Refused(f"cannot query {address} before the step-down: {error}") from None
+    check_primary(hello, address, expected_term)
+
+
+def check_primary(hello: Document, address: str, expected_term: int | None) -> None:
+    """Raises Refused if this is not the answer of a Primary, or of one in another term than the given one."""
     if not is_writable(hello):
         raise Refused(f"{address} is no longer Primary; the current Primary is {hello.get('primary') or 'unknown'}")
-    if get_term(hello) != expected_term:
+    if expected_term is not None and get_term(hello) != expected_term:
         raise Refused(f"{address} is now Primary in term {get_term(hello)}, not in term {expected_term}")
 
 
@@ -179,10 +183,10 @@ async def _list_unready(primary: Client, followers: Sequence[Follower]) -> list[
 def _choose_next(followers: Sequence[Follower], unready: Sequence[Follower]) -> Follower | None:
     """The member to prepare next: not one that is ready (it would pause), and not one whose source is not ready."""
     switching = {follower.address for follower in unready}
-    sources = {follower.seen for follower in followers}
-    candidates = [f for f in unready if f.asks_left and f.seen != f.source and f.source not in switching]
+    sources = {follower.current_source for follower in followers}
+    candidates = [f for f in unready if f.attempts_left and f.current_source != f.source and f.source not in switching]
     # First the members that are already paused, last those that others replicate from.
-    return min(candidates, key=lambda follower: (bool(follower.seen), follower.address in sources), default=None)
+    return min(candidates, key=lambda f: (bool(f.current_source), f.address in sources), default=None)
 
 
 def _get_applied_optime(status: Document) -> tuple[int, Timestamp]:

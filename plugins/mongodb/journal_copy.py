@@ -10,19 +10,12 @@ from pymongo.asynchronous.collection import AsyncCollection
 from pymongo.errors import DuplicateKeyError
 
 from console.api import Context, CopiedRecord, Forked, NotKept, Permission, Secret, Use
-from plugins.mongodb import uri as uris
-from plugins.mongodb.client import Client, Login
-from plugins.mongodb.errors import (
-    AUTHENTICATION_FAILED,
-    CALL_ERRORS,
-    UNAUTHORIZED,
-    classify_connection_error,
-    describe_login_error,
-    get_error_code,
-    get_error_message,
-    is_connection_error,
-)
-from plugins.mongodb.roles import make_journal_permission
+
+from . import errors
+from . import uri as uris
+from .client import Client, Login
+from .roles import make_journal_permission
+from .settings import check_login
 
 Document = dict[str, Any]
 
@@ -51,10 +44,7 @@ class MongoJournalCopy:
                 raise ValueError(
                     'uri: must not contain a user or password; set `username` and `password = { env = "…" }`'
                 )
-            try:
-                Login(username=self.username, password=self.password).validate(uri.options)
-            except ValueError as error:
-                raise ValueError(f"uri: {error}") from None
+            check_login("uri", Login(username=self.username, password=self.password), uri.options)
 
     def __init__(self, settings: Settings, context: Context) -> None:
         self._settings = settings
@@ -74,7 +64,7 @@ class MongoJournalCopy:
                     stored = await collection.find_one({"_id": record.id}) or {}
                     if stored.get("hash") != record.hash:
                         raise Forked(f"record {record.id} has a different hash in {collection.full_name}") from None
-        except CALL_ERRORS as error:
+        except errors.CALL_ERRORS as error:
             raise NotKept(_describe_error(error, self._settings)) from None
 
     async def head(self, journal_id: str) -> tuple[int, str] | None:
@@ -82,18 +72,17 @@ class MongoJournalCopy:
         try:
             collection = await self._open_collection()
             newest = await collection.find_one(query, sort=[("seq", -1)])
-        except CALL_ERRORS as error:
+        except errors.CALL_ERRORS as error:
             raise NotKept(_describe_error(error, self._settings)) from None
         return (int(newest["seq"]), str(newest["hash"])) if newest else None
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
         if use is Use.READ_ONLY or not self._login.is_configured(self._options):
             return ()
-        with suppress(*CALL_ERRORS):  # a user that does not exist yet is created in `admin`
+        with suppress(*errors.CALL_ERRORS):  # a user that does not exist yet is created in `admin`
             await self._login.try_databases(self._connect)
-        return (
-            make_journal_permission(self._login, self._options, self._settings.database, self._settings.collection),
-        )
+        settings = self._settings
+        return (make_journal_permission(self._login, self._options, settings.database, settings.collection),)
 
     async def close(self) -> None:
         if self._client:
@@ -113,14 +102,8 @@ class MongoJournalCopy:
         if login.password:
             credentials["password"] = login.password.reveal()
         timeout_ms = int(self._settings.deadline_s * 1000)
-        return Client(
-            self._settings.uri,
-            appname="watchkeeper",
-            serverSelectionTimeoutMS=timeout_ms,
-            connectTimeoutMS=timeout_ms,
-            timeoutMS=timeout_ms,
-            **credentials,
-        )
+        timeouts = dict.fromkeys(("serverSelectionTimeoutMS", "connectTimeoutMS", "timeoutMS"), timeout_ms)
+        return Client(self._settings.uri, appname="watchkeeper", **(credentials | timeouts))
 
 
 def _to_document(record: CopiedRecord) -> Document:
@@ -138,14 +121,12 @@ def _to_document(record: CopiedRecord) -> Document:
 
 
 def _describe_error(error: BaseException, settings: MongoJournalCopy.Settings) -> str:
-    code = get_error_code(error)
-    if code == AUTHENTICATION_FAILED:
-        return describe_login_error(error, settings.username)
-    if code == UNAUTHORIZED:
-        return (
-            f"user '{settings.username}' is not authorized to write: "
-            f"grant it find and insert on {settings.database}.{settings.collection}"
-        )
-    if is_connection_error(error):
-        return classify_connection_error(error, settings.deadline_s)[1]
-    return get_error_message(error)
+    code = errors.get_error_code(error)
+    if code == errors.AUTHENTICATION_FAILED:
+        return errors.describe_login_error(error, settings.username)
+    if code == errors.UNAUTHORIZED:
+        namespace = f"{settings.database}.{settings.collection}"
+        return f"user '{settings.username}' is not authorized to write: grant it find and insert on {namespace}"
+    if errors.is_connection_error(error):
+        return errors.classify_connection_error(error, settings.deadline_s)[1]
+    return errors.get_error_message(error)

@@ -18,27 +18,9 @@ from pymongo.write_concern import WriteConcern
 
 from console.api import MALFORMED, Approval, Claim, Health, Hold, LeaseState, LeaseView, Reason, Refused, Unclear
 
+from . import errors
 from .client import Client
-from .errors import (
-    AUTHENTICATION_FAILED,
-    NOT_PRIMARY_CODES,
-    UNAUTHORIZED,
-    describe_login_error,
-    get_error_code,
-    get_error_message,
-)
-from .lease_documents import (
-    APPROVAL_FIELDS,
-    HOLDER_FIELDS,
-    LEASE_FILTER,
-    OTHER_COLLECTIONS,
-    READ_ALL_PIPELINE,
-    parse_approval,
-    parse_freeze,
-    parse_hold,
-    parse_lease,
-    parse_state,
-)
+from .lease_documents import APPROVAL_FIELDS, HOLDER_FIELDS, LEASE_FILTER, READ_ALL_PIPELINE, parse_state, parse_view
 
 DATABASE = "watchkeeper"
 CALL_TIMEOUT_S = 4.0
@@ -85,31 +67,13 @@ class MongoLease:
     async def _read_view(self) -> LeaseView:
         try:
             async with self._open_collection("lease") as leases:
-                documents: dict[str, list[Document]] = {name: [] for name in ("lease", *OTHER_COLLECTIONS)}
-                async for row in await leases.aggregate(READ_ALL_PIPELINE):
-                    documents[row["of"]].append(row["document"])
-                document = next(iter(documents["lease"]), {})
-                state, lease = parse_state(document), parse_lease(document, self._own_rid)
-                return LeaseView(
-                    health=Health.UP,
-                    lease=lease if state.holder else None,
-                    expired=None if state.holder else lease,
-                    holds=tuple(map(parse_hold, documents["holds"])),
-                    bars=tuple(map(parse_freeze, documents["bars"])),
-                    approvals=tuple(map(parse_approval, documents["approvals"])),
-                    set_change=state.set_change,
-                )
+                return parse_view([row async for row in await leases.aggregate(READ_ALL_PIPELINE)], self._own_rid)
         except (Refused, Unclear) as error:
             return LeaseView(health=Health.UNKNOWN, reason=str(error))
 
     async def acquire(self, claim: Claim) -> LeaseState:
-        free = {
-            "$or": [
-                NO_OWNER_EXPR,
-                {"$lte": ["$expires", "$$NOW"]},
-                {"$in": ["$run", _to_literal(list(claim.takes_over))]},
-            ]
-        }
+        has_died = {"$in": ["$run", _to_literal(list(claim.takes_over))]}
+        free = {"$or": [NO_OWNER_EXPR, {"$lte": ["$expires", "$$NOW"]}, has_died]}
         granted = {
             "fence": {"$add": [{"$ifNull": ["$fence", 0]}, 1]},
             "before": {"$cond": [NO_OWNER_EXPR, None, HOLDER_EXPR]},
@@ -118,16 +82,13 @@ class MongoLease:
             "since": "$$NOW",
             "expires": _from_now(claim.ttl_s),
         }
-        state = await self._update(
-            LEASE_FILTER,
-            [
-                {"$set": {"free": free}},
-                {"$replaceWith": {"$cond": ["$free", {"$mergeObjects": ["$$ROOT", granted]}, "$$ROOT"]}},
-                {"$set": {"at": "$$NOW"}},
-                {"$unset": "free"},
-            ],
-            upsert=True,
-        )
+        update: list[Document] = [
+            {"$set": {"free": free}},
+            {"$replaceWith": {"$cond": ["$free", {"$mergeObjects": ["$$ROOT", granted]}, "$$ROOT"]}},
+            {"$set": {"at": "$$NOW"}},
+            {"$unset": "free"},
+        ]
+        state = await self._update(LEASE_FILTER, update, upsert=True)
         if state.rid == claim.rid:
             self._own_rid = claim.rid
         elif state.holder is None:
@@ -155,10 +116,9 @@ class MongoLease:
 
     async def hold(self, hold: Hold) -> None:
         fields = {"admin": str(hold.admin), "owner": hold.owner, "reason": hold.reason, "stopped": hold.stopped}
+        times = {"since": hold.since, "until": hold.until}
         async with self._open_collection("holds") as holds:
-            await holds.replace_one(
-                {"_id": hold.target}, {**fields, "since": hold.since, "until": hold.until}, upsert=True
-            )
+            await holds.replace_one({"_id": hold.target}, fields | times, upsert=True)
 
     async def bar(self, address: str, until: datetime | None) -> None:
         async with self._open_collection("bars") as bars:
@@ -243,18 +203,18 @@ class MongoLease:
             return self._client[1]
 
     def _convert_error(self, error: PyMongoError | RuntimeError, address: str) -> Refused | Unclear:
-        code = get_error_code(error)
-        if code == AUTHENTICATION_FAILED:
-            return Refused(describe_login_error(error, self._user))
-        if code == UNAUTHORIZED:
+        code = errors.get_error_code(error)
+        if code == errors.AUTHENTICATION_FAILED:
+            return Refused(errors.describe_login_error(error, self._user))
+        if code == errors.UNAUTHORIZED:
             grant = self._build_grant()
             problem = f"user '{self._user}' may not write the lease; run on the Primary, as an administrator"
             return Refused(Reason(problem, fix=grant, separator=": "))
-        if code in NOT_PRIMARY_CODES:
+        if code in errors.NOT_PRIMARY_CODES:
             return Refused(f"{address} is no longer Primary")
         if isinstance(error, ServerSelectionTimeoutError):
             return Refused(f"cannot connect to {address}")
-        return Unclear(f"{address} did not acknowledge the write: {get_error_message(error)}")
+        return Unclear(f"{address} did not acknowledge the write: {errors.get_error_message(error)}")
 
 
 async def _read(leases: Collection) -> Mapping[str, Any]:

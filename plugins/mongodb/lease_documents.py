@@ -1,10 +1,11 @@
 """Converts the documents of the lease and the holds to values."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from datetime import datetime
-from typing import Any
 
-from console.api import Activity, Admin, Approval, Bar, Hold, Holder, Lease, LeaseState, SetChange, read_effect
+from console import api
+
+from .configuration import Document
 
 APPROVAL_FIELDS = ("owner", "says", "reason", "since", "by", "agreed")
 HOLDER_FIELDS = ("owner", "run", "says", "reason", "since")
@@ -12,7 +13,7 @@ HOLDER_FIELDS = ("owner", "run", "says", "reason", "since")
 LEASE_FILTER = {"_id": "cluster"}
 """The lease is one document."""
 OTHER_COLLECTIONS = ("holds", "bars", "approvals")
-READ_ALL_PIPELINE: Sequence[Mapping[str, Any]] = [
+READ_ALL_PIPELINE: Sequence[Document] = [
     {"$match": LEASE_FILTER},
     {"$set": {"at": "$$NOW"}},
     {"$replaceWith": {"of": "lease", "document": "$$ROOT"}},
@@ -29,12 +30,28 @@ READ_ALL_PIPELINE: Sequence[Mapping[str, Any]] = [
 """Reads all collections with one command."""
 
 
-def parse_state(document: Mapping[str, Any]) -> LeaseState:
+def parse_view(rows: Sequence[Document], own_rid: str) -> api.LeaseView:
+    """The view from the rows that READ_ALL_PIPELINE returns."""
+    stored = {name: [row["document"] for row in rows if row["of"] == name] for name in ("lease", *OTHER_COLLECTIONS)}
+    document: Document = next(iter(stored["lease"]), {})
+    state, lease = parse_state(document), parse_lease(document, own_rid)
+    return api.LeaseView(
+        health=api.Health.UP,
+        lease=lease if state.holder else None,
+        expired=None if state.holder else lease,
+        holds=tuple(map(parse_hold, stored["holds"])),
+        bars=tuple(map(parse_freeze, stored["bars"])),
+        approvals=tuple(map(parse_approval, stored["approvals"])),
+        set_change=state.set_change,
+    )
+
+
+def parse_state(document: Document) -> api.LeaseState:
     """The lease, by the server's clock."""
     now: datetime | None = document.get("at")
     expires: datetime | None = document.get("expires")
     left_s = (expires - now).total_seconds() if now and expires else 0.0
-    return LeaseState(
+    return api.LeaseState(
         fence=int(document.get("fence", 0)),
         rid=str(document.get("rid") or ""),
         holder=_parse_holder(document) if left_s > 0 else None,
@@ -46,32 +63,32 @@ def parse_state(document: Mapping[str, Any]) -> LeaseState:
     )
 
 
-def _read_activity(document: Mapping[str, Any]) -> Activity | None:
+def _read_activity(document: Document) -> api.Activity | None:
     """An older console leaves the activity of the previous holder in the document, so the request ID must match."""
     stored = document.get("activity")
     if not stored or stored["rid"] != document.get("rid"):
         return None
-    return Activity(str(stored["action"]), str(stored["target"]), read_effect(stored["effect"]))
+    return api.Activity(str(stored["action"]), str(stored["target"]), api.read_effect(stored["effect"]))
 
 
-def _parse_holder(document: Mapping[str, Any] | None) -> Holder | None:
+def _parse_holder(document: Document | None) -> api.Holder | None:
     if not document or not document.get("owner"):
         return None
-    return Holder(**{name: document[name] for name in HOLDER_FIELDS})
+    return api.Holder(**{name: document[name] for name in HOLDER_FIELDS})
 
 
-def _parse_set_change(document: Mapping[str, Any] | None, now: datetime | None) -> SetChange | None:
+def _parse_set_change(document: Document | None, now: datetime | None) -> api.SetChange | None:
     if not document or now is None:
         return None
-    return SetChange(**document, ago_s=max(0.0, (now - document["at"]).total_seconds()))
+    return api.SetChange(**document, ago_s=max(0.0, (now - document["at"]).total_seconds()))
 
 
-def parse_lease(document: Mapping[str, Any], own_rid: str) -> Lease | None:
+def parse_lease(document: Document, own_rid: str) -> api.Lease | None:
     """The lease as shown to operators, also if it has expired."""
     state = parse_state(document)
     if (holder := _parse_holder(document)) is None:
         return None
-    return Lease(
+    return api.Lease(
         owner=holder.owner,
         run=holder.run,
         says=holder.says,
@@ -83,19 +100,19 @@ def parse_lease(document: Mapping[str, Any], own_rid: str) -> Lease | None:
     )
 
 
-def parse_approval(document: Mapping[str, Any]) -> Approval:
+def parse_approval(document: Document) -> api.Approval:
     fields = {name: document[name] for name in APPROVAL_FIELDS}
-    return Approval(id=str(document["_id"]), **fields)
+    return api.Approval(id=str(document["_id"]), **fields)
 
 
-def parse_freeze(document: Mapping[str, Any]) -> Bar:
-    return Bar(address=str(document["_id"]), until=document["until"])
+def parse_freeze(document: Document) -> api.Bar:
+    return api.Bar(address=str(document["_id"]), until=document["until"])
 
 
-def parse_hold(document: Mapping[str, Any]) -> Hold:
-    return Hold(
+def parse_hold(document: Document) -> api.Hold:
+    return api.Hold(
         target=str(document["_id"]),
-        admin=Admin(document["admin"]),
+        admin=api.Admin(document["admin"]),
         owner=document["owner"],
         reason=document["reason"],
         since=document["since"],

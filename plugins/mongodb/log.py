@@ -15,21 +15,8 @@ LEVEL_BY_SEVERITY: Mapping[str, Level] = {"F": "fatal", "E": "error", "W": "warn
 KEY_ATTRIBUTES = (
     *("durationMillis", "error", "errmsg", "codeName", "reason", "ns", "command", "planSummary"),
     *("docsExamined", "nreturned", "newState", "oldState", "primary", "term", "target", "syncSource", "remote"),
-    *(
-        "hostAndPort",
-        "host",
-        "user",
-        "db",
-        "client",
-        "namespace",
-        "index",
-        "connectionCount",
-        "address",
-        "port",
-        "signal",
-        "exitCode",
-        "type",
-    ),
+    *("hostAndPort", "host", "user", "db", "client", "namespace", "index", "connectionCount", "address", "port"),
+    *("signal", "exitCode", "type"),
 )
 """The attributes that explain a message, in this order; the others follow."""
 HIDDEN_ATTRIBUTES = {
@@ -70,9 +57,8 @@ def parse_log_line(text: str) -> LogRecord | None:
         return None
     details = "  ".join(_format_details(line.attr))
     component = "" if line.c == "-" else line.c
-    return LogRecord(
-        at=at, level=LEVEL_BY_SEVERITY.get(line.s, "debug"), component=component, message=line.msg, details=details
-    )
+    level = LEVEL_BY_SEVERITY.get(line.s, "debug")
+    return LogRecord(at=at, level=level, component=component, message=line.msg, details=details)
 
 
 def _format_details(attributes: Mapping[str, Any]) -> Iterator[str]:

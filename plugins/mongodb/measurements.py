@@ -7,13 +7,13 @@ from bson import Timestamp
 from msgspec.structs import replace
 
 from console.api import Connections, MemberState, Rollback
-from plugins.mongodb.scheduler import URGENT_INTERVAL_S, Measurement, Results
 
 from .client import Client
 from .configuration import Document
 from .documents import compute_oplog_window_s, estimate_full_window_s, is_writable, parse_write_concern
 from .log import find_last_rollback
 from .peers import parse_peers
+from .scheduler import URGENT_INTERVAL_S, Measurement, Results
 
 MeasureFunction = Callable[[Client, Results], Awaitable[None]]
 
@@ -43,15 +43,7 @@ def measurement(
     """Declare a measurement: it is taken once a minute, and every `urgent_interval_s` while `is_urgent` is true."""
 
     def declare(read: MeasureFunction) -> MeasureFunction:
-        MEASUREMENTS.append(
-            Measurement(
-                read=read,
-                subject=subject,
-                max_age_s=max_age_s,
-                is_urgent=is_urgent,
-                urgent_interval_s=urgent_interval_s,
-            )
-        )
+        MEASUREMENTS.append(Measurement(read, subject, max_age_s, is_urgent, urgent_interval_s))
         return read
 
     return declare
@@ -117,14 +109,10 @@ def _find_commit_point(results: Results) -> tuple[Timestamp, datetime, float]:
     status, w = results.status, results.write_concern and results.write_concern.w
     copies = sorted((m["optime"]["ts"], m["optimeDate"]) for m in status["members"] if "optime" in m and m["health"])
     if isinstance(w, int) and status["writeMajorityCount"] < w <= len(copies):
-        return *copies[-w], NORMAL_COMMIT_WAIT_S + status[
-            "heartbeatIntervalMillis"
-        ] / 1000  # known only from heartbeats
-    return (
-        status["optimes"]["lastCommittedOpTime"]["ts"],
-        status["optimes"]["lastCommittedWallTime"],
-        NORMAL_COMMIT_WAIT_S,
-    )
+        heartbeat_s = status["heartbeatIntervalMillis"] / 1000  # the copies are known only from heartbeats
+        return *copies[-w], NORMAL_COMMIT_WAIT_S + heartbeat_s
+    optimes = status["optimes"]
+    return optimes["lastCommittedOpTime"]["ts"], optimes["lastCommittedWallTime"], NORMAL_COMMIT_WAIT_S
 
 
 @measurement("commit point", max_age_s=0.0, is_urgent=lambda results: is_writable(results.hello), urgent_interval_s=0.0)
@@ -150,9 +138,8 @@ async def read_commit_point(client: Client, results: Results) -> None:
         wait_s = max(0.0, (now - max(waits_since, term_start)).total_seconds())
         # Until the first write of a term is acknowledged, a short wait is no sign of success.
         wait_s = wait_s if wait_s >= normal_s or unproved else 0.0
-        advances = not wait_s or (
-            not unproved and now - results.previous.get("point moved", term_start) < MAX_COMMIT_STALL
-        )
+        moved_at = results.previous.get("point moved", term_start)
+        advances = not wait_s or (not unproved and now - moved_at < MAX_COMMIT_STALL)
         results.replica_set = replace(results.replica_set, commit_wait_s=wait_s, commit_advances=advances)
 
 
@@ -194,10 +181,8 @@ async def read_compatibility(client: Client, results: Results) -> None:
 async def read_oplog(client: Client, results: Results) -> None:
     """The time that the oplog covers now, and once it is full."""
     local = client["local"]
-    first, last = [
-        await local["oplog.rs"].find_one({}, {"ts": 1}, sort=[("$natural", order)])
-        for order in (OLDEST_FIRST, NEWEST_FIRST)
-    ]
+    first = await local["oplog.rs"].find_one({}, {"ts": 1}, sort=[("$natural", OLDEST_FIRST)])
+    last = await local["oplog.rs"].find_one({}, {"ts": 1}, sort=[("$natural", NEWEST_FIRST)])
     window_s, full_s = compute_oplog_window_s(first, last), results.member.oplog_full_s
     try:
         full_s = estimate_full_window_s(window_s, await local.command("collStats", "oplog.rs"), results.server_status)

@@ -7,13 +7,8 @@ from contextlib import suppress
 
 from bson.errors import BSONError
 from msgspec.structs import replace
+from pymongo import monitoring
 from pymongo.errors import PyMongoError
-from pymongo.monitoring import (
-    ServerHeartbeatFailedEvent,
-    ServerHeartbeatListener,
-    ServerHeartbeatStartedEvent,
-    ServerHeartbeatSucceededEvent,
-)
 
 from console.api import (
     MALFORMED,
@@ -26,10 +21,8 @@ from console.api import (
     classify,
     strip_measurements,
 )
-from plugins.mongodb.member_reader import MemberReader
-from plugins.mongodb.scheduler import MeasurementScheduler
 
-from .client import Login, Options, ShieldedCalls, get_ping_ms
+from .client import Login, Options, ShieldedCalls, get_ping_ms, wait_for_event
 from .configuration import Document
 from .documents import (
     MemberFacts,
@@ -40,22 +33,19 @@ from .documents import (
     make_member_view,
     with_problem,
 )
-from .errors import (
-    CALL_ERRORS,
-    classify_connection_error,
-    describe_command_error,
-    is_connection_error,
-)
+from .errors import CALL_ERRORS, classify_connection_error, describe_command_error, is_connection_error
 from .measurements import MEASUREMENTS
+from .member_reader import MemberReader
 from .release import describe_unsupported
 from .rights import AllowedChanges
 from .roles import format_monitor_grant
+from .scheduler import MeasurementScheduler
 
 BACKOFF_FACTOR = 2.0
 """While nothing changes, the status is read this many times less often; it stays younger than FRESH_S."""
 
 
-class MemberWatch(MemberReader, ServerHeartbeatListener):
+class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
     """The newest observation of one member; calls `publish` whenever it changes."""
 
     def __init__(
@@ -173,10 +163,10 @@ class MemberWatch(MemberReader, ServerHeartbeatListener):
         expired = classify(view.itself.reason).code is ReasonCode.CERTIFICATE_EXPIRED
         return replace(view, itself=replace(view.itself, certificate_expired=expired, rejecting_for_s=closing_s))
 
-    def started(self, event: ServerHeartbeatStartedEvent) -> None:
+    def started(self, event: monitoring.ServerHeartbeatStartedEvent) -> None:
         """A new heartbeat carries no information."""
 
-    def succeeded(self, event: ServerHeartbeatSucceededEvent) -> None:
+    def succeeded(self, event: monitoring.ServerHeartbeatSucceededEvent) -> None:
         """Called on every change: the server answers an awaitable hello as soon as its topology changes."""
         before, self._hello = self._hello or {}, event.reply.document
         self._closing_since_s = None
@@ -186,7 +176,7 @@ class MemberWatch(MemberReader, ServerHeartbeatListener):
             self._wake.set()  # its status has changed too
             self._publish(self.view)
 
-    def failed(self, event: ServerHeartbeatFailedEvent) -> None:
+    def failed(self, event: monitoring.ServerHeartbeatFailedEvent) -> None:
         """Called as soon as a connection is closed."""
         self._unreachable = classify_connection_error(event.reply, self._timeout_s)
         closed = classify(self._unreachable[1]).code is ReasonCode.CONNECTION_CLOSED
@@ -207,9 +197,7 @@ class MemberWatch(MemberReader, ServerHeartbeatListener):
 
     async def _wait_until_due(self) -> bool:
         """Wait until the next read; False at the end."""
-        with suppress(TimeoutError):
-            async with asyncio.timeout(self._pace.interval_s):
-                await self._wake.wait()
+        await wait_for_event(self._wake, self._pace.interval_s)
         self._wake.clear()
         return not self._closing
 
@@ -228,9 +216,8 @@ class MemberWatch(MemberReader, ServerHeartbeatListener):
     def _current_hello(self) -> Document | None:
         """The newest hello, if it needs no repetition: the server reports each change, and answered everything."""
         hello = self._hello or {}
-        pushed = (
-            "topologyVersion" in hello and get_process_id(hello) == self._process_id and not hello.get("arbiterOnly")
-        )
+        is_same_process = "topologyVersion" in hello and get_process_id(hello) == self._process_id
+        pushed = is_same_process and not hello.get("arbiterOnly")
         return hello if pushed and not self._unreachable and not self._status_error else None
 
     async def _read_and_publish(self, current: Document | None = None) -> MemberView:
@@ -258,9 +245,7 @@ class MemberWatch(MemberReader, ServerHeartbeatListener):
         """The answer to hello, if any; an error is kept for the observation."""
         hello = current
         try:
-            deadline_s = (
-                time.monotonic() + 2 * self._timeout_s
-            )  # each call has its own deadline; this is for all of them
+            deadline_s = time.monotonic() + 2 * self._timeout_s  # for all calls together; each also has its own
             if hello is None:
                 hello = await self._calls.run(self._read_hello(), 2 * self._timeout_s)
                 self._unreachable = None

@@ -7,10 +7,10 @@ from datetime import UTC, datetime, timedelta
 from pymongo.errors import OperationFailure
 from pymongo.monitoring import ServerHeartbeatListener
 
-from plugins.mongodb.client import STREAMING_OPTIONS, Client, Login, Options, make_client
-from plugins.mongodb.configuration import Document
-from plugins.mongodb.documents import compute_clock_ahead_s, get_config_version, get_process_id
-from plugins.mongodb.errors import AUTHENTICATION_FAILED, INVALID_CONFIG, NOT_YET_INITIALIZED, UNAUTHORIZED
+from .client import STREAMING_OPTIONS, Client, Login, Options, make_read_client
+from .configuration import Document
+from .documents import compute_clock_ahead_s, get_config_version, get_process_id
+from .errors import AUTHENTICATION_FAILED, INVALID_CONFIG, NOT_YET_INITIALIZED, UNAUTHORIZED
 
 
 class MemberReader:
@@ -103,27 +103,12 @@ class MemberReader:
         """Read the version and access control of a new server process: a restart may have changed both."""
         async with self._identify_lock:
             if get_process_id(hello) != self._process_id:
-                self.access_control, self._version = await self._test_access_control(), None
+                async with self._connect(None) as client:  # not kept: most members need only the one with the login
+                    access_control = await detect_access_control(client)
+                self.access_control, self._version = access_control, None
                 self._process_id = get_process_id(hello)
             if self._version is None:
-                self._version = await self._read_version(hello)
-
-    async def _test_access_control(self) -> bool | None:
-        """Test it with a client that is closed afterwards: most members need only the one with the login."""
-        client = self._connect(None)
-        try:
-            return await detect_access_control(client)
-        finally:
-            await client.close()
-
-    async def _read_version(self, hello: Document) -> str:
-        """The version; empty if it needs a login (MongoDB 8.1 and newer) and the member has no users (an arbiter)."""
-        try:
-            return str((await self._choose_client(hello).admin.command("buildInfo"))["version"])
-        except OperationFailure as error:
-            if error.timeout:
-                raise
-            return ""
+                self._version = await read_version(self._choose_client(hello))
 
     async def _read_status(self, hello: Document, *, reread: bool) -> None:
         if hello.get("arbiterOnly"):
@@ -158,8 +143,17 @@ class MemberReader:
         return self._anonymous
 
     def _connect(self, login: Login | None, **extra: object) -> Client:
-        timeout_ms = int(self._timeout_s * 1000)
-        return make_client(self.address, self._options, login, self._timeout_s, timeoutMS=timeout_ms, **extra)
+        return make_read_client(self.address, self._options, login, self._timeout_s, **extra)
+
+
+async def read_version(client: Client) -> str:
+    """The version; empty if it needs a login (MongoDB 8.1 and newer) and the server has no users, like an arbiter."""
+    try:
+        return str((await client.admin.command("buildInfo"))["version"])
+    except OperationFailure as error:
+        if error.timeout:
+            raise
+        return ""
 
 
 async def detect_access_control(client: Client) -> bool | None:

@@ -41,13 +41,13 @@ def _parse_peer(member: Document, date: datetime | None, newest: datetime | None
 def _find_newest_optime(members: Any) -> datetime | None:
     """When the Primary last applied a write, otherwise the newest such time of a healthy member."""
     healthy = [(m.get("state") == 1, optime) for m in members if m.get("health", 0) == 1 and (optime := _get_optime(m))]
-    return max(healthy, default=(False, None))[1] if healthy else None
+    return max(healthy, default=(False, None))[1]
 
 
 def _get_optime(member: Document) -> datetime | None:
     """When the member last applied a write; for other members, as of their last heartbeat."""
     optimes: tuple[datetime | None, ...] = (member.get("lastAppliedWallTime"), member.get("optimeDate"))
-    return next((optime for optime in optimes if optime and optime.year > 1970), None)
+    return next((optime for optime in optimes if optime and optime.year > EPOCH_YEAR), None)
 
 
 def parse_member_state(name: Any) -> MemberState:

@@ -1,7 +1,7 @@
 """The raw answers of one member, formatted for reading."""
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from bson.json_util import RELAXED_JSON_OPTIONS, dumps
@@ -21,11 +21,7 @@ CACHE_METRICS = (
     *("maximum bytes configured", "bytes currently in the cache", "tracked dirty bytes in the cache"),
     *("pages read into cache", "pages written from cache", "pages evicted by application threads"),
 )
-FILTER_BY_COMMAND: Mapping[str, Callable[[Mapping[str, Any]], Mapping[str, Any]]] = {
-    "replSetGetStatus": lambda answer: answer,
-    "replSetGetConfig": lambda answer: answer,
-    "serverStatus": lambda answer: _filter_status(answer),
-}
+STATUS_COMMANDS = ("replSetGetStatus", "replSetGetConfig", "serverStatus")
 ARBITER_NOTE = "an arbiter has no users: only the answer to hello is available"
 
 
@@ -33,27 +29,23 @@ async def read_raw_documents(
     address: str, connect: Callable[[bool], Client], user: str, timeout_s: float
 ) -> tuple[RawDocument, ...]:
     """The answer to hello without a login, then the others with the monitoring user's login."""
-    documents, hello = await _run_commands(connect(False), address, {"hello": lambda answer: answer}, "", timeout_s)
+    documents, hello = await _run_commands(connect(False), address, ("hello",), "", timeout_s)
     if hello is None:
         return tuple(documents)
     if hello.get("arbiterOnly"):
         return (*documents, RawDocument(title=f"replSetGetStatus on {address}", problem=ARBITER_NOTE))
-    others, _ = await _run_commands(connect(True), address, FILTER_BY_COMMAND, user, timeout_s)
+    others, _ = await _run_commands(connect(True), address, STATUS_COMMANDS, user, timeout_s)
     return (*documents, *others)
 
 
 async def _run_commands(
-    client: Client,
-    address: str,
-    commands: Mapping[str, Callable[[Mapping[str, Any]], Mapping[str, Any]]],
-    user: str,
-    timeout_s: float,
+    client: Client, address: str, commands: Sequence[str], user: str, timeout_s: float
 ) -> tuple[list[RawDocument], Mapping[str, Any] | None]:
     """The documents and the last answer; stops after the first connection error."""
     documents: list[RawDocument] = []
     answer: Mapping[str, Any] | None = None
-    try:
-        for command, select in commands.items():
+    async with client:
+        for command in commands:
             title, start_s = f"{command} on {address}", time.monotonic()
             try:
                 answer = await client.admin.command(command)
@@ -63,11 +55,10 @@ async def _run_commands(
                     return [*documents, RawDocument(title=title, problem=problem)], None
                 documents.append(RawDocument(title=title, problem=describe_command_error(error, user)))
                 continue
-            took_ms = 1000 * (time.monotonic() - start_s)
-            documents.append(RawDocument(title=f"{title}  in {took_ms:.0f} ms", text=_format(select(answer))))
-        return documents, answer
-    finally:
-        await client.close()
+            duration_ms = 1000 * (time.monotonic() - start_s)
+            text = _format(filter_server_status(answer) if command == "serverStatus" else answer)
+            documents.append(RawDocument(title=f"{title}  in {duration_ms:.0f} ms", text=text))
+    return documents, answer
 
 
 def _format(answer: Mapping[str, Any]) -> str:
@@ -76,7 +67,7 @@ def _format(answer: Mapping[str, Any]) -> str:
     return dumps(shown, indent=2, json_options=RELAXED_JSON_OPTIONS)
 
 
-def _filter_status(status: Mapping[str, Any]) -> Mapping[str, Any]:
+def filter_server_status(status: Mapping[str, Any]) -> Mapping[str, Any]:
     parts = {name: status[name] for name in STATUS_SECTIONS if name in status}
     engine = status.get("wiredTiger", {})
     cache = engine.get("cache", {})

@@ -11,9 +11,8 @@ from console.api import MemberConfig, Refused, to_do
 
 from .client import Client
 from .configuration import RECONFIG_TIMEOUT_MS, format_edits, make_next_config, parse_members
-from .documents import get_term as term_of
-from .documents import is_writable
 from .errors import convert_freeze_error, convert_reconfigure_error
+from .handover import check_primary
 
 Members = Sequence[MemberConfig]
 
@@ -40,12 +39,7 @@ class ReconfigureMixin(ABC):
             raise Refused("the replica set has no Primary, and only a Primary can change the configuration")
         async with self._open_operator(address, RECONFIG_TIMEOUT_MS / 1000 + TIMEOUT_MARGIN_S) as client:
             hello, config = await _read_config(client, address)
-            if not is_writable(hello):
-                raise Refused(
-                    f"{address} is no longer Primary; the current Primary is {hello.get('primary') or 'unknown'}"
-                )
-            if term is not None and term_of(hello) != term:
-                raise Refused(f"{address} is now Primary in term {term_of(hello)}, not in term {term}")
+            check_primary(hello, address, term)
             if wanted := to_do(before, after, parse_members(config), thorough=thorough):
                 command = {"replSetReconfig": make_next_config(config, wanted), "maxTimeMS": RECONFIG_TIMEOUT_MS}
                 await _send(client, address, command)
@@ -58,9 +52,8 @@ class ReconfigureMixin(ABC):
         async with self._open_operator(address, RECONFIG_TIMEOUT_MS / 1000 + TIMEOUT_MARGIN_S) as client:
             hello, config = await _read_config(client, address)
             if primary := hello.get("primary"):
-                raise Refused(
-                    f"{address} follows a Primary, {primary}: use a normal reconfiguration instead of a forced one"
-                )
+                fix = "use a normal reconfiguration instead of a forced one"
+                raise Refused(f"{address} follows a Primary, {primary}: {fix}")
             if wanted := to_do(before, after, parse_members(config)):
                 await _send(client, address, {"replSetReconfig": make_next_config(config, wanted), "force": True})
 
@@ -96,10 +89,6 @@ async def _send(client: Client, address: str, command: dict[str, Any]) -> None:
 
 
 def _format_commands(before: Members, after: Members, options: str, target: str) -> str:
-    return "\n".join(
-        (
-            f"config = db.adminCommand({{replSetGetConfig: 1}}).config  on {target}",
-            *format_edits(before, after),
-            f"config.version += 1; db.adminCommand({{replSetReconfig: config, {options}}})",
-        )
-    )
+    read = f"config = db.adminCommand({{replSetGetConfig: 1}}).config  on {target}"
+    write = f"config.version += 1; db.adminCommand({{replSetReconfig: config, {options}}})"
+    return "\n".join((read, *format_edits(before, after), write))

@@ -75,29 +75,22 @@ def list_unrestricted_rights() -> tuple[Right, ...]:
 def check_monitor_right(user: str, grants: UserGrants | PyMongoError | None) -> Right:
     """The right of the monitoring user; `grants=None` if none is configured."""
     if grants is None:
-        return Right(
-            what="monitoring", granted=False, says=NO_LOGIN_TEXT, mend="add username and password to [replica_set]"
-        )
+        fix = "add username and password to [replica_set]"
+        return Right(what="monitoring", granted=False, says=NO_LOGIN_TEXT, mend=fix)
     return _check_right("monitoring", user, grants, _may_monitor, "clusterMonitor", "admin")
 
 
-def check_operator_rights(user: str, grants: UserGrants | PyMongoError | None) -> tuple[Right, Right]:
+def check_operator_rights(user: str, grants: UserGrants | PyMongoError | None) -> tuple[Right, ...]:
     """The rights of the operator's user; `grants=None` if none is configured."""
     if grants is None:
-        return (
-            Right(what="changes", granted=None, says=NO_OPERATOR_TEXT),
-            Right(what="lease use", granted=None, says=NO_OPERATOR_TEXT),
-        )
-    return (
-        _check_change_right(user, grants),
-        _check_right("lease use", user, grants, _may_keep_lease, "readWrite", DATABASE),
-    )
+        return tuple(Right(what=name, granted=None, says=NO_OPERATOR_TEXT) for name in ("changes", "lease use"))
+    lease = _check_right("lease use", user, grants, _may_keep_lease, "readWrite", DATABASE)
+    return _check_change_right(user, grants), lease
 
 
 def _check_change_right(user: str, grants: UserGrants | PyMongoError) -> Right:
-    if isinstance(grants, UserGrants) and get_allowed_changes(grants) == AllowedChanges(
-        step_down=True, reconfigure=False
-    ):
+    only_step_down = AllowedChanges(step_down=True, reconfigure=False)
+    if isinstance(grants, UserGrants) and get_allowed_changes(grants) == only_step_down:
         message = f"user '{grants.user}' may step down the Primary, but not change the configuration"
         return Right(what="changes", granted=True, says=message)
     return _check_right("changes", user, grants, _may_manage, "clusterManager", "admin")
@@ -116,12 +109,8 @@ def _check_right(
         return Right(what=name, granted=False, says=message, mend="see the checks of the members")
     if is_granted(grants):
         return Right(what=name, granted=True, says=f"user '{grants.user}' has the privileges of {role} on {database}")
-    return Right(
-        what=name,
-        granted=False,
-        says=f"user '{grants.user}' lacks the role {role} on {database}",
-        mend=format_grant(grants.user, grants.database, role, database),
-    )
+    fix = format_grant(grants.user, grants.database, role, database)
+    return Right(what=name, granted=False, says=f"user '{grants.user}' lacks the role {role} on {database}", mend=fix)
 
 
 def _may_manage(grants: UserGrants) -> bool:

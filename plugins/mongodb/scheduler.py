@@ -9,10 +9,11 @@ from bson.errors import BSONError
 from msgspec.structs import replace
 
 from console.api import MALFORMED, Immutable, Member, MissingPrivilege, SetFacts, WriteConcern
-from plugins.mongodb.client import Client
-from plugins.mongodb.configuration import Document
-from plugins.mongodb.documents import get_process_id
-from plugins.mongodb.errors import CALL_ERRORS, UNAUTHORIZED, get_error_code, is_connection_error
+
+from .client import Client
+from .configuration import Document
+from .documents import get_process_id
+from .errors import CALL_ERRORS, UNAUTHORIZED, get_error_code, is_connection_error
 
 MEASURE_INTERVAL_S = 60.0
 """No result is older, and a refused command is repeated after this time: each refusal is a line in the server's log."""
@@ -41,7 +42,7 @@ class Results:
         self.member = replace(self.member, **fields)
 
 
-class Measurement(Immutable, kw_only=True):
+class Measurement(Immutable):
     """A function that reads some values, and when it runs."""
 
     read: Callable[[Client, Results], Awaitable[None]]
@@ -94,11 +95,8 @@ class MeasurementScheduler:
         if age_s >= (measurement.max_age_s if complete else MEASURE_INTERVAL_S):
             return True
         try:
-            return (
-                age_s >= measurement.urgent_interval_s
-                and measurement.is_urgent is not None
-                and measurement.is_urgent(self.results)
-            )
+            is_urgent = measurement.is_urgent
+            return age_s >= measurement.urgent_interval_s and is_urgent is not None and is_urgent(self.results)
         except MALFORMED:
             return False
 

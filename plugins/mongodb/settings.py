@@ -42,11 +42,11 @@ class ReplicaSetSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=Tru
             raise ValueError(f"uri: {error}") from None
         if uri.username or uri.password:
             raise ValueError('uri: must not contain a user; set username, and password = { file = "…" }')
-        _check_login("uri", self.login, uri.options)
+        check_login("uri", self.login, uri.options)
         if self.operator:
             if not self.operator.login.is_configured(uri.options):
                 raise ValueError("operator.username: missing; it is required")
-            _check_login("operator", self.operator.login, uri.options)
+            check_login("operator", self.operator.login, uri.options)
 
     @property
     def login(self) -> Login:
@@ -54,7 +54,7 @@ class ReplicaSetSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=Tru
         return Login(username=self.username, password=self.password)
 
 
-def _check_login(key: str, login: Login, options: Options) -> None:
+def check_login(key: str, login: Login, options: Options) -> None:
     try:
         login.validate(options)
     except ValueError as error:

@@ -6,27 +6,26 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 
+from bson.errors import BSONError
 from msgspec.structs import replace
 from pymongo.errors import OperationFailure, PyMongoError
 
-from console.api import Context, Health, Layout, NodeLine, Shell, ShellError, SpareMember, SpareView, node_at, split
+from console import api
 
 from .client import Client, ShieldedCalls
 from .configuration import Document
 from .documents import compute_clock_ahead_s, get_process_id
 from .errors import CALL_ERRORS, classify_connection_error, describe_command_error, is_connection_error
 from .member import MemberWatch
+from .member_reader import read_version
 from .release import infer_release
-from .uri import format_address as join_address
+from .uri import format_address
 
 CONNECT_TEST_TIMEOUT_S = 3.0
 """Seconds for a member's host to test the connection to a spare member; the connection itself may take 2 s."""
 BASH_CONNECT_COMMAND = ("timeout", "2", "bash", "-c", 'exec 3<>"/dev/tcp/$0/$1"')
-PYTHON_CONNECT_COMMAND = (
-    "python3",
-    "-c",
-    "import socket, sys; socket.create_connection((sys.argv[1], int(sys.argv[2])), 2)",
-)
+CONNECT_SCRIPT = "import socket, sys; socket.create_connection((sys.argv[1], int(sys.argv[2])), 2)"
+PYTHON_CONNECT_COMMAND = ("python3", "-c", CONNECT_SCRIPT)
 
 ClientFactory = Callable[[str, bool], Client]
 """Returns a client for an address, with the monitoring user's login or without a login."""
@@ -36,16 +35,20 @@ class SpareReader:
     """The spare members in the cluster file."""
 
     def __init__(
-        self, context: Context, watches: Mapping[str, MemberWatch], connect: ClientFactory, port: int, timeout_s: float
+        self,
+        context: api.Context,
+        watches: Mapping[str, MemberWatch],
+        connect: ClientFactory,
+        port: int,
+        timeout_s: float,
     ) -> None:
-        self._layout = Layout(cluster="", nodes=context.lines)
+        self._layout = api.Layout(cluster="", nodes=context.lines)
         self._context = context
         self._watches = watches
         self._connect = connect
         self._timeout_s = timeout_s
-        self._addresses = {
-            node.name: get_node_address(node, port) for node in self._layout.role("member") if node.spare
-        }
+        spares = [node for node in self._layout.role("member") if node.spare]
+        self._addresses = {node.name: get_node_address(node, port) for node in spares}
         self._calls = ShieldedCalls()
 
     @property
@@ -57,18 +60,18 @@ class SpareReader:
         """`host:port` of a spare member; None for an unknown name."""
         return self._addresses.get(name)
 
-    async def read(self, name: str) -> SpareView:
+    async def read(self, name: str) -> api.SpareView:
         """Read a spare member once; one that has joined is read as a member instead."""
         return await self._calls.run(self._read(name))
 
-    async def _read(self, name: str) -> SpareView:
+    async def _read(self, name: str) -> api.SpareView:
         address = self._addresses[name]
         members = self._list_members()
-        spare = SpareMember(name=name, address=address)
+        spare = api.SpareMember(name=name, address=address)
         if address in members.values() or name in members:
-            return SpareView(itself=replace(spare, reason="already a member of the replica set"))
+            return api.SpareView(itself=replace(spare, reason="already a member of the replica set"))
         state, reached = await asyncio.gather(self._read_state(spare), self._test_connections(address, members))
-        return SpareView(itself=replace(state, reached_by=reached))
+        return api.SpareView(itself=replace(state, reached_by=reached))
 
     async def close(self) -> None:
         """Wait until every read has ended."""
@@ -79,30 +82,34 @@ class SpareReader:
         views = [watch.view for watch in self._watches.values()]
         newest = max(views, key=lambda view: (view.itself.writable, view.config_version or 0), default=None)
         addresses = [member.address for member in newest.config] if newest else []
-        nodes = {address: node_at(self._layout, address, "member") for address in addresses}
+        nodes = {address: api.node_at(self._layout, address, "member") for address in addresses}
         return {node.name if node else address: address for address, node in nodes.items()}
 
-    async def _read_state(self, spare: SpareMember) -> SpareMember:
-        client = self._connect(spare.address, False)
+    async def _read_state(self, spare: api.SpareMember) -> api.SpareMember:
         try:
-            start_s, at = time.monotonic(), datetime.now(UTC)
-            hello = await client.admin.command("hello")
-            middle = at + timedelta(seconds=(time.monotonic() - start_s) / 2)
-            version = await read_version(client, hello)
+            return await self._query(spare)
         except CALL_ERRORS as error:
             if is_connection_error(error) or not isinstance(error, PyMongoError):
                 health, reason = classify_connection_error(error, self._timeout_s)
                 return replace(spare, health=health, reason=reason)
-            return replace(spare, health=Health.UNKNOWN, reason=describe_command_error(error, "nobody"))
-        finally:
-            await client.close()
+            return replace(spare, health=api.Health.UNKNOWN, reason=describe_command_error(error, "nobody"))
+        except (BSONError, *api.MALFORMED) as error:
+            reason = f"unexpected answer: {type(error).__name__}: {error}"
+            return replace(spare, health=api.Health.UNKNOWN, reason=reason)
+
+    async def _query(self, spare: api.SpareMember) -> api.SpareMember:
+        async with self._connect(spare.address, False) as client:
+            start_s, at = time.monotonic(), datetime.now(UTC)
+            hello = await client.admin.command("hello")
+            middle = at + timedelta(seconds=(time.monotonic() - start_s) / 2)
+            version = await read_version(client) or infer_release(hello)
         topology = hello.get("topologyVersion") or {}
         series = ".".join(version.split(".")[:2])
         # A mongod increments this with each topology change: 0 means that it has never had a configuration.
         fresh = topology.get("counter") == 0 if topology else None
         return replace(
             spare,
-            health=Health.UP,
+            health=api.Health.UP,
             set_name=str(hello.get("setName", "")),
             awaits_config=bool(hello.get("isreplicaset")) and not hello.get("setName"),
             version=version,
@@ -116,15 +123,13 @@ class SpareReader:
     async def _was_member(self, address: str) -> bool | None:
         """Whether it was removed from this replica set: only then the login works, and the replica set ID matches."""
         ours = next((watch.set_id for watch in self._watches.values() if watch.set_id and not watch.in_other_set), None)
-        client = self._connect(address, True)
         try:
-            config = await client["local"]["system.replset"].find_one() or {}
+            async with self._connect(address, True) as client:
+                config = await client["local"]["system.replset"].find_one() or {}
         except OperationFailure:
             return False
         except CALL_ERRORS:
             return None
-        finally:
-            await client.close()
         theirs = config.get("settings", {}).get("replicaSetId")
         return theirs == ours if ours and theirs else None
 
@@ -143,18 +148,10 @@ class SpareReader:
         return tuple((name, ok) for name, ok in zip(names, results, strict=True) if ok is not None)
 
 
-async def read_version(client: Client, hello: Document) -> str:
-    """The full version; only the release since 8.1, which needs a login, and a new mongod has no users."""
-    try:
-        return str((await client.admin.command("buildInfo"))["version"])
-    except OperationFailure:
-        return infer_release(hello)
-
-
-async def can_connect(shell: Shell, address: str) -> bool | None:
+async def can_connect(shell: api.Shell, address: str) -> bool | None:
     """Whether that host can open a TCP connection; None if it could not run the test."""
-    host, port = split(address)
-    with suppress(ShellError):
+    host, port = api.split(address)
+    with suppress(api.ShellError):
         for command in (BASH_CONNECT_COMMAND, PYTHON_CONNECT_COMMAND):
             result = await shell.run([*command, host, str(port)], timeout_s=CONNECT_TEST_TIMEOUT_S)
             if result.status not in (126, 127) and "No such file" not in result.stderr:
@@ -162,7 +159,7 @@ async def can_connect(shell: Shell, address: str) -> bool | None:
     return None
 
 
-def get_node_address(node: NodeLine, port: int) -> str:
+def get_node_address(node: api.NodeLine, port: int) -> str:
     """`host:port` of a node in the cluster file; `port` is the default."""
-    host, own_port = split(node.address)
-    return join_address(host, node.port or own_port or port)
+    host, own_port = api.split(node.address)
+    return format_address(host, node.port or own_port or port)

@@ -6,6 +6,7 @@ from typing import Any
 from urllib.parse import parse_qsl
 from warnings import catch_warnings, simplefilter
 
+from msgspec.structs import replace
 from pymongo.errors import PyMongoError
 from pymongo.uri_parser import parse_uri, split_options, validate_options
 
@@ -98,12 +99,10 @@ def resolve(uri: str) -> MongoUri:
         name = uri.removeprefix(SRV_SCHEME).partition("/")[0].partition("?")[0].rpartition("@")[2]
         raise ValueError(f"cannot resolve the hosts of {SRV_SCHEME}{name}: {_describe_error(error)}") from None
     options = {name.lower(): value for name, value in parsed["options"].items()}
-    return MongoUri(
+    return replace(
+        base,
         hosts=tuple((host, port or DEFAULT_PORT) for host, port in parsed["nodelist"]),
         options={"authsource": options["authsource"], **base.options} if "authsource" in options else base.options,
-        username=base.username,
-        password=base.password,
-        database=base.database,
         set_name=base.set_name or str(options.get("replicaset", "")),
     )
 

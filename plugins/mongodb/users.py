@@ -9,17 +9,9 @@ from pymongo.errors import PyMongoError
 
 from console.api import Health, Refused, Right
 
-from .client import Client, Login, make_client
+from . import rights
+from .client import Client, Login, make_client, make_read_client
 from .member import MemberWatch
-from .rights import (
-    AllowedChanges,
-    UserGrants,
-    check_monitor_right,
-    check_operator_rights,
-    get_allowed_changes,
-    list_unrestricted_rights,
-    read_grants,
-)
 from .settings import ReplicaSetSettings
 from .uri import MongoUri
 
@@ -37,29 +29,23 @@ class Users:
         self._addresses = addresses
         self._watches = watches
         self.monitor_login = settings.login.with_fallback_db(uri.database, uri.options)
-        self.operator_login = (
-            settings.operator.login.with_fallback_db(uri.database, uri.options) if settings.operator else None
-        )
+        operator = settings.operator
+        self.operator_login = operator.login.with_fallback_db(uri.database, uri.options) if operator else None
 
     def connect_monitor(self, address: str, login: bool) -> Client:
         """A client for one address, with the monitoring user's login or without a login."""
         watch = self._watches.get(address)
-        return self._connect(
-            address, self.monitor_login if login and not (watch and watch.access_control is False) else None
-        )
+        is_open = watch is not None and watch.access_control is False
+        return self._connect(address, self.monitor_login if login and not is_open else None)
 
     @asynccontextmanager
     async def open_operator(self, address: str, timeout_s: float) -> AsyncIterator[Client]:
         """A client that may change one member, open for one command. Raises Refused."""
         # With timeoutMS, PyMongo would replace the maxTimeMS shown in the plan.
-        timeout_ms = int(timeout_s * 1000)
-        client = await self.connect_operator(
-            self._find_reachable_address(address), self._settings.deadline_s, socketTimeoutMS=timeout_ms
-        )
-        try:
+        address, timeout_ms = self._find_reachable_address(address), int(timeout_s * 1000)
+        client = await self.connect_operator(address, self._settings.deadline_s, socketTimeoutMS=timeout_ms)
+        async with client:
             yield client
-        finally:
-            await client.close()
 
     async def connect_operator(self, address: str, connect_s: float, **timeouts: int) -> Client:
         """A client that may change one member. Raises Refused if this needs a login and no operator is configured."""
@@ -71,12 +57,12 @@ class Users:
         await self.operator_login.find_database(address, self._options, connect_s)
         return make_client(address, self._options, self.operator_login, connect_s, **timeouts)
 
-    async def read_allowed_changes(self) -> AllowedChanges | None:
+    async def read_allowed_changes(self) -> rights.AllowedChanges | None:
         """The changes that the operator may make; None if no member answers."""
         if self.operator_login is None:
-            return AllowedChanges(step_down=False, reconfigure=False)
+            return rights.AllowedChanges(step_down=False, reconfigure=False)
         grants = await self._read_grants(self.operator_login)
-        return None if isinstance(grants, PyMongoError) else get_allowed_changes(grants)
+        return None if isinstance(grants, PyMongoError) else rights.get_allowed_changes(grants)
 
     async def has_access_control(self) -> bool | None:
         """Whether any member requires a login; None if no member answers."""
@@ -84,40 +70,34 @@ class Users:
         answers = {watch.access_control for watch in self._watches.values()} - {None}
         return any(answers) if answers else None
 
-    async def rights(self) -> tuple[Right, ...]:
+    async def read_rights(self) -> tuple[Right, ...]:
         if await self.has_access_control() is False:
-            return list_unrestricted_rights()
+            return rights.list_unrestricted_rights()
         monitor, operator, options = self.monitor_login, self.operator_login, self._options
+        monitor_grants = await self._read_grants(monitor) if monitor.is_configured(options) else None
+        operator_grants = await self._read_grants(operator) if operator else None
         return (
-            check_monitor_right(
-                monitor.format_user(options),
-                await self._read_grants(monitor) if monitor.is_configured(options) else None,
-            ),
-            *check_operator_rights(
-                operator.format_user(options) if operator else "",
-                await self._read_grants(operator) if operator else None,
-            ),
+            rights.check_monitor_right(monitor.format_user(options), monitor_grants),
+            *rights.check_operator_rights(operator.format_user(options) if operator else "", operator_grants),
         )
 
     async def find_database(self, login: Login | None) -> None:
         """Find the database of a user on any member, if the URI leaves it open."""
         if login:
-            timeout_s = self._settings.deadline_s
-            await asyncio.gather(
-                *(login.find_database(address, self._options, timeout_s) for address in self._addresses)
-            )
+            options, timeout_s = self._options, self._settings.deadline_s
+            await asyncio.gather(*(login.find_database(address, options, timeout_s) for address in self._addresses))
 
-    async def _read_grants(self, login: Login) -> UserGrants | PyMongoError:
+    async def _read_grants(self, login: Login) -> rights.UserGrants | PyMongoError:
         """The privileges of one user, or the error if no member answers."""
         connect, database = partial(self._connect, login=login), login.get_database(self._options)
-        grants = await read_grants(connect, self._addresses)
+        grants = await rights.read_grants(connect, self._addresses)
         if isinstance(grants, PyMongoError):
             await self.find_database(login)
-        return grants if login.get_database(self._options) == database else await read_grants(connect, self._addresses)
+        is_same_database = login.get_database(self._options) == database
+        return grants if is_same_database else await rights.read_grants(connect, self._addresses)
 
     def _connect(self, address: str, login: Login | None) -> Client:
-        timeout_s = self._settings.deadline_s
-        return make_client(address, self._options, login, timeout_s, timeoutMS=int(timeout_s * 1000))
+        return make_read_client(address, self._options, login, self._settings.deadline_s)
 
     def _find_reachable_address(self, address: str) -> str:
         """The address for connections to a configured member: its own host name may not resolve on this machine."""

@@ -3,7 +3,6 @@
 import asyncio
 import time
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 
 from bson.errors import BSONError
 from msgspec.structs import replace
@@ -11,7 +10,7 @@ from pymongo.errors import NotPrimaryError, OperationFailure
 
 from console.api import MALFORMED, Refused, WriteProbe
 
-from .client import Client
+from .client import Client, wait_for_event
 from .errors import AUTHENTICATION_FAILED, CALL_ERRORS, UNAUTHORIZED, get_error_code, get_error_message
 from .lease import DATABASE
 from .member import MemberWatch
@@ -25,15 +24,10 @@ SOCKET_TIMEOUT_S = 60.0
 MAX_TIME_EXPIRED = 50
 TIMEOUT_MESSAGE = f"not acknowledged within {WRITE_TIMEOUT_S:g} s"
 
+PROBE_UPDATE = {"$set": {"format": 1}, "$currentDate": {"at": {"$type": "timestamp"}}}
 UPDATE_COMMAND = {
     "update": "lease",  # every released operator role may write to this collection
-    "updates": [
-        {
-            "q": {"_id": "write-probe"},
-            "u": {"$set": {"format": 1}, "$currentDate": {"at": {"$type": "timestamp"}}},
-            "upsert": True,
-        }
-    ],
+    "updates": [{"q": {"_id": "write-probe"}, "u": PROBE_UPDATE, "upsert": True}],
     "maxTimeMS": int(WRITE_TIMEOUT_S * 1000),
 }
 
@@ -60,9 +54,7 @@ class WriteProber:
         """For commands that read the cluster once; later calls return at once."""
         if not self._has_result.is_set() and self._find_primary():
             self._woken.set()
-            with suppress(TimeoutError):
-                async with asyncio.timeout(2 * WRITE_TIMEOUT_S + RETRY_DELAY_S):
-                    await self._has_result.wait()
+            await wait_for_event(self._has_result, 2 * WRITE_TIMEOUT_S + RETRY_DELAY_S)
         self._has_result.set()
 
     async def close(self) -> None:
@@ -81,9 +73,7 @@ class WriteProber:
                 await asyncio.sleep(start_s + interval_s - time.monotonic())
             else:
                 self._woken.clear()
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(RETRY_DELAY_S):
-                        await self._woken.wait()
+                await wait_for_event(self._woken, RETRY_DELAY_S)
 
     async def _probe(self, primary: MemberWatch) -> float:
         """Write, or keep waiting for the previous write; returns the time until the next one."""

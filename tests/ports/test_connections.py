@@ -5,15 +5,17 @@ from collections.abc import Mapping
 from contextlib import aclosing
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 
 from console.cluster.base.reason import Reason, ReasonCode
-from console.cluster.snapshot import Health
+from console.cluster.snapshot import Health, Member
+from console.cluster.views import MemberConfig, MemberView
 from console.ports.connections import ConnectionRow, RowStatus, run_connection_test
 from console.ports.connections.balancers import _check_writable
 from console.ports.connections.hosts import make_network_tests
-from console.ports.connections.replica_set import _check_right, _check_set_name
+from console.ports.connections.replica_set import _check_majority, _check_right, _check_set_name
 from console.ports.connections.row import CheckFailed, CheckSkipped, ConnectionCheck, ConnectionTester
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader, find_bundled_dir
@@ -172,6 +174,19 @@ async def test_a_lost_majority_is_shown_with_its_numbers(tmp_path: Path) -> None
     found = await rows(tmp_path, cluster_file("connections-lost"))
     assert found["replica set", "majority"].message == "1 of 3 members can be read; a majority is 2"
     assert found["db1", "status"].status is RowStatus.FAILED
+
+
+async def test_a_member_without_a_vote_does_not_count_toward_the_majority() -> None:
+    config = tuple(MemberConfig(address=name, votes=int(name != "db4")) for name in ("db1", "db2", "db3", "db4"))
+
+    async def check(*names: str) -> str:
+        members = [Member(name=name, address=name, health=Health.UP) for name in names]
+        views = [MemberView(address=m.address, itself=m, set_name="rs0", config=config) for m in members]
+        return await _check_majority(AsyncMock(look=AsyncMock(return_value=views)), [])
+
+    assert await check("db1", "db2") == "2 of 3 voting members answer; a majority is 2"
+    with pytest.raises(CheckFailed, match="1 of 3 voting members can be read; a majority is 2"):
+        await check("db1", "db4")
 
 
 async def test_a_pool_server_without_a_node_is_shown_with_the_table_to_add(tmp_path: Path) -> None:

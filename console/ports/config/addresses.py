@@ -2,10 +2,9 @@
 
 import re
 from collections.abc import Iterator
-from ipaddress import ip_address
 from urllib.parse import urlsplit
 
-from console.cluster.identity import DUPLICATE_ADDRESS_MESSAGE
+from console.cluster.identity import DUPLICATE_ADDRESS_MESSAGE, is_ip
 from console.ports.config.clusterfile import ClusterTable
 
 EXPECTED_HOST_TEXT = "expected a host name or an IP address alone"
@@ -25,7 +24,7 @@ def find_address_errors(table: ClusterTable) -> Iterator[str]:
 
 
 def _check_address(address: str) -> str:
-    if _is_ip(address):
+    if is_ip(address):
         return ""
     if not address.strip() or re.search(r"\s", address.strip()):
         return f"{EXPECTED_HOST_TEXT}, got '{address}'"
@@ -39,11 +38,3 @@ def _check_address(address: str) -> str:
         return ""
     fix = f'address = "{host}"' + (f" and port = {port}" if port else "")
     return f"{EXPECTED_HOST_TEXT}, got '{address}'" + (f"; write {fix}" if host else "")
-
-
-def _is_ip(address: str) -> bool:
-    try:
-        ip_address(address)
-    except ValueError:
-        return False
-    return True

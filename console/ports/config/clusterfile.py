@@ -166,7 +166,7 @@ class ClusterFile:
             _require_unique("$.nodes", [node.name for node in table.nodes])
             _require_unique("$.balancers", [str(balancer.get("name", "")) for balancer in table.balancers])
             _check_probes(table)
-            _require_unique("$.journal", [str(copy.get("name") or copy.get("plugin", "")) for copy in table.journal])
+            _require_unique("$.journal", [get_copy_name(copy) for copy in table.journal], required_key="plugin")
         except ClusterFileError as error:
             raise ClusterFileError(f"{path}: {error}") from None
         return cls(table, path, plugins)
@@ -215,7 +215,9 @@ class ClusterFile:
     def _addresses(self) -> dict[str, str]:
         return {node.name: node.address for node in self.table.nodes}
 
-    def make_plugin(self, port: str, table: Mapping[str, Any], at: str, name: str, shells: "Shells | None") -> Any:
+    def make_plugin(
+        self, port: str, table: Mapping[str, Any], key_path: str, name: str, shells: "Shells | None"
+    ) -> Any:
         """The plugin that a table names, with its settings decoded. Raises ClusterFileError with the path."""
         from console.ports.interface import with_result_check  # here, to show the first frame earlier
 
@@ -223,26 +225,20 @@ class ClusterFile:
         self.secrets += map(Secret, find_query_secrets(settings))
         plugin = table.get("plugin")
         if not isinstance(plugin, str):
-            raise ClusterFileError(f"{self.path}: {at}.plugin: expected the name of a plugin")
+            raise ClusterFileError(f"{self.path}: {key_path}.plugin: expected the name of a plugin")
         try:
             provider = self._load_plugin(plugin, port)
         except PluginError as error:
-            raise ClusterFileError(f"{self.path}: {at}.plugin: {error}") from None
-        context = Context(
-            name=name,
-            shells=shells,
-            nodes=self._addresses,
-            lines=self.layout.nodes,
-            hosts=self.shell_names if shells else {},
-        )
+            raise ClusterFileError(f"{self.path}: {key_path}.plugin: {error}") from None
+        hosts = self.shell_names if shells else {}
+        context = Context(name=name, shells=shells, nodes=self._addresses, lines=self.layout.nodes, hosts=hosts)
         try:
-            return with_result_check(
-                provider(_convert(settings, provider.Settings, at, self.secrets), context), port, plugin
-            )
+            instance = provider(_convert(settings, provider.Settings, key_path, self.secrets), context)
+            return with_result_check(instance, port, plugin)
         except ClusterFileError as error:
             raise ClusterFileError(f"{self.path}: {error}") from None
         except ValueError as error:
-            raise ClusterFileError(f"{self.path}: {at}: {error}") from None
+            raise ClusterFileError(f"{self.path}: {key_path}: {error}") from None
 
 
 T = TypeVar("T")
@@ -261,6 +257,11 @@ def _convert(raw: object, target: type[T], key_path: str, secrets: list[Secret])
         raise ClusterFileError(str(error)) from None
 
 
+def get_copy_name(copy: Mapping[str, Any]) -> str:
+    """The name of a `[[journal]]` table, or else that of its plugin."""
+    return str(copy.get("name") or copy.get("plugin", ""))
+
+
 def get_probe_name(probe: Mapping[str, Any]) -> str:
     """Its name, or else its URL without the parts that may be secret."""
     return str(probe.get("name") or re.sub(r"(?<=//)[^/]*@|[?#].*", "", str(probe.get("url", ""))))
@@ -269,18 +270,17 @@ def get_probe_name(probe: Mapping[str, Any]) -> str:
 def _check_probes(table: ClusterTable) -> None:
     balancers = [str(balancer["name"]) for balancer in table.balancers]
     for index, probe in enumerate(table.probes):
-        if not get_probe_name(probe):
-            raise ClusterFileError(f"$.probes[{index}].url: missing; it is required")
         if (balancer := probe.get("balancer", "")) not in ("", *balancers):
             known = ", ".join(balancers) or "none"
             raise ClusterFileError(f"$.probes[{index}].balancer: no load balancer '{balancer}'; there are: {known}")
-    _require_unique("$.probes", [get_probe_name(probe) for probe in table.probes])
+    _require_unique("$.probes", [get_probe_name(probe) for probe in table.probes], required_key="url")
 
 
-def _require_unique(at: str, names: list[str]) -> None:
+def _require_unique(key_path: str, names: list[str], required_key: str = "name") -> None:
     first_index: dict[str, int] = {}
     for index, name in enumerate(names):
         if not name:
-            raise ClusterFileError(f"{at}[{index}].name: missing; it is required")
+            raise ClusterFileError(f"{key_path}[{index}].{required_key}: missing; it is required")
         if first_index.setdefault(name, index) != index:
-            raise ClusterFileError(f"{at}[{index}].name: '{name}' is already the name of {at}[{first_index[name]}]")
+            first = f"{key_path}[{first_index[name]}]"
+            raise ClusterFileError(f"{key_path}[{index}].name: '{name}' is already the name of {first}")

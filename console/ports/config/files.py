@@ -61,9 +61,8 @@ class RemoteFiles:
             raise Unread(f"{path} on {self.host}: {TOO_LARGE_MESSAGE}")
         raw = bytearray()
         while len(raw) < size:
-            encoded = await self._run(
-                path, "sh", "-c", READ_CHUNK_SCRIPT, "sh", path, str(len(raw) + 1), str(CHUNK_BYTES)
-            )
+            position = str(len(raw) + 1)
+            encoded = await self._run(path, "sh", "-c", READ_CHUNK_SCRIPT, "sh", path, position, str(CHUNK_BYTES))
             try:
                 chunk = b64decode(encoded)
             except ValueError:

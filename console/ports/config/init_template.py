@@ -10,6 +10,7 @@ from urllib.parse import unquote_plus
 from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
+from console.cluster.identity.address import join_address
 from console.cluster.text import join_names
 from console.ports.config.init_machines import Machine, group_servers
 from console.ports.protocols.written import WrittenBalancer, WrittenServer, WrittenSet
@@ -144,7 +145,9 @@ def _render_lines(template: InitTemplate) -> Iterator[str]:
         yield "\n[[balancers]]"
         yield from _render_pairs({"name": name, "plugin": plugin, **balancer.settings})
     yield from _render_probes(template)
-    yield from _render_health(template)
+    if template.servers:
+        yield "\n[health]"
+        yield from _render_pairs(template.shared_health)
     if template.balancer_hosts:
         yield "\n[shell]"
         yield from _render_pairs({"plugin": template.shell_plugin})
@@ -178,11 +181,7 @@ def _render_ports(machine: Machine) -> Iterator[str]:
     if server.port is not None:
         yield f"port = {server.port}"
     if machine.other_ports:
-        yield from _render_pairs({"also": [_format_address(server.address, port) for port in machine.other_ports]})
-
-
-def _format_address(address: str, port: int) -> str:
-    return f"[{address}]:{port}" if ":" in address else f"{address}:{port}"
+        yield from _render_pairs({"also": [join_address(server.address, port) for port in machine.other_ports]})
 
 
 def _render_probes(template: InitTemplate) -> Iterator[str]:
@@ -203,9 +202,7 @@ def _render_probes(template: InitTemplate) -> Iterator[str]:
 
 
 def _propose_probes(template: InitTemplate) -> Iterator[dict[str, str]]:
-    owners = Counter(
-        address for _, _, config in template.balancers for address in {f.address for f in config.frontends}
-    )
+    owners = Counter(address for *_, config in template.balancers for address in {f.address for f in config.frontends})
     for name, _, balancer in template.balancers:
         remote = template.balancer_hosts.get(name)
         own_address = remote.address if remote else LOOPBACK_HOSTS[0]
@@ -213,18 +210,12 @@ def _propose_probes(template: InitTemplate) -> Iterator[dict[str, str]]:
             if remote and frontend.address in LOOPBACK_HOSTS:
                 continue
             address = own_address if frontend.address in WILDCARD_HOSTS else frontend.address
-            table = {"url": f"{'https' if frontend.tls else 'http'}://{_format_address(address, frontend.port)}/"}
+            table = {"url": f"{'https' if frontend.tls else 'http'}://{join_address(address, frontend.port)}/"}
             if address == own_address or owners[address] == 1:  # else it is a virtual address
                 table["balancer"] = name
             yield table | ({"host": frontend.host} if frontend.host else {})
     if template.balancers and not (template.probe_urls or owners):
         yield {"url": "https://PUBLIC-NAME/"}
-
-
-def _render_health(template: InitTemplate) -> Iterator[str]:
-    if template.servers:
-        yield "\n[health]"
-        yield from _render_pairs(template.shared_health)
 
 
 def _split_request(server: WrittenServer, template: InitTemplate) -> tuple[str, str, dict[str, str]]:
@@ -247,9 +238,8 @@ def _make_health_table(server: WrittenServer, template: InitTemplate) -> dict[st
         settings["scheme"] = "https"
     if check.host:
         settings["host"] = check.host
-    references = {
-        name: template.token_references.get(token, {"env": "WK_HEALTH_TOKEN"}) for name, token in secrets.items()
-    }
+    default = {"env": "WK_HEALTH_TOKEN"}
+    references = {name: template.token_references.get(token, default) for name, token in secrets.items()}
     if plugin != "http":
         return {**settings, "method": "GET", **references}
     if references:

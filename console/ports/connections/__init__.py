@@ -67,9 +67,8 @@ async def _run_tests(
         missing += row.status is RowStatus.FAILED
     if missing:
         message = f"not tested: {'a secret is' if missing == 1 else f'{missing} secrets are'} missing"
-        runner.emit(
-            ConnectionRow(subject="cluster file", test="connections", status=RowStatus.SKIPPED, message=message)
-        )
+        row = ConnectionRow(subject="cluster file", test="connections", status=RowStatus.SKIPPED, message=message)
+        runner.emit(row)
         return
     await runner.run("cluster file", "plugins", loader.load_plugins, LOAD_TIMEOUT_S)
     if (plugins := loader.plugins) is None:

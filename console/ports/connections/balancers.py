@@ -13,8 +13,9 @@ from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.row import DEFAULT_FIX, CheckFailed, CheckSkipped, ConnectionTester, PendingTests
 from console.ports.instances import PluginInstances
 from console.ports.prober import Prober
-from console.ports.protocols import BalancerPort, HealthCheck, JournalCopy, NotKept, ReadsBack
+from console.ports.protocols import BalancerPort, JournalCopy, NotKept, ReadsBack
 
+WRONG_ADDRESS_FIX = "Correct its address in the cluster file"
 WRONG_PATH_FIX = "Correct `path` in the [health] table, or read the log of the server"
 FIX_BY_FAILURE = {
     ProbeFailure.ERROR: "The address answers with an error: run `watchkeeper check` for the cause",
@@ -32,21 +33,16 @@ def make_server_and_balancer_tests(
     apps, views = NodeIndex(file.layout.role("app")), list[BalancerView]()
     servers, copies = [node for node in apps if not node.spare], plugins.journal_copies.items()
     return [
-        *(
-            runner.run(node.name, "health", partial(_check_health, plugins.get_health_check(node.name), node))
-            for node in servers
-        ),
+        *(runner.run(node.name, "health", partial(_check_health, plugins, node)) for node in servers),
         *(_test_balancer(runner, name, port, apps, views) for name, port in plugins.balancers.items()),
         *(runner.run(f"journal copy {name}", "answers", partial(_check_copy, port)) for name, port in copies),
     ]
 
 
-async def _check_health(health: HealthCheck | None, node: NodeLine) -> str:
+async def _check_health(plugins: PluginInstances, node: NodeLine) -> str:
     if node.twin:
-        raise CheckFailed(
-            f"it has the same address as {node.twin}: {node.address}", "Correct its address in the cluster file"
-        )
-    if health is None:
+        raise CheckFailed(f"it has the same address as {node.twin}: {node.address}", WRONG_ADDRESS_FIX)
+    if (health := plugins.get_health_check(node.name)) is None:
         raise CheckSkipped("not tested: the cluster file has no [health] table")
     view = await health.look(node.name, node.address, node.check_port)
     if view.health is not Health.UP:
@@ -79,9 +75,7 @@ async def _check_answers(port: BalancerPort, views: list[BalancerView]) -> str:
 
 async def _check_writable(view: BalancerView, others: Iterable[BalancerView] = ()) -> str:
     if other := view.twin(others):
-        raise CheckFailed(
-            f"it has the same address as {other}: {view.endpoint}", "Correct its address in the cluster file"
-        )
+        raise CheckFailed(f"it has the same address as {other}: {view.endpoint}", WRONG_ADDRESS_FIX)
     if view.writable is None:
         raise CheckSkipped("unknown: it does not report whether changes are allowed")
     if not view.writable:
@@ -125,10 +119,7 @@ async def _check_copy(port: JournalCopy) -> str:
 
 
 def make_probe_tests(runner: ConnectionTester, plugins: PluginInstances) -> list[PendingTests]:
-    return [
-        runner.run_until_failure(prober.empty_result.name, {"probe": partial(_check_probe, prober)})
-        for prober in plugins.probers
-    ]
+    return [runner.run(prober.empty_result.name, "probe", partial(_check_probe, prober)) for prober in plugins.probers]
 
 
 async def _check_probe(prober: Prober) -> str:

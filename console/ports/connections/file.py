@@ -4,7 +4,6 @@ import asyncio
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any
 
 import msgspec
 
@@ -54,8 +53,7 @@ class ClusterLoader:
 
 def list_secret_references(file: ClusterFile) -> Iterator[tuple[str, object]]:
     """Every reference to a secret, with its path into the file."""
-    table: Any = msgspec.to_builtins(file.table)
-    yield from _find_secrets(table, "$")
+    return _find_secrets(msgspec.to_builtins(file.table), "$")
 
 
 def _find_secrets(value: object, path: str) -> Iterator[tuple[str, object]]:

@@ -106,13 +106,11 @@ async def _check_key(shells: TrustsHosts, host: str, name: str) -> str:
     except ShellError as error:
         raise CheckFailed(str(error)) from None
     if key.trust == "unknown":
-        raise CheckFailed(
-            f"not trusted yet: {key.kind} {key.fingerprint}", f"watchkeeper hosts trust {name.split(',')[0]}"
-        )
+        fix = f"watchkeeper hosts trust {name.split(',')[0]}"
+        raise CheckFailed(f"not trusted yet: {key.kind} {key.fingerprint}", fix)
     if key.trust == "changed":
-        raise CheckFailed(
-            "the host key CHANGED: the host was reinstalled, it is another machine, or an attacker intercepts", key.says
-        )
+        problem = "the host key CHANGED: the host was reinstalled, it is another machine, or an attacker intercepts"
+        raise CheckFailed(problem, key.says)
     return f"trusted: {key.kind} {key.fingerprint}"
 
 
@@ -132,10 +130,8 @@ async def _check_clock(shell: Shell) -> str:
         raise CheckSkipped("not tested: `date +%s` prints no time there")
     skew_s = remote_s + 0.5 - (start_s + time.time()) / 2
     if abs(skew_s) > MAX_CLOCK_SKEW_S:
-        raise CheckFailed(
-            f"its clock is {abs(skew_s):.0f} s {'ahead of' if skew_s > 0 else 'behind'} this machine's",
-            "Synchronize both with a time server (chrony, systemd-timesyncd)",
-        )
+        problem = f"its clock is {abs(skew_s):.0f} s {'ahead of' if skew_s > 0 else 'behind'} this machine's"
+        raise CheckFailed(problem, "Synchronize both with a time server (chrony, systemd-timesyncd)")
     return f"within {MAX_CLOCK_SKEW_S:g} s of this machine's"
 
 

@@ -20,14 +20,10 @@ def make_replica_set_tests(runner: ConnectionTester, file: ClusterFile, plugins:
     """One test for all members, because one read covers them; none if the file has no replica set."""
     if plugins.replica_set is None:
         return []
-    nodes = NodeIndex(file.layout.role("member"))
-    lease_ports = (
-        [plugins.replica_set] if isinstance(plugins.replica_set, KeepsLease) and file.table.safety.lease else []
-    )
-    return [
-        _test_set(runner, plugins.replica_set, nodes),
-        *(runner.run(ROW_SUBJECT, "lease", partial(_check_lease, port)) for port in lease_ports),
-    ]
+    tests: list[PendingTests] = [_test_set(runner, plugins.replica_set, NodeIndex(file.layout.role("member")))]
+    if isinstance(plugins.replica_set, KeepsLease) and file.table.safety.lease:
+        tests.append(runner.run(ROW_SUBJECT, "lease", partial(_check_lease, plugins.replica_set)))
+    return tests
 
 
 async def _test_set(runner: ConnectionTester, port: ReplicaSetPort, nodes: NodeIndex) -> None:
@@ -45,14 +41,17 @@ async def _test_set(runner: ConnectionTester, port: ReplicaSetPort, nodes: NodeI
 
 async def _check_majority(port: ReplicaSetPort, views: list[MemberView]) -> str:
     views += await port.look()
-    up = sum(view.itself.health is Health.UP for view in views)
-    voters = {member.address for view in views for member in view.config if member.votes}
-    needed = (len(voters) or len(views)) // 2 + 1
-    if up < needed:
-        raise CheckFailed(
-            f"{up} of {len(views)} members can be read; a majority is {needed}", "See the rows of the members"
-        )
-    return f"{up} of {len(views)} members answer; a majority is {needed}"
+    newest = max(views, key=lambda view: (view.config_version or 0, len(view.config)), default=None)
+    config = newest.config if newest else ()
+    non_voters = {member.address for member in config if not member.votes}
+    voters = len(config or views) - len(non_voters)
+    members = [view.itself for view in views if view.set_name]  # a removed member answers too
+    up = {member.address for member in members if member.health is Health.UP} - non_voters
+    count = f"{len(up)} of {voters} {'voting members' if non_voters else 'members'}"
+    needed = voters // 2 + 1
+    if len(up) < needed:
+        raise CheckFailed(f"{count} can be read; a majority is {needed}", "See the rows of the members")
+    return f"{count} answer; a majority is {needed}"
 
 
 async def _test_member(runner: ConnectionTester, view: MemberView, nodes: NodeIndex, set_name: str) -> None:
@@ -74,10 +73,8 @@ async def _check_status(view: MemberView) -> str:
 
 async def _check_set_name(view: MemberView, name: str) -> str:
     if view.set_name != name:
-        raise CheckFailed(
-            f"it belongs to replica set {view.set_name}, the others to {name}",
-            "Remove it from `uri`, or correct its address there",
-        )
+        problem = f"it belongs to replica set {view.set_name}, the others to {name}"
+        raise CheckFailed(problem, "Remove it from `uri`, or correct its address there")
     return name
 
 
@@ -97,8 +94,6 @@ async def _check_right(right: Right) -> str:
 async def _check_lease(port: KeepsLease) -> str:
     view = await port.lease.look()
     if view.health is not Health.UP:
-        fix = classify(view.reason).fix
-        raise CheckFailed(
-            view.reason or "it cannot be read", default_fix=fix or "Check the rights of the configured users"
-        )
+        fix = classify(view.reason).fix or "Check the rights of the configured users"
+        raise CheckFailed(view.reason or "it cannot be read", default_fix=fix)
     return "can be read"

@@ -122,7 +122,5 @@ async def _run_check(row: ConnectionRow, check: ConnectionCheck, timeout_s: floa
     except Exception as error:  # noqa: BLE001 - a plugin may raise anything; the other rows must continue
         status, message = RowStatus.FAILED, f"its plugin failed: {describe_error(error)}"
         fix = "Run `watchkeeper plugins` to see where the plugin is installed"
-    duration_s = time.monotonic() - start_s
-    return replace(
-        row, status=status, message=clean(message, limit=1000), fix=clean(fix, limit=400), duration_s=duration_s
-    )
+    message, fix = clean(message, limit=1000), clean(fix, limit=400)
+    return replace(row, status=status, message=message, fix=fix, duration_s=time.monotonic() - start_s)

@@ -50,12 +50,8 @@ async def list_hosts(plugins: PluginInstances) -> HostList:
     nodes: dict[str, tuple[str, ...]] = {}
     for node, host in plugins.hosts.items():
         nodes[host] = (*nodes.get(host, ()), node)
-    order: dict[str, None] = {}
-    for host in nodes:
-        for jump in await _list_jumps(plugins, host):
-            order.setdefault(jump)
-        order.setdefault(host)
-    return HostList(tuple(order), nodes)
+    order = [hop for host in nodes for hop in (*await _list_jumps(plugins, host), host)]
+    return HostList(tuple(dict.fromkeys(order)), nodes)
 
 
 async def inspect_hosts(plugins: PluginInstances) -> tuple[HostReport, ...]:

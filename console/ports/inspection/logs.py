@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterator, Sequence
 from datetime import UTC, datetime
 
 from console.cluster.base.immutable import Immutable
+from console.cluster.base.reason import describe_timeout
 from console.cluster.text import suggest_name
 from console.ports.inspection.raw import redact
 from console.ports.instances import PluginInstances
@@ -54,14 +55,13 @@ async def read_log(
     except ShellError as error:
         return LogTail(node=node, read_at=at, command=command, problem=str(error))
     except TimeoutError:
-        return LogTail(node=node, read_at=at, command=command, problem=f"no answer within {READ_TIMEOUT_S:g} s")
+        return LogTail(node=node, read_at=at, command=command, problem=describe_timeout(READ_TIMEOUT_S))
     except Exception as failure:  # noqa: BLE001 - a plugin may raise anything
         reason = f"its plugin failed: {describe_error(failure)}"
         return LogTail(node=node, read_at=at, command=command, problem=reason)
     tail = redact(secrets, text)[-MAX_CHARACTERS:].splitlines()[-lines:]
-    return LogTail(
-        node=node, read_at=at, command=command, lines=tuple(tail), records=tuple(_parse_lines(plugins, node, tail))
-    )
+    records = tuple(_parse_lines(plugins, node, tail))
+    return LogTail(node=node, read_at=at, command=command, lines=tuple(tail), records=records)
 
 
 def _parse_lines(plugins: PluginInstances, node: str, lines: Sequence[str]) -> Iterator[LogRecord | None]:

@@ -9,11 +9,12 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
+from console.cluster.base.reason import describe_timeout
 from console.cluster.layout import Layout
 from console.cluster.text import suggest_name
 from console.ports.instances import PluginInstances
 from console.ports.protocols import RawDocument, TellsRaw
-from console.ports.secrets import describe_error
+from console.ports.secrets import SECRET_MASK, describe_error, hide_secrets
 from console.ports.system.error import OperatorError
 from console.ports.system.query_secrets import mask_query
 
@@ -22,7 +23,6 @@ READ_TIMEOUT_S = 10.0
 MAX_LINES = 5000
 MAX_CHARACTERS = 256 * 1024
 MAX_DOCUMENTS = 20
-SECRET_MASK = "***"
 _NAMED_SECRET = re.compile(
     r"""(?im)((?<![\w-])["']?[\w-]*(?:password|passwd|secret|token|authorization|cookie|api[_-]?key)"""
     r"""["']?[ \t]*[:=][ \t]*)"""
@@ -53,10 +53,8 @@ async def read_raw_output(
     at, start_s = datetime.now(UTC), time.monotonic()
     results = await asyncio.gather(*(_read(label, port, node) for label, port in ports))
     duration_s = time.monotonic() - start_s
-    documents = tuple(
-        truncate_document(redact_document(doc, secrets)) for docs in results for doc in docs[:MAX_DOCUMENTS]
-    )
-    return RawOutput(node=node, read_at=at, duration_s=duration_s, documents=documents)
+    documents = (truncate_document(redact_document(doc, secrets)) for docs in results for doc in docs[:MAX_DOCUMENTS])
+    return RawOutput(node=node, read_at=at, duration_s=duration_s, documents=tuple(documents))
 
 
 def redact_document(document: RawDocument, secrets: Collection[str]) -> RawDocument:
@@ -66,10 +64,8 @@ def redact_document(document: RawDocument, secrets: Collection[str]) -> RawDocum
 
 
 def redact(secrets: Collection[str], text: str) -> str:
-    """The text with these secrets and those in URLs hidden; the longest first, because one may contain another."""
-    for secret in sorted(filter(None, secrets), key=len, reverse=True):
-        text = text.replace(secret, SECRET_MASK)
-    return mask_query(text)
+    """The text with these secrets and those in URLs hidden."""
+    return mask_query(hide_secrets(text, secrets))
 
 
 def truncate_document(document: RawDocument) -> RawDocument:
@@ -106,7 +102,7 @@ async def _read(label: str, port: object, node: str) -> tuple[RawDocument, ...]:
         async with asyncio.timeout(READ_TIMEOUT_S):
             return await port.raw(node)
     except TimeoutError:
-        reason = f"no answer within {READ_TIMEOUT_S:g} s"
+        reason = describe_timeout(READ_TIMEOUT_S)
     except Exception as error:  # noqa: BLE001 - a plugin may raise anything
         reason = f"its plugin failed: {describe_error(error)}"
     return (RawDocument(title=f"{label} of {node}", problem=reason),)

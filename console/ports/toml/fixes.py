@@ -9,45 +9,32 @@ MAX_LINE_LENGTH = 300
 """Longer lines are not examined."""
 TABLE_PATTERN = re.compile(r"\s*(\[\[?)\s*([^\[\]]+?)\s*\]")
 KEY_PATTERN = re.compile(r"""\s*([\w.-]+|"[^"]*"|'[^']*')\s*=""")
-SyntaxFix = tuple[re.Pattern[str], str, str]
-
-
-def _edit(pattern: str, replacement: str, hint: str) -> SyntaxFix:
-    return re.compile(pattern), replacement, hint
-
-
-SYNTAX_FIXES: Sequence[SyntaxFix] = (
-    _edit(r"^(\s*[\w.-]+\s*):", r"\1=", "write = instead of : after the key"),
-    _edit(r"^(\s*\[*\s*\w+) +(?=\w+\s*[=\]])", r"\1_", "write _ instead of the space in the name"),
-    _edit(r"^(\s*[\w.-]+)\s+(?=[^\s=])", r"\1 = ", "write = between the key and its value"),
-    _edit(r"=\s*$", "= 0", "write a value after =, or delete the line"),
-    _edit(r"^\s*(//|;|--)", "#", "begin comments with #"),
-    _edit(r"\s(//|;|--).*$", "", "begin comments with #"),
-    _edit(r"\s*[,;]\s*$", "", "delete the , or ; at the end of the line"),
-    _edit(r"^\s*\[\[\s*([\w.-]+)\s*\]?\s*$", r"[[\1]]", "close it with ]]"),
-    _edit(r"^\s*\[\s*([\w.-]+)\s*$", r"[\1]", "close it with ]"),
-    _edit(r"^\s*\[\s*([\w.-]+)\s*\]\]", r"[[\1]]", "begin it with [["),
-    _edit(
-        r"=\s*(?i:true|false|yes|no|on|off)\b", "= true", "write true or false in lower case, or put a text in quotes"
-    ),
-    _edit(r"(=\s*\d+),(\d+)(?=\s*$)", r"\1.\2", "write a decimal point instead of a comma"),
-    _edit(r"""=\s*(?:"[^"']*'|'[^"']*")""", '= ""', "use the same quote before and after the text"),
-    _edit(r"""=\s*(["'])([^"']*)$""", r"= \1\2\1", "add the missing quote at the end of the text"),
-    _edit(r"""=\s*([^"'\s\[{][^"']*)(["'])""", r"= \2\1\2", "add the missing quote at the beginning of the text"),
-    _edit(r"""=\s*[^"'\s\[{#][^"'#]*""", '= ""', 'put the text in quotes, as in key = "text"'),
-    _edit(r"(=\s*\[[^\]]*)$", r"\1]", "add the missing ] at the end of the list"),
-    _edit(r"""(["'])\s+(?=["'])""", r"\1, ", "write commas between the values"),
-    _edit(
-        r"""([\[,]\s*)([^\s"',\[\]{}][^"',\[\]{}]*)(?=[,\]])""", r'\1""', 'put each text in quotes, as in ["a", "b"]'
-    ),
-    _edit(r"""([\[,]\s*)(["'])([^"',\]]*)(?=[,\]])""", r"\1\2\3\2", "add the missing quote at the end of the text"),
-    _edit(
-        r"""([\[,]\s*)([^\s"',\]][^"',\]]*)(["'])""", r"\1\3\2\3", "add the missing quote at the beginning of the text"
-    ),
-    _edit(r",\s*}", "}", "delete the comma before }"),
-    _edit(r"({[^}]*?),?\s*$", r"\1}", "write everything from { to } on one line"),
-    _edit(r"(\S)\s+(?=[\w.-]+\s*=)", r"\1\n", "write each key on a line of its own"),
-    _edit(r"\\", "/", r"write \\ instead of \, or use single quotes"),
+SYNTAX_FIXES = (
+    (r"^(\s*[\w.-]+\s*):", r"\1=", "write = instead of : after the key"),
+    (r"^(\s*\[*\s*\w+) +(?=\w+\s*[=\]])", r"\1_", "write _ instead of the space in the name"),
+    (r"^(\s*[\w.-]+)\s+(?=[^\s=])", r"\1 = ", "write = between the key and its value"),
+    (r"=\s*$", "= 0", "write a value after =, or delete the line"),
+    (r"^\s*(//|;|--)", "#", "begin comments with #"),
+    (r"\s(//|;|--).*$", "", "begin comments with #"),
+    (r"\s*[,;]\s*$", "", "delete the , or ; at the end of the line"),
+    (r"^\s*\[\[\s*([\w.-]+)\s*\]?\s*$", r"[[\1]]", "close it with ]]"),
+    (r"^\s*\[\s*([\w.-]+)\s*$", r"[\1]", "close it with ]"),
+    (r"^\s*\[\s*([\w.-]+)\s*\]\]", r"[[\1]]", "begin it with [["),
+    (r"=\s*(?i:true|false|yes|no|on|off)\b", "= true", "write true or false in lower case, or put a text in quotes"),
+    (r"(=\s*\d+),(\d+)(?=\s*$)", r"\1.\2", "write a decimal point instead of a comma"),
+    (r"""=\s*(?:"[^"']*'|'[^"']*")""", '= ""', "use the same quote before and after the text"),
+    (r"""=\s*(["'])([^"']*)$""", r"= \1\2\1", "add the missing quote at the end of the text"),
+    (r"""=\s*([^"'\s\[{][^"']*)(["'])""", r"= \2\1\2", "add the missing quote at the beginning of the text"),
+    (r"""=\s*[^"'\s\[{#][^"'#]*""", '= ""', 'put the text in quotes, as in key = "text"'),
+    (r"(=\s*\[[^\]]*)$", r"\1]", "add the missing ] at the end of the list"),
+    (r"""(["'])\s+(?=["'])""", r"\1, ", "write commas between the values"),
+    (r"""([\[,]\s*)([^\s"',\[\]{}][^"',\[\]{}]*)(?=[,\]])""", r'\1""', 'put each text in quotes, as in ["a", "b"]'),
+    (r"""([\[,]\s*)(["'])([^"',\]]*)(?=[,\]])""", r"\1\2\3\2", "add the missing quote at the end of the text"),
+    (r"""([\[,]\s*)([^\s"',\]][^"',\]]*)(["'])""", r"\1\3\2\3", "add the missing quote at the beginning of the text"),
+    (r",\s*}", "}", "delete the comma before }"),
+    (r"({[^}]*?),?\s*$", r"\1}", "write everything from { to } on one line"),
+    (r"(\S)\s+(?=[\w.-]+\s*=)", r"\1\n", "write each key on a line of its own"),
+    (r"\\", "/", r"write \\ instead of \, or use single quotes"),
 )
 """What people type instead of TOML, the valid form, and the fix. An edit counts only if it makes the line valid."""
 
@@ -74,7 +61,7 @@ def _suggest_edits(line: str) -> str:
     for edits in (*combinations(SYNTAX_FIXES, 1), *combinations(SYNTAX_FIXES, 2)):
         fixed = line
         for pattern, replacement, _ in edits:
-            fixed, count = pattern.subn(replacement, fixed)
+            fixed, count = re.subn(pattern, replacement, fixed)
             if not count:
                 break
         else:

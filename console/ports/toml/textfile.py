@@ -57,9 +57,8 @@ def decode_text(content: bytes, *, comments: str = "#") -> str:
             except UnicodeDecodeError:
                 raise TextError(f"damaged {encoding[:6].upper()} text; save the file as UTF-8") from None
     if b"\0" in content:
-        raise TextError(
-            f"line {_find_line_number(content, content.index(0))}: has zero bytes; save the file as UTF-8 text"
-        )
+        number = content.count(b"\n", 0, content.index(0)) + 1
+        raise TextError(f"line {number}: has zero bytes; save the file as UTF-8 text")
     content = re.sub(rb"\r\n?", b"\n", content)
     try:
         return content.decode("utf-8")
@@ -112,10 +111,6 @@ def _decode_line(number: int, line: bytes, comments: str) -> str:
         if comments and comments in before:
             return line.decode("latin-1")
         raise TextError(f"line {number}: not UTF-8; save the file as UTF-8") from None
-
-
-def _find_line_number(content: bytes, position: int) -> int:
-    return content.count(b"\n", 0, position) + 1
 
 
 def _make_hint(text: str, error: str) -> str:

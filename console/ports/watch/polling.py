@@ -10,15 +10,14 @@ from console.cluster.base.freshness import is_unread
 from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.merging.pools import get_entry_key
-from console.cluster.observed import get_source_key as source_of
-from console.cluster.observed import is_unanswered
-from console.cluster.snapshot import AppServer, Balancer, Health, Member, Severity, Snapshot
+from console.cluster.observed import get_source_key, is_unanswered
+from console.cluster.snapshot import Health, Severity, Snapshot
 from console.cluster.views import BalancerView, View
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ReplicaSetPort
-from console.ports.watch import dns as names
 from console.ports.watch.attention import ActivityTracker, BalancerChecks
+from console.ports.watch.dns import list_hosts_to_resolve, resolve_hosts
 from console.ports.watch.pace import strip_measurements
 from console.ports.watch.source import Source, make_probe_source, make_sources
 from console.ports.watch.starvation import TICK_INTERVAL_S, StallDetector
@@ -76,13 +75,10 @@ class Poller:
         self._checks = BalancerChecks()
 
     async def __aenter__(self) -> "Poller":
-        loop = asyncio.get_running_loop()
-        self._tasks = [loop.create_task(self._poll(source)) for source in self._sources]
-        self._tasks.append(loop.create_task(self._resolve_names()))
-        self._tasks.append(loop.create_task(self._detect_suspension()))
+        loops = [*map(self._poll, self._sources), self._resolve_names(), self._detect_suspension()]
         if self._replica_set:
-            self._tasks.append(loop.create_task(self._follow_members(self._replica_set)))
-            self._tasks.append(loop.create_task(self._poll_members()))
+            loops += [self._follow_members(self._replica_set), self._poll_members()]
+        self._tasks = [asyncio.create_task(loop) for loop in loops]
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -146,9 +142,8 @@ class Poller:
 
         Services and sizes are read only for the given nodes, because each read is a command on the host.
         """
-        return await self._read(
-            [s for s in self._sources if (s.node in nodes if s.node else background or not s.background)]
-        )
+        due = [s for s in self._sources if (s.node in nodes if s.node else background or not s.background)]
+        return await self._read(due)
 
     async def measure(self, nodes: Collection[str] = ()) -> Snapshot:
         """Read every source; in the first seconds, repeat that until the state of the service is known."""
@@ -261,8 +256,8 @@ class Poller:
     async def _resolve_snapshot(self) -> Snapshot:
         """The present snapshot; host names are resolved first if a node cannot be identified without them."""
         snapshot = self.snapshot()
-        if hosts := names.list_hosts_to_resolve(snapshot):
-            await self._put(await names.resolve_hosts(hosts), time.monotonic())
+        if hosts := list_hosts_to_resolve(snapshot):
+            await self._put(await resolve_hosts(hosts), time.monotonic())
             return self.snapshot()
         return snapshot
 
@@ -297,8 +292,8 @@ class Poller:
         if changed:
             if isinstance(view, BalancerView):
                 view = self._store.balancers.get(view.balancer, view)  # with its faults
-            before, now = self._states.get(source_of(view)), strip_measurements(view)
-            self._states[source_of(view)], changed = now, now != before
+            before, now = self._states.get(get_source_key(view)), strip_measurements(view)
+            self._states[get_source_key(view)], changed = now, now != before
             if changed:
                 self._activity.note_activity()
         # While a change is running, every value may be needed by its proof.
@@ -309,7 +304,7 @@ class Poller:
 
     def _is_local_timeout(self, view: View) -> bool:
         """Whether the view only reports a deadline that this machine was too busy to keep."""
-        starved, now_s, key = self._stalls.is_overloaded(), time.monotonic(), source_of(view)
+        starved, now_s, key = self._stalls.is_overloaded(), time.monotonic(), get_source_key(view)
         before_s = self._answered_s.setdefault(key, now_s)
         if starved and is_unanswered(view) and now_s - before_s < self._store.layout.stale_after_s:
             return True
@@ -319,9 +314,5 @@ class Poller:
 
 def _collect_health(snapshot: Snapshot) -> dict[str, Health]:
     """The health of every part that has been read, by name."""
-    parts: tuple[AppServer | Balancer | Member, ...] = (
-        *snapshot.app_servers,
-        *snapshot.balancers,
-        *snapshot.replica_set.members,
-    )
-    return {part.name: part.health for part in parts if not is_unread(part)}
+    tiers = snapshot.app_servers, snapshot.balancers, snapshot.replica_set.members
+    return {part.name: part.health for tier in tiers for part in tier if not is_unread(part)}

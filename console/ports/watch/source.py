@@ -1,15 +1,16 @@
-"""The sources that a watch polls, and the view that reports a failed plugin."""
+"""The sources that the poller reads, and the view that reports a failed plugin."""
 
 import asyncio
 import random
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import suppress
+from functools import partial
 
 from msgspec.structs import replace
 
 from console.cluster.base.reason import describe_timeout
-from console.cluster.layout import Layout
+from console.cluster.layout import Layout, NodeLine
 from console.cluster.snapshot import Health, ServiceState, SpareMember
 from console.cluster.views import BalancerView, HealthView, HostView, LeaseView, ServiceView, SizeView, SpareView, View
 from console.ports.capabilities import with_refusals
@@ -17,18 +18,7 @@ from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.interface import ResultTypeError
 from console.ports.prober import Prober
-from console.ports.protocols import (
-    BalancerPort,
-    HealthCheck,
-    HostFacts,
-    KeepsLease,
-    LeaseStore,
-    LooksAtConfiguration,
-    LooksAtSpares,
-    ServicePort,
-    Shells,
-    SizePort,
-)
+from console.ports.protocols import HealthCheck, KeepsLease, LooksAtConfiguration, LooksAtSpares
 from console.ports.secrets import describe_error, hide_secrets
 from console.ports.watch.pace import Pace
 
@@ -55,7 +45,7 @@ class Source:
     def __init__(
         self,
         read: Callable[[], Awaitable[View]],
-        on_error: Callable[[str], View],
+        unknown: View,
         pace: Pace,
         *,
         background: bool = False,
@@ -72,7 +62,8 @@ class Source:
         self.last_read_s = float("-inf")
         """When the latest finished read began, by the monotonic clock."""
         self._read = read
-        self._on_error = on_error
+        self._unknown = unknown
+        """The view that reports a failed read, without the reason."""
         self._requested = False
         self._woken = asyncio.Event()
 
@@ -101,16 +92,21 @@ class Source:
                     if self.last_read_s < 0 and getattr(view, "health", None) is Health.UNKNOWN:
                         view = await self._read()  # at the start, this machine may be the cause of a missed deadline
             except TimeoutError:
-                view = self._on_error(describe_timeout(READ_TIMEOUT_S))
+                view = self._make_failed_view(describe_timeout(READ_TIMEOUT_S))
             except ResultTypeError as mismatch:
-                view = self._on_error(str(mismatch))
+                view = self._make_failed_view(str(mismatch))
             except Exception as error:  # noqa: BLE001 - a plugin may raise anything; it must not end the watch
-                view = self._on_error(f"its plugin failed: {describe_error(error)}")
+                view = self._make_failed_view(f"its plugin failed: {describe_error(error)}")
             if (reason := getattr(view, "reason", "")) and (hidden := hide_secrets(reason)) != reason:
                 view = replace(view, reason=hidden)  # it may quote an answer
             self.last_read_s = start_s
             yield view, start_s
             await self._wait(lambda: interval_s(self))
+
+    def _make_failed_view(self, reason: str) -> View:
+        if isinstance(self._unknown, SpareView):
+            return SpareView(itself=replace(self._unknown.itself, reason=reason))
+        return replace(self._unknown, reason=reason)
 
     async def _wait(self, interval_s: Callable[[], float]) -> None:
         """Wait until about the interval has passed, or until a read is requested."""
@@ -126,104 +122,72 @@ def make_sources(
     plugins: PluginInstances, layout: Layout, intervals: WatchTable, *, read_only: bool = False
 ) -> list[Source]:
     """Every source that the cluster file gives; with `read_only`, without those that only a change needs."""
-    sources: list[Source] = []
-    checks = [(node, check) for node in layout.role("app") if (check := plugins.get_health_check(node.name))]
-    min_s = len(checks) / MAX_CHECKS_PER_S
-    range_s = max(intervals.health_s, min_s), max(intervals.health_s * HEALTH_BACKOFF_FACTOR, min_s)
-    sources += [_poll_health(check, node.name, node.address, node.check_port, Pace(*range_s)) for node, check in checks]
-    sources += [
-        _poll_balancer(name, port, port.look, intervals.balancers_s) for name, port in plugins.balancers.items()
+    sources = [
+        *_make_health_sources(plugins, layout, intervals.health_s),
+        *_make_balancer_sources(plugins, intervals.balancers_s, read_only=read_only),
+        *_make_node_sources(plugins, intervals),
     ]
-    if not read_only:  # after the load balancers, so that a complete read ends with the more complete view
-        sources += [
-            _poll_balancer(name, port, port.look_at_configuration, CONFIG_INTERVAL_S, background=True)
-            for name, port in plugins.balancers.items()
-            if isinstance(port, LooksAtConfiguration)
-        ]
-    if isinstance(plugins.replica_set, LooksAtSpares):
-        sources += [
-            _poll_spare(plugins.replica_set, name, intervals.balancers_s) for name in plugins.replica_set.spares
-        ]
-    if plugins.host_facts and plugins.shells:
-        for name, host in plugins.hosts.items():
-            sources.append(_poll_host(plugins.host_facts, plugins.shells, name, host, intervals.hosts_s))
-    sources += [_poll_service(port, node, intervals.services_s) for node, port in plugins.services.items()]
-    sources += [_poll_size(port, node, intervals.services_s) for node, port in plugins.sizes.items()]
     if isinstance(plugins.replica_set, KeepsLease):
-        sources.append(_poll_lease(plugins.replica_set.lease, intervals.lease_s))
+        pace = _make_slow_pace(intervals.lease_s)
+        sources.append(Source(plugins.replica_set.lease.look, LeaseView(health=Health.UNKNOWN), pace, background=True))
     return sources
 
 
 def make_probe_source(prober: Prober, interval_s: float, has_counters: Callable[[], bool]) -> Source:
     """The source of a probe; `has_counters` returns whether the load balancers count failed answers."""
-    return Source(
-        lambda: prober.measure(counted=has_counters()),
-        lambda reason: replace(prober.empty_result, reason=reason),
-        Pace(interval_s, interval_s),
-        background=True,
-    )
+    pace = Pace(interval_s, interval_s)
+    return Source(lambda: prober.measure(counted=has_counters()), prober.empty_result, pace, background=True)
 
 
-def _poll_health(check: HealthCheck, name: str, address: str, port: int | None, pace: Pace) -> Source:
-    def on_error(reason: str) -> HealthView:
-        return HealthView(server=name, health=Health.UNKNOWN, reason=reason)
+def _make_health_sources(plugins: PluginInstances, layout: Layout, interval_s: float) -> Iterator[Source]:
+    async def read(check: HealthCheck, node: NodeLine) -> HealthView:
+        return await check.look(node.name, node.address, node.check_port)
 
-    return Source(lambda: check.look(name, address, port), on_error, pace, server=name)
-
-
-def _poll_balancer(
-    name: str,
-    port: BalancerPort,
-    read: Callable[[], Awaitable[BalancerView]],
-    interval_s: float,
-    *,
-    background: bool = False,
-) -> Source:
-    def on_error(reason: str) -> BalancerView:
-        return BalancerView(balancer=name, health=Health.UNKNOWN, reason=reason)
-
-    async def read_view() -> BalancerView:
-        return with_refusals(port, await read())
-
-    return Source(read_view, on_error, Pace(interval_s, interval_s * BACKOFF_FACTOR), background=background)
+    checks = [(node, check) for node in layout.role("app") if (check := plugins.get_health_check(node.name))]
+    min_s = len(checks) / MAX_CHECKS_PER_S
+    for node, check in checks:
+        unknown = HealthView(server=node.name, health=Health.UNKNOWN)
+        pace = Pace(max(interval_s, min_s), max(interval_s * HEALTH_BACKOFF_FACTOR, min_s))
+        yield Source(partial(read, check, node), unknown, pace, server=node.name)
 
 
-def _poll_spare(port: LooksAtSpares, name: str, min_s: float) -> Source:
-    def on_error(reason: str) -> SpareView:
-        return SpareView(itself=SpareMember(name=name, address="", health=Health.UNKNOWN, reason=reason))
+def _make_balancer_sources(plugins: PluginInstances, interval_s: float, *, read_only: bool) -> Iterator[Source]:
+    def make(name: str, look: Callable[[], Awaitable[BalancerView]], every_s: float, *, background: bool) -> Source:
+        async def read() -> BalancerView:
+            return with_refusals(plugins.balancers[name], await look())
 
-    pace = Pace(
-        max(MIN_SPARE_INTERVAL_S, min_s), max(MAX_SPARE_INTERVAL_S, min_s)
-    )  # never for a command that reads the cluster once
-    return Source(lambda: port.look_at_spare(name), on_error, pace, node=name)
+        pace = Pace(every_s, every_s * BACKOFF_FACTOR)
+        return Source(read, BalancerView(balancer=name, health=Health.UNKNOWN), pace, background=background)
 
-
-def _poll_host(facts: HostFacts, shells: Shells, node: str, host: str, interval_s: float) -> Source:
-    def on_error(reason: str) -> HostView:
-        return HostView(node=node, health=Health.UNKNOWN, reason=reason)
-
-    return Source(lambda: facts.look(node, shells.on(host)), on_error, _make_slow_pace(interval_s), background=True)
+    for name, port in plugins.balancers.items():
+        yield make(name, port.look, interval_s, background=False)
+    for name, port in plugins.balancers.items():  # last, so that a complete read ends with the more complete view
+        if isinstance(port, LooksAtConfiguration) and not read_only:
+            yield make(name, port.look_at_configuration, CONFIG_INTERVAL_S, background=True)
 
 
-def _poll_service(port: ServicePort, node: str, interval_s: float) -> Source:
-    def on_error(reason: str) -> ServiceView:
-        return ServiceView(node=node, state=ServiceState.UNKNOWN, reason=reason)
+def _make_node_sources(plugins: PluginInstances, intervals: WatchTable) -> Iterator[Source]:
+    """Spare members, hosts, services and sizes."""
+    if isinstance(plugins.replica_set, LooksAtSpares):
+        for node in plugins.replica_set.spares:
+            # A command that reads the cluster once sets a long interval for the load balancers; it applies here too.
+            pace = Pace(max(MIN_SPARE_INTERVAL_S, intervals.balancers_s), MAX_SPARE_INTERVAL_S)
+            unknown: View = SpareView(itself=SpareMember(name=node, address="", health=Health.UNKNOWN))
+            yield Source(partial(plugins.replica_set.look_at_spare, node), unknown, pace, node=node)
+    if (facts := plugins.host_facts) and (shells := plugins.shells):
 
-    return Source(port.look, on_error, _make_slow_pace(interval_s), background=True, node=node)
+        async def read_host(node: str) -> HostView:
+            return await facts.look(node, shells.on(plugins.hosts[node]))
 
-
-def _poll_size(port: SizePort, node: str, interval_s: float) -> Source:
-    def on_error(reason: str) -> SizeView:
-        return SizeView(node=node, size=None, reason=reason)
-
-    return Source(port.look, on_error, _make_slow_pace(interval_s), background=True, node=node)
-
-
-def _poll_lease(store: LeaseStore, interval_s: float) -> Source:
-    def on_error(reason: str) -> LeaseView:
-        return LeaseView(health=Health.UNKNOWN, reason=reason)
-
-    return Source(store.look, on_error, _make_slow_pace(interval_s), background=True)
+        for node in plugins.hosts:
+            unknown = HostView(node=node, health=Health.UNKNOWN)
+            yield Source(partial(read_host, node), unknown, _make_slow_pace(intervals.hosts_s), background=True)
+    for node, service in plugins.services.items():
+        unknown = ServiceView(node=node, state=ServiceState.UNKNOWN)
+        yield Source(service.look, unknown, _make_slow_pace(intervals.services_s), background=True, node=node)
+    for node, size in plugins.sizes.items():
+        unknown = SizeView(node=node, size=None)
+        yield Source(size.look, unknown, _make_slow_pace(intervals.services_s), background=True, node=node)
 
 
 def _make_slow_pace(interval_s: float) -> Pace:

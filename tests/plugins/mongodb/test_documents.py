@@ -31,7 +31,7 @@ from plugins.mongodb.errors import (
     is_connection_error,
 )
 from plugins.mongodb.peers import parse_peers
-from plugins.mongodb.raw import FILTER_BY_COMMAND
+from plugins.mongodb.raw import filter_server_status
 from plugins.mongodb.release import infer_release
 
 NOW = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
@@ -299,7 +299,7 @@ def test_a_member_that_is_in_no_set_says_so_as_its_reason() -> None:
 
 
 def test_tickets_are_shown_where_the_release_has_them() -> None:
-    shown = FILTER_BY_COMMAND["serverStatus"]
+    shown = filter_server_status
     tickets = {"read": {"out": 1}, "write": {"out": 0}}
     old = shown({"wiredTiger": {"cache": {}, "concurrentTransactions": tickets}})
     assert old["wiredTiger"]["concurrentTransactions"] == tickets

@@ -1,12 +1,8 @@
-"""Checks of a spare member: connections from the hosts of the members, over a real shell, and its version."""
+"""Checks of a spare member: connections from the hosts of the members, over a real shell."""
 
 import asyncio
-from types import SimpleNamespace
-from typing import Any
 
-from pymongo.errors import OperationFailure
-
-from plugins.mongodb.spare import can_connect, read_version
+from plugins.mongodb.spare import can_connect
 from tests.plugins.support.ssh_server import Network
 
 
@@ -36,11 +32,3 @@ async def test_an_address_is_never_a_command(network: Network) -> None:
     assert await can_connect(shell, f"$(touch {network.folder / 'harm'}):1") is False
     assert await can_connect(shell, f"x;touch {network.folder / 'harm'}:1") is False
     assert not (network.folder / "harm").exists()
-
-
-async def test_a_candidate_from_8_1_on_is_known_by_its_protocol_since_its_version_needs_a_login() -> None:
-    async def refused(command: str) -> None:
-        raise OperationFailure(f"Command {command} requires authentication", 13)
-
-    client: Any = SimpleNamespace(admin=SimpleNamespace(command=refused))
-    assert await read_version(client, {"maxWireVersion": 26}) == "8.1"

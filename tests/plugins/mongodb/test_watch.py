@@ -15,7 +15,7 @@ from console.cluster.snapshot import Health, Member, MemberState
 from console.cluster.views import MemberView
 from console.ports.plugins import Context
 from plugins.mongodb import MongoDB
-from plugins.mongodb.client import Client, make_client
+from plugins.mongodb.client import Client, make_client, make_read_client
 from tests.plugins.support.mongod_set import HOST, MongodSet, mongod_set
 
 pytestmark = pytest.mark.live
@@ -122,9 +122,9 @@ async def test_a_member_without_changes_gets_one_command_for_each_poll(
     sent = Sent()
 
     def listened(*args: Any, event_listeners: Sequence[Any] = (), **options: Any) -> Client:
-        return make_client(*args, event_listeners=[*event_listeners, sent], **options)
+        return make_read_client(*args, event_listeners=[*event_listeners, sent], **options)
 
-    monkeypatch.setattr("plugins.mongodb.member_reader.make_client", listened)
+    monkeypatch.setattr("plugins.mongodb.member_reader.make_read_client", listened)
     settings = MongoDB.Settings(uri=f"mongodb://{pair.addresses[0]}/", deadline_s=5.0, status_every_s=0.05)
     port = MongoDB(settings, Context(name="rs0"))
     try:

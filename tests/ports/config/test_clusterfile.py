@@ -89,6 +89,7 @@ def test_a_cluster_without_a_name_is_called_like_its_file(plugins: PluginLoader)
             '$.environment: expected a text in quotes, as in environment = "3"',
         ),
         (RIGHT.replace('address = "10.0.0.1"\n', ""), "$.nodes[0].address: missing; it is required"),
+        (RIGHT + "[[journal]]\n", "$.journal[0].plugin: missing; it is required"),
         (
             RIGHT.replace('"app"]', '"apps"]'),
             "$.nodes[0].roles[0]: 'apps' is not possible; did you mean 'app'?",

@@ -178,7 +178,7 @@ async def test_a_shorter_interval_also_shortens_a_wait_that_has_begun() -> None:
         reads += 1
         return HealthView(server="app1", health=Health.UP)
 
-    source = Source(look, lambda why: HealthView(server="app1", health=Health.UNKNOWN, reason=why), Pace(1.0, 1.0))
+    source = Source(look, HealthView(server="app1", health=Health.UNKNOWN), Pace(1.0, 1.0))
     async with aclosing(source.poll(lambda _: interval_s)) as views:
         await anext(views)
         second = asyncio.ensure_future(anext(views))
