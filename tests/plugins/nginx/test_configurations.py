@@ -65,10 +65,12 @@ def prepared(example: Path, folder: Path, names: set[str]) -> Path:
 async def tried(folder: Path, number: int) -> set[str]:
     """The servers that nginx tries for one request; none of them answers."""
     until_s = time.monotonic() + 30
-    while not (folder / str(number)).exists():
+    while True:
+        with suppress(FileNotFoundError, ConnectionRefusedError):  # the file exists before nginx listens
+            reader, writer = await asyncio.open_unix_connection(folder / str(number))
+            break
         assert time.monotonic() < until_s
         await asyncio.sleep(0.02)
-    reader, writer = await asyncio.open_unix_connection(folder / str(number))
     writer.write(b"GET / HTTP/1.0\r\n\r\n")
     with suppress(ConnectionError):
         await reader.read()
