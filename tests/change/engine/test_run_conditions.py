@@ -5,6 +5,7 @@ import time
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from msgspec.structs import replace
@@ -23,6 +24,9 @@ from console.change.engine.step_runner import StepRunner
 from console.change.journal import Journal, JournalError
 from console.change.model.events import Outcome
 from console.change.model.plan import PlanError
+from console.change.model.proof import ProofResult
+from console.change.planning.plan_storage import encode_plan
+from console.change.pools.proofs import HasAdminState
 from console.cluster.snapshot import Admin, SetChange
 from console.session import Session
 from plugins.memory import WORLDS, World
@@ -280,3 +284,91 @@ async def test_a_takeover_records_how_far_the_previous_run_got(session: Session,
     )  # expired, but not released
     await finish(session.start(session.make_plan("ready", "app2"), YES))
     assert f"run {stopped}: maint app2" in read_details(session, "lease.taken_over")[0]["says"]
+
+
+@pytest.mark.parametrize(
+    ("applied_after_s", "state", "wait_s"), [(0, "applied", 0), (0.5, "applied", 1), (9, "not applied", 2)]
+)
+async def test_the_last_operation_of_an_interrupted_run_gets_time_to_take_effect(
+    session: Session, world: World, monkeypatch: pytest.MonkeyPatch, applied_after_s: float, state: str, wait_s: float
+) -> None:
+    stopped, start_s = await interrupt(session, world), time.monotonic()
+
+    def evaluate(proof: object, snapshot: object, since_s: float) -> ProofResult:
+        assert since_s <= time.monotonic() - start_s
+        return ProofResult(since_s >= applied_after_s, "seen")
+
+    monkeypatch.setattr(HasAdminState, "evaluate", evaluate)
+    assert [seen.state for seen in await session.reconcile(stopped)] == [state]
+    assert time.monotonic() - start_s == pytest.approx(wait_s, abs=0.6)
+
+
+async def test_closing_a_run_releases_its_lease(session: Session, world: World) -> None:
+    stopped, store = await interrupt(session, world), world.lease_store
+    store.state = replace(store.state, holder=store.state.last)
+    await session.close_run(stopped, "checked")
+    assert store.state.holder is None
+
+
+async def test_a_rollback_that_skips_a_load_balancer_must_be_confirmed(session: Session, world: World) -> None:
+    stopped = await interrupt(session, world)
+    world.kill("lb2")
+    await session.refresh()
+    assert "Type app2" in await finish(session.undo(stopped, Confirmation("a test")), Outcome.REFUSED)
+    run = session.undo(stopped, YES)
+    await finish(run)
+    assert (run.events[0].kind, ": applied: " in run.events[0].message) == ("doing", True)
+
+
+async def test_the_rollback_of_a_degraded_plan_needs_no_typed_name(session: Session, world: World) -> None:
+    world.kill("app3")
+    await session.refresh()
+    await finish(session.undo(await interrupt(session, world), Confirmation("a test")))
+    assert world.get_admin_states("app2") == {Admin.READY}
+
+
+async def test_a_warning_does_not_prevent_a_resumed_restart(session: Session, world: World) -> None:
+    stopped = await interrupt(session, world, "restart")
+    world.kill("lb2")
+    await session.refresh()
+    run = session.resume(stopped, YES)
+    run.stop("a test")
+    assert "after step 1" in await finish(run, Outcome.PARTIAL)
+
+
+@pytest.mark.parametrize(("action", "outcome"), [("drain", Outcome.REFUSED), ("ready", Outcome.DONE)])
+async def test_a_resumed_run_is_checked_only_if_a_step_remains(
+    session: Session, world: World, action: str, outcome: Outcome
+) -> None:
+    if action == "ready":
+        await interrupt(session, world)
+    plan = session.make_plan(action, "app2")
+    await plan.steps[0].op.apply(session.plugins)
+    for kind, fields in (
+        ("plan.confirmed", {"detail": {"plan": encode_plan(plan), "steps": len(plan.steps)}}),
+        ("step.intent", {"step": 1}),
+        ("plan.finished", {"outcome": "unknown"}),
+    ):
+        await session.journal.append(kind, run="aaaa", action=action, target="app2", **fields)
+    failed = replace(plan, checks=(replace(plan.checks[0], ok=False),))
+    with patch("console.change.engine.interrupted.make_plan", return_value=failed):
+        assert await session.resume("aaaa", YES).wait() is outcome
+
+
+async def test_the_checks_of_a_run_do_not_wait_for_background_sources(session: Session, world: World) -> None:
+    with patch.object(session.watch, "refresh", wraps=session.watch.refresh) as refresh:
+        await session.reconcile(await interrupt(session, world))
+    assert [call.kwargs["background"] for call in refresh.call_args_list] == [False, False]
+
+
+async def test_a_journal_error_is_reported_once_if_the_end_cannot_be_written_either(session: Session) -> None:
+    append = session.journal.append
+
+    async def append_only_the_start(_: Journal, kind: str, **fields: object) -> object:
+        if kind != "plan.confirmed":
+            raise JournalError("the disk is full")
+        return await append(kind, **fields)
+
+    with patch.object(Journal, "append", append_only_the_start):
+        message = await finish(session.start(session.make_plan("drain", "app2"), YES), Outcome.UNKNOWN)
+    assert message.count("the disk is full") == 1
