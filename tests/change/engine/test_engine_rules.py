@@ -68,6 +68,10 @@ class Rig:
     def now_s(self) -> float:
         return round(time.monotonic() - self._start_s, 2)
 
+    def skip(self, seconds: float) -> None:
+        """Advance the clock while no task runs, as in a suspended console."""
+        self._start_s -= seconds
+
     async def record(self, *run_and_kind: Any, **_: object) -> None:
         self.kinds.append(run_and_kind[-1])
         await asyncio.sleep(self.write_s)
@@ -494,3 +498,25 @@ async def test_a_run_has_its_own_id_and_knows_its_newest_step(rig: Rig) -> None:
         ("change", ""),
         ("late: wait, undo?", "late"),
     ]
+
+
+async def test_a_pause_of_exactly_its_lifetime_does_not_lose_the_lease(rig: Rig) -> None:
+    lease = await rig.lease(0.5)
+    rig.skip(0.5)
+    assert await lease.detect_loss() == ""
+
+
+async def test_only_the_step_with_the_election_may_interrupt_service(rig: Rig) -> None:
+    run = rig.start(rig.make_step(1), rig.make_step(op=make_op(causes_election=True)))
+    await asyncio.sleep(0.5)
+    rig.snapshot = NO_REQUESTS
+    assert "service got worse after step 1" in await finish(run)
+    assert rig.now_s == 1
+
+
+async def test_the_guard_also_watches_a_step_that_a_later_one_reverses(rig: Rig) -> None:
+    reverse = make_op()
+    run = rig.start(rig.make_step(1, undo=reverse), rig.make_step(op=reverse))
+    await asyncio.sleep(0.5)
+    rig.snapshot = NO_REQUESTS
+    assert "service got worse after step 1" in await finish(run)

@@ -372,3 +372,23 @@ async def test_a_journal_error_is_reported_once_if_the_end_cannot_be_written_eit
     with patch.object(Journal, "append", append_only_the_start):
         message = await finish(session.start(session.make_plan("drain", "app2"), YES), Outcome.UNKNOWN)
     assert message.count("the disk is full") == 1
+
+
+async def test_a_plan_runs_if_its_own_hash_was_confirmed(session: Session) -> None:
+    plan = session.make_plan("ready", "app2")
+    assert await session.start(plan, replace(YES, plan_hash=plan.hash)).wait() is Outcome.DONE
+
+
+async def test_a_stopped_drain_records_no_hold(session: Session, world: World) -> None:
+    await interrupt(session, world, "drain")
+    assert world.lease_store.holds == {}
+
+
+async def test_a_resumed_run_reports_a_step_that_a_later_one_has_replaced(session: Session, world: World) -> None:
+    run = session.start(session.make_plan("maint", "app2"), YES)
+    world.balancers["lb2"].before_command = lambda command: command.endswith("maint") and run.stop("a test")
+    await finish(run, Outcome.PARTIAL)
+    resumed = session.resume(run.id, YES)
+    await finish(resumed)
+    assert resumed.events[0].message.endswith("completed before the interruption")
+    assert [(event.kind, event.step) for event in resumed.events[:3]] == [("proved", 1), ("proved", 2), ("proved", 3)]
