@@ -64,6 +64,8 @@ def pytest_collection_finish() -> None:
         connections.socket = SimpleNamespace(**{**vars(socket), "socket": PyMongoSocket})
     if "textual.app" in sys.modules:
         speed.share_parsed_styles()
+        speed.match_selectors_from_the_end()
+        speed.use_plain_line_caches()
     gc.freeze()
 
 

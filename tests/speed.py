@@ -46,3 +46,19 @@ def share_parsed_styles() -> None:
             sheet._parse_cache = own_cache
 
     Stylesheet.parse = parse_with_shared_cache
+
+
+def match_selectors_from_the_end() -> None:
+    """Textual searches all ancestors of a widget before it looks at the widget, which most selectors exclude."""
+    from textual.css import model, stylesheet
+
+    check = stylesheet._check_selectors
+    stylesheet._check_selectors = lambda selectors, path: selectors[-1].check(path[-1]) and check(selectors, path)
+    model.RuleSet.__hash__ = object.__hash__  # also by identity, but without a call of Python code
+
+
+def use_plain_line_caches() -> None:
+    """Textual makes seven caches with a size limit for each line that it draws; most stay empty."""
+    from textual import strip
+
+    strip.FIFOCache = lambda size: {}

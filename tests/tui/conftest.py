@@ -1,0 +1,46 @@
+"""Leaves out work of Textual that has no effect without a terminal. tests/screens runs without these shortcuts."""
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from textual._compositor import Compositor
+from textual._context import active_app
+from textual.message_pump import MessagePump
+from textual.pilot import Pilot
+
+render_update, wait_for_screen = Compositor.render_update, Pilot._wait_for_screen
+
+
+def _render_widgets_only(compositor: Compositor, full: bool = False, **options: Any) -> object:
+    """Changed widgets draw their content, so that errors and outdated caches show. No frame is made from it."""
+    if full or not active_app.get().is_headless:
+        return render_update(compositor, full, **options)
+    changed, compositor._dirty_regions = compositor._dirty_regions, set()
+    for widget, (region, clip) in list(compositor.visible_widgets.items()):
+        visible = region.intersection(clip)
+        has_text = not widget.children or widget._border_title or widget._border_subtitle
+        if has_text and visible and any(map(visible.overlaps, changed)):
+            widget.render_lines(visible.translate(-region.offset))
+    return None
+
+
+def _is_idle(node: MessagePump) -> bool:
+    queue = node._message_queue
+    return queue.empty() and bool(queue.ready_event._waiters)
+
+
+async def _wait_for_busy_screen(pilot: Pilot[Any]) -> bool:
+    """Textual sends a message to every widget and waits for the answers, even if all are idle."""
+    app = pilot.app
+    if app.screen_stack and all(map(_is_idle, (app, *app.screen.walk_children(with_self=True)))):
+        return True
+    return await wait_for_screen(pilot)
+
+
+@pytest.fixture(autouse=True)
+def skip_unused_work() -> Iterator[None]:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Compositor, "render_update", _render_widgets_only)
+        patch.setattr(Pilot, "_wait_for_screen", _wait_for_busy_screen)
+        yield
