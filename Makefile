@@ -29,6 +29,7 @@ programs:  ## a current nginx from conda-forge, for the live tests; needs microm
 # One worker more than cores, because some tests wait. Without stored bytecode, each child process compiles the console.
 test: $(READY)  ## the tests that need no cluster, without the comparison of every screen
 	PYTHONDONTWRITEBYTECODE= $(BIN)/pytest -m "not live and not hosts and not slow" --ignore tests/screens \
+		--ignore tests/live -p no:anyio -p no:syrupy -p no:textual-snapshot \
 		--numprocesses $$(($$(nproc) + 1)) --maxprocesses 8 --dist worksteal
 
 test-quick: $(READY)  ## snapshots, findings and the plans of actions: seconds

@@ -17,6 +17,7 @@ import pytest
 
 from console import lab as labs
 from console.ports import secrets
+from console.ports.watch import starvation
 from plugins.memory import WORLDS
 from tests import speed
 from tests.virtual_time import use_virtual_time
@@ -84,35 +85,22 @@ def _choose_time(request: pytest.FixtureRequest) -> Iterator[None]:
 
 
 @pytest.fixture(autouse=True)
-def hide_machine_load(request: pytest.FixtureRequest) -> Iterator[None]:
-    """A simulated node is silent because its test says so, never because this machine is busy."""
+def _prepare_process(request: pytest.FixtureRequest) -> Iterator[None]:
+    secrets._SECRET_VALUES.clear()  # an earlier test's password may be an ordinary word in the messages of this one
+    WORLDS.clear()  # an earlier test may have changed a cluster of the same name
     with pytest.MonkeyPatch.context() as patch:
         if not (request.node.get_closest_marker("live") or request.node.get_closest_marker("hosts")):
-            patch.setattr("console.ports.watch.starvation.MAX_CPU_WAIT_S", float("inf"))
-            patch.setattr("console.ports.watch.starvation.STARVED_WAIT_SHARE", float("inf"))
-        yield
-
-
-@pytest.fixture(autouse=True)
-def hide_lab_programs(request: pytest.FixtureRequest) -> Iterator[None]:
-    """`make test` must not need or download mongod and haproxy, so a test that lacks its marker fails everywhere."""
-    with pytest.MonkeyPatch.context() as patch:
-        if not (request.node.get_closest_marker("live") or request.node.get_closest_marker("hosts")):
+            # A simulated node is silent because its test says so, never because this machine is busy.
+            patch.setattr(starvation, "MAX_CPU_WAIT_S", float("inf"))
+            patch.setattr(starvation, "STARVED_WAIT_SHARE", float("inf"))
+            # `make test` must not need or download these programs, so a test that lacks its marker fails everywhere.
             for variable in ("WATCHKEEPER_MONGOD", "WATCHKEEPER_HAPROXY"):
                 patch.setenv(variable, "/this-test-needs-the-marker-live")
+        if request.node.nodeid.startswith(("tests/tui/", "tests/cli/test_plain_parity.py")):
+            from tests.tui.shortcuts import skip_unused_work
+
+            skip_unused_work(patch)
         yield
-
-
-@pytest.fixture(autouse=True)
-def forget_secrets() -> None:
-    """The password of an earlier test may be an ordinary word in the messages of this one."""
-    secrets._SECRET_VALUES.clear()
-
-
-@pytest.fixture(autouse=True)
-def forget_clusters_in_memory() -> None:
-    """An earlier test may have changed a cluster of the same name."""
-    WORLDS.clear()
 
 
 def pytest_unconfigure() -> None:

@@ -51,6 +51,10 @@ class Clock:
         sleep(seconds)
         self.advance(seconds)
 
+    async def skip(self, seconds: float) -> None:
+        self.advance(seconds)
+        await asyncio.tasks.sleep(0)
+
 
 class Selector(selectors.DefaultSelector):
     """Advances the clock instead of waiting."""
@@ -134,11 +138,12 @@ def _patch_textual(patch: pytest.MonkeyPatch, clock: Clock) -> None:
 
 
 @contextmanager
-def use_virtual_time(*, real_waits: bool = False, step_s: float = 0.0) -> Iterator[Clock]:
+def use_virtual_time(*, real_waits: bool = False, skip_sleeps: bool = False, step_s: float = 0.0) -> Iterator[Clock]:
     """Within this block, the clocks and all new event loops use virtual time.
 
     With `real_waits`, no time is skipped, but the work of the loop still takes none. `step_s` is the shortest jump:
     timers fire up to that much too late, as on a slow machine, so that a long wait needs fewer snapshots.
+    With `skip_sleeps`, `asyncio.sleep` advances the clock at once: for a single task that polls a real server.
     """
     with time_machine.travel(time.time(), tick=False) as traveller, pytest.MonkeyPatch.context() as patch:
         clock = Clock(traveller, real_waits, step_s)
@@ -153,6 +158,8 @@ def use_virtual_time(*, real_waits: bool = False, step_s: float = 0.0) -> Iterat
         patch.setattr("console.ports.watch.starvation._read_cpu_wait_s", lambda: 0.0)
         for module in (asyncio, asyncio.events):
             patch.setattr(module, "new_event_loop", lambda: EventLoop(clock))
+        if skip_sleeps:
+            patch.setattr(asyncio, "sleep", clock.skip)
         _stop_time_at_prompts(patch)
         if "textual.app" in sys.modules:
             _patch_textual(patch, clock)

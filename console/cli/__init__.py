@@ -1,5 +1,6 @@
 """The command line: results go to stdout, messages to stderr."""
 
+import atexit
 import gc
 import os
 import resource
@@ -15,6 +16,7 @@ def main() -> None:
     """Run the command line and exit with a documented exit code, without a traceback."""
     _protect_memory()
     gc.set_threshold(GC_THRESHOLD)
+    atexit.register(gc.freeze)  # the last garbage collection would take a fifth of the time of a short command
     sys.exit(run_for_exit_code(_run))
 
 

@@ -25,7 +25,7 @@ def cache_by_identity(function: Callable[Parameters, Result]) -> Callable[Parame
             if len(cached_args) == len(args) and all(map(is_, cached_args, args)):
                 return result
         result = function(*args, **kwargs)
-        cache.append((args, result))
+        cache.appendleft((args, result))
         return result
 
     return wrapper

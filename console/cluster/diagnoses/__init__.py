@@ -17,8 +17,9 @@ for _module in iter_modules(__path__):  # importing a module declares its findin
 
 def diagnose(snapshot: Snapshot) -> tuple[Finding, ...]:
     """Every finding in a snapshot, the most important first."""
-    server_findings = run_diagnoses(Scope.SERVER, replace(snapshot, app_servers=_list_suspect_servers(snapshot)))
-    findings = [*run_diagnoses(Scope.CLUSTER, snapshot), *server_findings]
+    findings = run_diagnoses(Scope.CLUSTER, snapshot)
+    if suspects := _list_suspect_servers(snapshot):
+        findings += run_diagnoses(Scope.SERVER, replace(snapshot, app_servers=suspects))
     if is_console_impaired(snapshot):
         findings = [finding for finding in findings if not DECLARATIONS[finding.code].from_timeouts]
     return sort_findings(findings)

@@ -131,8 +131,8 @@ async def test_that_a_leaving_server_has_it_reloaded_is_told_before() -> None:
     )
 
 
-async def test_a_server_that_still_has_sessions_is_not_deleted(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("plugins.haproxy_dataplane.WAIT_TIMEOUT_S", 0.3)
+@pytest.mark.virtual_time(real_waits=True, skip_sleeps=True)
+async def test_a_server_that_still_has_sessions_is_not_deleted() -> None:
     replay = replayed.DataPlane({"app": ADDRESSES})
     replay.scur["app2"] = 3
     async with opened(replay) as port:

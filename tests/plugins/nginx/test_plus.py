@@ -62,8 +62,8 @@ async def test_a_static_upstream_is_told_as_what_it_is() -> None:
     assert "upstream is static (UpstreamStatic)" in view.reason
 
 
-async def test_a_server_that_still_has_connections_is_not_deleted(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(plugin, "DELETE_TIMEOUT_S", 0.3)
+@pytest.mark.virtual_time(real_waits=True, skip_sleeps=True)
+async def test_a_server_that_still_has_connections_is_not_deleted() -> None:
     replay = NginxPlus({"app": ADDRESSES})
     replay.active["10.0.0.2:80"] = 2
     async with opened(replay) as plus:

@@ -140,13 +140,13 @@ def test_without_a_shell_there_are_no_commands() -> None:
         CommandService(CommandService.Settings(state=["x"]), Context(name="app1"))
 
 
-async def test_a_command_that_never_ends_is_cut(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.virtual_time
+async def test_a_command_that_never_ends_is_cut() -> None:
     class Endless(Scripted):
         async def run(self, argv: Sequence[str], *, timeout_s: float = 10.0, stdin: bytes = b"") -> Completed:
             await asyncio.sleep(60)
             raise AssertionError("it was waited for")
 
-    monkeypatch.setattr("plugins._shared.host.node_commands.TIMEOUT_MARGIN_S", 0.0)
     with pytest.raises(Unclear, match=r"did not finish within 0\.1 s"):
         await service(Endless(), deadline_s=0.1).turn("start")
 

@@ -14,10 +14,7 @@ from tests.plugins.support.http_server import serving
 
 GIB = 2**30
 
-
-@pytest.fixture(autouse=True)
-def hurried(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("plugins.proxmox.guest.TASK_POLL_INTERVAL_S", 0.01)
+pytestmark = pytest.mark.virtual_time(real_waits=True, skip_sleeps=True)
 
 
 @asynccontextmanager

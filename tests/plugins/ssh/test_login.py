@@ -79,13 +79,12 @@ async def test_a_way_whose_jump_host_was_lost_is_made_anew_from_its_beginning(ne
 async def test_each_failure_in_a_row_makes_the_wait_longer_up_to_a_limit(
     network: Network, monkeypatch: pytest.MonkeyPatch, unused_port: int
 ) -> None:
-    monkeypatch.setattr(plugins.ssh.connection, "MAX_BACKOFF_S", 8.0)
     network.alias("db1", unused_port)
     host = (await network.shells()._get_hosts()).get_host("db1")
     monkeypatch.setattr(plugins.ssh.connection, "time", SimpleNamespace(monotonic=lambda: 0.0))
     waits_s = []
-    for _ in range(6):
+    for _ in range(8):
         host._retry_at_s = float("-inf")
         await refusal(host)
         waits_s.append(host._retry_at_s)
-    assert waits_s == [1.0, 2.0, 4.0, 8.0, 8.0, 8.0]
+    assert waits_s == [1.0, 2.0, 4.0, 8.0, 16.0, 30.0, 30.0, 30.0]

@@ -179,10 +179,8 @@ async def test_a_lost_connection_is_made_anew(network: Network) -> None:
     assert len(server.connections) == 2
 
 
-async def test_a_host_that_failed_is_left_alone_for_a_while_and_then_tried_again(
-    network: Network, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(plugins.ssh.connection, "MIN_BACKOFF_S", 0.2)
+@pytest.mark.virtual_time(real_waits=True, skip_sleeps=True)
+async def test_a_host_that_failed_is_left_alone_for_a_while_and_then_tried_again(network: Network) -> None:
     server = await network.server()
     network.alias("db1", server.port)
     shell = network.shells().on("db1")
@@ -190,7 +188,7 @@ async def test_a_host_that_failed_is_left_alone_for_a_while_and_then_tried_again
     assert await refusal(shell) == says
     assert len(server.connections) == 1
     network.know(server)
-    await asyncio.sleep(0.25)
+    await asyncio.sleep(plugins.ssh.connection.MIN_BACKOFF_S)
     assert (await shell.run(["true"])).status == 0
 
 

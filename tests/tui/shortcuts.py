@@ -1,6 +1,5 @@
 """Leaves out work of Textual that has no effect without a terminal. tests/screens runs without these shortcuts."""
 
-from collections.abc import Iterator
 from typing import Any
 
 import pytest
@@ -38,9 +37,6 @@ async def _wait_for_busy_screen(pilot: Pilot[Any]) -> bool:
     return await wait_for_screen(pilot)
 
 
-@pytest.fixture(autouse=True)
-def skip_unused_work() -> Iterator[None]:
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Compositor, "render_update", _render_widgets_only)
-        patch.setattr(Pilot, "_wait_for_screen", _wait_for_busy_screen)
-        yield
+def skip_unused_work(patch: pytest.MonkeyPatch) -> None:
+    patch.setattr(Compositor, "render_update", _render_widgets_only)
+    patch.setattr(Pilot, "_wait_for_screen", _wait_for_busy_screen)
