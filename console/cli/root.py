@@ -1,6 +1,7 @@
 """The top-level command; each subcommand is in a file of its own, and without one the console opens."""
 
 import shlex
+from contextlib import suppress
 from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -51,13 +52,10 @@ class LazyGroup(click.Group):
 @click.option("--theme", metavar="NAME", help="Color theme of the console.")
 @click.option("--no-mouse", is_flag=True, help="Do not use the mouse; the terminal can select text.")
 @click.option(
-    "--ascii", "in_ascii", is_flag=True, help="Draw with ASCII characters only, for fonts without the state symbols."
+    "--ascii", "ascii_only", is_flag=True, help="Draw with ASCII characters only, for fonts without the state symbols."
 )
 @click.option(
-    "--plain",
-    "in_words",
-    is_flag=True,
-    help="Line-based prompt instead of the full-screen UI; also reads commands from stdin.",
+    "--plain", is_flag=True, help="Line-based prompt instead of the full-screen UI; also reads commands from stdin."
 )
 @click.option("--keep-going", is_flag=True, help="With --plain: continue a script after a command that fails.")
 @with_common_options
@@ -67,8 +65,8 @@ def root(
     read_only: bool,
     theme: str | None,
     no_mouse: bool,
-    in_ascii: bool,
-    in_words: bool,
+    ascii_only: bool,
+    plain: bool,
     keep_going: bool,
 ) -> None:
     """Monitor and maintain application servers, load balancers and a MongoDB replica set.
@@ -78,10 +76,10 @@ def root(
     context.ensure_object(Settings).read_only |= read_only
     if context.invoked_subcommand is not None:
         return
-    full_screen = not in_words and can_show_tui()
+    full_screen = not plain and can_show_tui()
     candidates = full_screen and get_settings().ambiguous_clusters
     file = _read_first_valid(candidates) if candidates else get_settings().read_cluster_file()
-    if in_words:
+    if plain:
         from console.cli.commands.plain import run_plain_mode
 
         context.exit(run_plain_mode(file, get_settings(), context.command, keep_going=keep_going))
@@ -99,7 +97,7 @@ def root(
             read_only=read_only,
             theme=theme,
             mouse=not no_mouse,
-            ascii_only=in_ascii,
+            ascii_only=ascii_only,
             config_dir=get_settings().config_dir,
             load_fleet=load_fleet_lazily,
             first_view="fleet" if candidates else "dashboard",
@@ -109,13 +107,10 @@ def root(
 
 def _read_first_valid(paths: list[Path]) -> ClusterFile:
     """The first valid cluster file; the fleet screen opens on top of it. Raises ClusterFileError."""
-    for number, path in enumerate(paths, 1):
-        try:
+    for path in paths[:-1]:
+        with suppress(ClusterFileError):
             return ClusterFile.read(path, get_settings().plugins)
-        except ClusterFileError:
-            if number == len(paths):
-                raise
-    raise UsageError("No cluster file found; `watchkeeper init` writes one")
+    return ClusterFile.read(paths[-1], get_settings().plugins)
 
 
 def load_fleet_lazily() -> "Fleet":

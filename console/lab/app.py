@@ -136,12 +136,8 @@ async def _serve(layout: Layout, name: str, workers: int) -> None:
         timeoutMS=6000,
         maxPoolSize=20,
     )
-    server = Server(
-        name,
-        Application(
-            name, layout.read_secret("health.token"), workers, client, layout.get_fault_file(node)
-        ).handle_request,
-    )
+    application = Application(name, layout.read_secret("health.token"), workers, client, layout.get_fault_file(node))
+    server = Server(name, application.handle_request)
     await server.listen(layout.get_real_address(node), layout.ports.app)
     stop = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)

@@ -15,8 +15,7 @@ HAPROXY_TIMEOUT_S = 5.0
 def send_to_network(layout: Layout, command: str, node: str = "", pid: int = 0) -> list[str]:
     """Ask the hosts process to `list`, `partition` or `heal`; return the names of the partitioned nodes.
 
-    Raises:
-        LabError: the hosts process does not answer, so no node of the lab can be reached.
+    Raises LabError if the hosts process does not answer, so no node of the lab can be reached.
     """
     request = json.dumps({"do": command, "node": node, "pid": pid})
     try:
@@ -44,11 +43,7 @@ def send_to_haproxy(layout: Layout, node: Node, command: str) -> str:
 
 
 def set_frontends(layout: Layout, node: Node, verb: Literal["enable", "disable"]) -> None:
-    """Enable or disable every frontend.
-
-    Raises:
-        LabError: the load balancer does not answer.
-    """
+    """Enable or disable every frontend. Raises LabError if the load balancer does not answer."""
     try:
         for frontend in FRONTENDS:
             send_to_haproxy(layout, node, f"{verb} frontend {frontend}")

@@ -1,7 +1,9 @@
-"""Causes failures of lab nodes, and repairs them."""
+"""Causes failures of lab nodes, and repairs them.
+
+Each function raises LabError if there is no such lab or node, or if the role or state of the node does not allow it.
+"""
 
 import signal
-import time
 from pathlib import Path
 
 from console.lab import control, nodes, processes, replica_set
@@ -11,56 +13,33 @@ from console.lab.record import LabRecord
 
 
 def kill(name: str, state_dir: Path, node: str) -> None:
-    """Kill the node's service process with SIGKILL.
-
-    Raises:
-        LabError: there is no such lab or node.
-    """
+    """Kill the node's service process with SIGKILL."""
     with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
-        processes.send_signal(record.processes[target.name], signal.SIGKILL)
-        _wait_for_state(record, target, "dead")
+        _signal_and_wait(record, target, signal.SIGKILL, "dead")
 
 
 def pause(name: str, state_dir: Path, node: str) -> None:
-    """Stop the node's service process with SIGSTOP: it keeps its connections and answers nothing.
-
-    Raises:
-        LabError: there is no such lab or node, or the node is dead.
-    """
+    """Stop the node's service process with SIGSTOP: it keeps its connections and answers nothing."""
     with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
         _require_alive(record, target)
-        processes.send_signal(record.processes[target.name], signal.SIGSTOP)
-        _wait_for_state(record, target, "paused")
+        _signal_and_wait(record, target, signal.SIGSTOP, "paused")
 
 
 def resume(name: str, state_dir: Path, node: str) -> None:
-    """Resume a paused service process.
-
-    Raises:
-        LabError: there is no such lab or node, or the node is dead.
-    """
+    """Resume a paused service process."""
     with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
         _require_alive(record, target)
-        processes.send_signal(record.processes[target.name], signal.SIGCONT)
-        _wait_for_state(record, target, "running")
+        _signal_and_wait(record, target, signal.SIGCONT, "running")
 
 
 def partition(name: str, state_dir: Path, node: str) -> None:
-    """Block all traffic to and from the node; see `console.lab.relay` for exceptions.
-
-    Raises:
-        LabError: there is no such lab or node.
-    """
+    """Block all traffic to and from the node; see `console.lab.relay` for exceptions."""
     with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
         control.send_to_network(record.layout, "partition", target.name, record.processes[target.name].pid)
 
 
 def fail(name: str, state_dir: Path, node: str) -> None:
-    """Make an application server answer requests with status 500, while it passes its health check.
-
-    Raises:
-        LabError: there is no such lab or application server, or it is dead.
-    """
+    """Make an application server answer requests with status 500, while it passes its health check."""
     with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
         _require_role(target, "app", "an application server")
         _require_alive(record, target)
@@ -68,11 +47,7 @@ def fail(name: str, state_dir: Path, node: str) -> None:
 
 
 def lock(name: str, state_dir: Path, node: str) -> None:
-    """Lock a member for a backup.
-
-    Raises:
-        LabError: there is no such lab or member, or it does not answer.
-    """
+    """Lock a member for a backup."""
     with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
         _require_role(target, "member", "a member")
         _require_alive(record, target)
@@ -81,11 +56,7 @@ def lock(name: str, state_dir: Path, node: str) -> None:
 
 
 def close(name: str, state_dir: Path, node: str) -> None:
-    """Disable the frontends of a load balancer: it refuses new connections.
-
-    Raises:
-        LabError: there is no such lab or load balancer, or it does not answer.
-    """
+    """Disable the frontends of a load balancer: it refuses new connections."""
     with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
         _require_role(target, "balancer", "a load balancer")
         _require_alive(record, target)
@@ -94,11 +65,7 @@ def close(name: str, state_dir: Path, node: str) -> None:
 
 
 def heal(name: str, state_dir: Path, node: str) -> None:
-    """Repair the node: restart it if dead, resume it if paused, unblock its traffic, end any other fault.
-
-    Raises:
-        LabError: there is no such lab or node, or its process does not start.
-    """
+    """Repair the node: restart it if dead, resume it if paused, unblock its traffic, end any other fault."""
     with nodes.open_locked(get_lab_dir(name, state_dir), node) as (record, target):
         if processes.read_state(record.processes[target.name]) == "dead":
             nodes.start_service(record, target)
@@ -132,9 +99,7 @@ def _require_alive(record: LabRecord, node: Node) -> None:
         raise LabError(f"{node.name} is dead; start it with `watchkeeper lab heal {node.name}`")
 
 
-def _wait_for_state(record: LabRecord, node: Node, wanted: processes.ProcessState) -> None:
-    deadline = time.monotonic() + 5
-    while processes.read_state(record.processes[node.name]) != wanted:
-        if time.monotonic() > deadline:
-            raise LabError(f"{node.name} is not {wanted} after 5 s; see `watchkeeper lab status`")
-        time.sleep(0.005)
+def _signal_and_wait(record: LabRecord, node: Node, number: signal.Signals, state: processes.ProcessState) -> None:
+    processes.send_signal(record.processes[node.name], number)
+    if not processes.wait_for_state([record.processes[node.name]], state, 5):
+        raise LabError(f"{node.name} is not {state} after 5 s; see `watchkeeper lab status`")

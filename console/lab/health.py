@@ -1,11 +1,9 @@
 """Checks whether a lab is healthy: all nodes running, the replica set complete, all servers UP."""
 
-import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from console.lab import control as balancer
-from console.lab import replica_set
+from console.lab import control, processes, replica_set
 from console.lab.error import LabError
 from console.lab.layout import Layout, Node, list_initial_nodes
 from console.lab.record import load_record
@@ -17,15 +15,13 @@ def wait_until_healthy(name: str, state_dir: Path, timeout_s: float = 60.0) -> N
 
     A spare node may have joined, and a member may have left the replica set.
 
-    Raises:
-        LabError: there is no such lab, or it is not healthy in time; the message contains the reason.
+    Raises LabError if there is no such lab, or it is not healthy in time; the message contains the reason.
     """
     layout = load_record(name, state_dir).layout
-    deadline = time.monotonic() + timeout_s
-    while problem := _find_problem(name, state_dir, layout):
-        if time.monotonic() > deadline:
-            raise LabError(f"Lab {name!r} is not healthy after {timeout_s:.0f} s: {problem}")
-        time.sleep(0.1)
+    for _ in processes.poll(timeout_s, 0.1):
+        if not (problem := _find_problem(name, state_dir, layout)):
+            return
+    raise LabError(f"Lab {name!r} is not healthy after {timeout_s:.0f} s: {problem}")
 
 
 def _find_problem(name: str, state_dir: Path, layout: Layout) -> str:
@@ -54,5 +50,5 @@ def are_pools_up(layout: Layout) -> bool:
 
 
 def _read_servers(layout: Layout, node: Node) -> Iterator[dict[str, str]]:
-    rows = [row.split(",") for row in balancer.send_to_haproxy(layout, node, "show stat -1 4 -1").splitlines()]
+    rows = [row.split(",") for row in control.send_to_haproxy(layout, node, "show stat -1 4 -1").splitlines()]
     return (dict(zip(rows[0], row, strict=False)) for row in rows[1:] if len(row) > 1)

@@ -18,10 +18,9 @@ async def _serve(layout: Layout) -> None:
 
     network = Network()
     for node in NODES:
+        public, real = layout.get_address(node), layout.get_real_address(node)
         for port in layout.ports.list_for_role(node.role):
-            await network.start_relay(
-                node.name, (layout.get_address(node), port), (layout.get_real_address(node), port)
-            )
+            await network.start_relay(node.name, (public, port), (real, port))
 
     async def handle_request(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         request = json.loads(await reader.readline())
@@ -35,9 +34,9 @@ async def _serve(layout: Layout) -> None:
         writer.close()
 
     # Imported after the relays listen, because the database members wait for the relays only.
-    from console.lab import ssh_server as shell
+    from console.lab import ssh_server
 
-    await shell.listen(layout)
+    await ssh_server.listen(layout)
     # Last, because an answer means that everything is up.
     await asyncio.start_unix_server(handle_request, layout.get_socket_path("hosts"))
 

@@ -85,11 +85,7 @@ class Server:
         self._listener: asyncio.Server | None = None
 
     async def listen(self, address: str, port: int) -> None:
-        """Accept connections.
-
-        Raises:
-            OSError: the port is taken.
-        """
+        """Accept connections. Raises OSError if the port is taken."""
         self._listener = await asyncio.start_server(self._serve, address, port, backlog=512)
 
     async def stop(self, timeout_s: float) -> None:

@@ -129,8 +129,7 @@ def get_lab_dir(name: str, state_dir: Path) -> Path:
 def choose_layout(name: str, home: Path) -> Layout:
     """Choose a free 127.a.b.0/24 and free ports for a new lab, and where its unix sockets go.
 
-    Raises:
-        LabError: no candidate was free, or the path can't be written into haproxy's configuration.
+    Raises LabError if no candidate was free, or the path can't be written into haproxy's configuration.
     """
     if re.search(r"['\"\\\s%]", str(home)):
         raise LabError(f"{home}: expected a path without spaces, quotes, '%' and backslashes; use --state-dir")

@@ -9,12 +9,12 @@ from pathlib import Path
 from types import FrameType
 
 from console.lab import processes, programs
-from console.lab import status as lab_status
 from console.lab.error import LabError
 from console.lab.layout import choose_layout, get_lab_dir
+from console.lab.programs import ProgressCallback
 from console.lab.record import RECORD_FILE, LabRecord, load_record, lock_lab
-from console.lab.start import ProgressCallback, start_lab
-from console.lab.status import LabStatus
+from console.lab.start import start_lab
+from console.lab.status import LabStatus, read_status
 
 
 def up(name: str, state_dir: Path, report: ProgressCallback, traffic: bool = True, owned: bool = False) -> LabStatus:
@@ -22,8 +22,7 @@ def up(name: str, state_dir: Path, report: ProgressCallback, traffic: bool = Tru
 
     An `owned` lab stops when this process ends, even if it is killed.
 
-    Raises:
-        LabError: it could not be started; its processes and files were removed.
+    Raises LabError if it could not be started; its processes and files were removed.
     """
     home = get_lab_dir(name, state_dir)
     with _raise_on_signal():
@@ -36,24 +35,20 @@ def up(name: str, state_dir: Path, report: ProgressCallback, traffic: bool = Tru
             record = load_record(name, state_dir)
             if record.ready and processes.read_state(record.processes["hosts"]) == "running":
                 report(f"lab {name} is already running")
-                return lab_status.from_record(record)
+                return read_status(record)
         with _raise_on_signal():
             try:
                 _remove(home, keep=True)
                 record = LabRecord(choose_layout(name, home), *binaries)
                 start_lab(record, report=report, traffic=traffic, owned=owned)
-                return lab_status.from_record(record)
+                return read_status(record)
             except BaseException:
                 _remove(home)
                 raise
 
 
 def down(name: str, state_dir: Path) -> bool:
-    """Stop a lab and delete its files; return whether there was one.
-
-    Raises:
-        LabError: another command is using it.
-    """
+    """Stop a lab and delete its files; return whether there was one. Raises LabError if another command is using it."""
     home = get_lab_dir(name, state_dir)
     if not home.exists():
         return False

@@ -1,7 +1,6 @@
 """Finds a node of the lab by name, and starts its service."""
 
 import socket
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -20,8 +19,7 @@ QUIESCE_MS = 1000  # after SIGTERM a member of a set waits this long for its cli
 def open_locked(home: Path, name: str) -> Iterator[tuple[LabRecord, Node]]:
     """Lock a lab against other commands; yield its record and the node of this name.
 
-    Raises:
-        LabError: there is no such lab or node.
+    Raises LabError if there is no such lab or node.
     """
     load_record(home.name, home.parent.parent)
     with lock_lab(home):
@@ -29,11 +27,7 @@ def open_locked(home: Path, name: str) -> Iterator[tuple[LabRecord, Node]]:
 
 
 def find(name: str) -> Node:
-    """Return the node of this name.
-
-    Raises:
-        LabError: there is none; the message lists the known names.
-    """
+    """Return the node of this name. Raises LabError if there is none; the message lists the known names."""
     names = {node.name: node for node in NODES}
     if name not in names:
         raise LabError(f"No node '{name}' in the lab; {suggest_name(name, names)}available: {', '.join(names)}")
@@ -43,8 +37,7 @@ def find(name: str) -> Node:
 def start_service(record: LabRecord, node: Node) -> None:
     """Start the node's service with its size limits, and record the process; does not wait until it listens.
 
-    Raises:
-        LabError: its program can't be executed.
+    Raises LabError if its program can't be executed.
     """
     argv = _make_command(record, node)
     record.layout.get_fault_file(node).unlink(missing_ok=True)
@@ -57,27 +50,21 @@ def start_service(record: LabRecord, node: Node) -> None:
 
 
 def wait_until_listening(record: LabRecord, node: Node) -> None:
-    """Wait until the node's own process accepts connections.
-
-    Raises:
-        LabError: it ended, or did not listen in time.
-    """
-    deadline = time.monotonic() + LISTEN_TIMEOUT_S
-    while not is_listening(record, node):
-        log = record.layout.get_path(f"{node.name}.log")
+    """Wait until the node's own process accepts connections. Raises LabError if it ended, or did not listen in time."""
+    log = record.layout.get_path(f"{node.name}.log")
+    for _ in processes.poll(LISTEN_TIMEOUT_S):
+        if is_listening(record, node):
+            return
         if processes.read_state(record.processes[node.name]) == "dead":
             raise LabError(f"{node.name} exited immediately after its start; see {log}")
-        if time.monotonic() > deadline:
-            raise LabError(f"{node.name} did not listen within {LISTEN_TIMEOUT_S:.0f} s; see {log}")
-        time.sleep(0.02)
+    raise LabError(f"{node.name} did not listen within {LISTEN_TIMEOUT_S:.0f} s; see {log}")
 
 
 def is_listening(record: LabRecord, node: Node) -> bool:
     """Return whether the node's own process accepts connections."""
+    port = record.layout.ports.list_for_role(node.role)[0]
     try:
-        socket.create_connection(
-            (record.layout.get_real_address(node), record.layout.ports.list_for_role(node.role)[0]), 1
-        ).close()
+        socket.create_connection((record.layout.get_real_address(node), port), 1).close()
     except OSError:
         return False
     return True

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Literal
@@ -16,7 +16,7 @@ from typing import Literal
 import msgspec
 
 from console.cluster.snapshot import Size
-from console.lab import service_status as reading
+from console.lab import service_status
 
 INHERITED_VARIABLES = ("HOME", "LD_LIBRARY_PATH", "LOGNAME", "PATH", "SHELL", "TMPDIR", "TZ", "USER")
 """What the processes of a lab inherit: other variables may contain secrets of real clusters."""
@@ -41,14 +41,13 @@ def make_python_argv(module: str, *arguments: str) -> list[str]:
 
 def make_read_argv(home: Path, node: str, verb: Literal["state", "size"]) -> list[str]:
     """Return the command line that prints the state or size of a node's service."""
-    return [sys.executable, "-I", "-S", reading.__file__, str(home), node, verb]
+    return [sys.executable, "-I", "-S", service_status.__file__, str(home), node, verb]
 
 
 def start(argv: list[str], home: Path, log: str, size: Size | None = None) -> LabProcess:
     """Start a process that outlives this one, within a size, its output going to `<home>/<log>.log`.
 
-    Raises:
-        OSError: the program can't be executed.
+    Raises OSError if the program can't be executed.
     """
     source = str(Path(__file__).parents[2])
     search_path = os.pathsep.join(filter(None, [source, os.environ.get("PYTHONPATH")]))
@@ -67,7 +66,7 @@ def start(argv: list[str], home: Path, log: str, size: Size | None = None) -> La
         # RLIMIT_DATA, not RLIMIT_AS: mongod reserves 2.7 GB of address space and dies of a limit on that.
         with suppress(ProcessLookupError):
             resource.prlimit(child.pid, resource.RLIMIT_DATA, (size.memory_bytes, size.memory_bytes))
-    stat = reading.read_process_stat(child.pid)
+    stat = service_status.read_process_stat(child.pid)
     # Wait for it, so that a killed node does not stay as a zombie of a long-lived parent such as the console.
     threading.Thread(target=child.wait, daemon=True, name=f"wait-{log}").start()
     return LabProcess(child.pid, stat[1] if stat else 0)
@@ -88,13 +87,13 @@ def _limit_cpus(size: Size | None) -> Iterator[None]:
 
 def identify_self() -> tuple[int, int]:
     """Return pid and start time of this process."""
-    stat = reading.read_process_stat(os.getpid())
+    stat = service_status.read_process_stat(os.getpid())
     return os.getpid(), stat[1] if stat else 0
 
 
 def read_state(process: LabProcess) -> ProcessState:
     """Return whether a process still runs, is stopped by a signal, or is gone."""
-    stat = reading.read_process_stat(process.pid)
+    stat = service_status.read_process_stat(process.pid)
     if stat is None or stat[0] == "X" or stat[1] != process.start_ticks:
         return "dead"
     return "paused" if stat[0] in "Tt" else "running"
@@ -123,17 +122,25 @@ def stop_all(started: Iterable[LabProcess], home: Path) -> None:
     for number in (signal.SIGTERM, signal.SIGCONT):
         for process in targets.values():
             send_signal(process, number)
-    _wait(targets.values(), GRACE_PERIOD_S)
+    wait_for_state(targets.values(), "dead", GRACE_PERIOD_S)
     targets.update({process.pid: process for process in _find_marked(home)})
     for process in targets.values():
         send_signal(process, signal.SIGKILL)
-    _wait(targets.values(), KILL_TIMEOUT_S)
+    wait_for_state(targets.values(), "dead", KILL_TIMEOUT_S)
 
 
-def _wait(targets: Iterable[LabProcess], timeout_s: float) -> None:
-    deadline = time.monotonic() + timeout_s
-    while any(read_state(process) != "dead" for process in targets) and time.monotonic() < deadline:
-        time.sleep(0.01)
+def poll(timeout_s: float, interval_s: float = 0.02) -> Iterator[None]:
+    """Yield at once, and then after each interval until the timeout has passed."""
+    deadline_s = time.monotonic() + timeout_s
+    yield
+    while time.monotonic() <= deadline_s:
+        time.sleep(interval_s)
+        yield
+
+
+def wait_for_state(targets: Collection[LabProcess], state: ProcessState, timeout_s: float) -> bool:
+    """Return whether all these processes have reached the state in time."""
+    return any(all(read_state(process) == state for process in targets) for _ in poll(timeout_s, 0.005))
 
 
 def _find_marked(home: Path) -> Iterator[LabProcess]:
@@ -141,7 +148,6 @@ def _find_marked(home: Path) -> Iterator[LabProcess]:
     for entry in Path("/proc").iterdir():
         if entry.name.isdigit() and int(entry.name) != os.getpid():
             with suppress(OSError):
-                if mark in (entry / "environ").read_bytes().split(b"\0") and (
-                    stat := reading.read_process_stat(int(entry.name))
-                ):
+                variables = (entry / "environ").read_bytes().split(b"\0")
+                if mark in variables and (stat := service_status.read_process_stat(int(entry.name))):
                     yield LabProcess(int(entry.name), stat[1])

@@ -2,9 +2,8 @@
 
 import fcntl
 import os
-import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import msgspec
@@ -12,7 +11,7 @@ import msgspec
 from console.cluster.snapshot import Size
 from console.lab.error import LabError
 from console.lab.layout import Layout, get_lab_dir
-from console.lab.processes import LabProcess
+from console.lab.processes import LabProcess, poll
 
 RECORD_FILE = "lab.json"
 LOCK_TIMEOUT_S = 15.0
@@ -34,11 +33,7 @@ class LabRecord(msgspec.Struct):
 
 
 def load_record(name: str, state_dir: Path) -> LabRecord:
-    """Return the record of a lab.
-
-    Raises:
-        LabError: there is no such lab, or its record can't be read.
-    """
+    """Return the record of a lab. Raises LabError if there is no such lab, or its record can't be read."""
     path = get_lab_dir(name, state_dir) / RECORD_FILE
     try:
         return msgspec.json.decode(path.read_bytes(), type=LabRecord)
@@ -70,8 +65,7 @@ def write_private(path: Path, content: bytes) -> None:
 def lock_lab(home: Path, timeout_s: float = LOCK_TIMEOUT_S) -> Iterator[None]:
     """Lock the lab's directory against other commands, without a lock file in it.
 
-    Raises:
-        LabError: another command removed it, or held it longer than the timeout.
+    Raises LabError if another command removed it, or held it longer than the timeout.
     """
     removed = f"The lab in {home} was removed by another command. To start it: `watchkeeper lab up`"
     try:
@@ -79,15 +73,12 @@ def lock_lab(home: Path, timeout_s: float = LOCK_TIMEOUT_S) -> Iterator[None]:
     except FileNotFoundError:
         raise LabError(removed) from None
     try:
-        deadline = time.monotonic() + timeout_s
-        while True:
-            try:
+        for _ in poll(timeout_s):
+            with suppress(BlockingIOError):
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 break
-            except BlockingIOError:
-                if time.monotonic() > deadline:
-                    raise LabError(f"Another command is using the lab in {home}. Try again when it has ended") from None
-                time.sleep(0.05)
+        else:
+            raise LabError(f"Another command is using the lab in {home}. Try again when it has ended")
         if not home.exists() or os.fstat(descriptor).st_ino != home.stat().st_ino:
             raise LabError(removed)
         yield

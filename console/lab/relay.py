@@ -151,8 +151,7 @@ class Network:
     async def start_relay(self, node: str, public: Endpoint, real: Endpoint) -> None:
         """Accept connections to a node at its public endpoint and pass them on to the real one.
 
-        Raises:
-            OSError: the public endpoint is taken.
+        Raises OSError if the public endpoint is taken.
         """
         loop = asyncio.get_running_loop()
         await loop.create_server(lambda: _Link(self, node, real).client_end, *public, backlog=512)

@@ -1,10 +1,9 @@
 """Creates the replica set from three empty mongod processes, and reads its state."""
 
-import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from console.lab.error import LabError
 from console.lab.layout import Layout, Node, list_initial_nodes
@@ -28,35 +27,27 @@ USER_ROLES: dict[str, list[tuple[str, str]]] = {
 # Elections and first heartbeats at these intervals take one second instead of ten.
 START_SETTINGS = {"electionTimeoutMillis": 1000, "heartbeatIntervalMillis": 100}
 LOCK_TIMEOUT_MS = 10_000
+Waiter = Callable[[str, Callable[[], object]], None]
+"""Takes the description of a condition and its test, and waits until it is met. Raises LabError."""
 
 
-def initiate(layout: Layout, check_alive: Callable[[], None], timeout_s: float) -> None:
-    """Initiate the set with all members at once, and create its users once it has a Primary.
-
-    `check_alive` is called while waiting, and raises if a process has ended.
-
-    Raises:
-        LabError: a member or the election did not come in time.
-    """
-    deadline = time.monotonic() + timeout_s
+def initiate(layout: Layout, wait_until: Waiter) -> None:
+    """Initiate the set with all members at once, and create its users once it has a Primary. Raises LabError."""
     members = [{"_id": number, "host": host} for number, host in enumerate(layout.list_members())]
     for node in MEMBERS:
-        _wait_until(deadline, check_alive, f"mongod of {node.name} answers", partial(_send_hello, layout, node))
+        wait_until(f"mongod of {node.name} answers", partial(_send_hello, layout, node))
     with _wrap_errors("initiate"), _connect_member(layout, MEMBERS[0]) as first:
         config = {"_id": "rs0", "version": 1, "members": members, "settings": START_SETTINGS}
         first.admin.command("replSetInitiate", config)
-    _wait_until(deadline, check_alive, "the replica set elects a Primary", lambda: _find_primary(layout) is not None)
+    wait_until("the replica set elects a Primary", lambda: _find_primary(layout) is not None)
     with _wrap_errors("create the users of"):
         _create_users(layout, _find_primary(layout) or MEMBERS[0])
 
 
-def finish_setup(layout: Layout, check_alive: Callable[[], None], timeout_s: float) -> str:
+def finish_setup(layout: Layout, wait_until: Waiter) -> str:
     """Wait until all members are ready, restore the default intervals, and return the Primary. Raises LabError."""
-    deadline = time.monotonic() + timeout_s
     with _wrap_errors("complete"), _connect(layout, "root") as client:
-        _wait_until(
-            deadline, check_alive, "every member is PRIMARY or SECONDARY", lambda: is_healthy(_read_states(client))
-        )
+        wait_until("every member is PRIMARY or SECONDARY", lambda: is_healthy(_read_states(client)))
         config = client.admin.command("replSetGetConfig")["config"]
         config["version"] += 1
         for setting in START_SETTINGS:
@@ -82,8 +73,7 @@ def is_healthy(states: list[str]) -> bool:
 def find_lost_writes(layout: Layout, entries: list[str]) -> list[str]:
     """Return which of these acknowledged writes are not in the database.
 
-    Raises:
-        LabError: there is no Primary to ask.
+    Raises LabError if there is no Primary to ask.
     """
     import pymongo
     from pymongo.read_concern import ReadConcern
@@ -106,22 +96,13 @@ def find_lost_writes(layout: Layout, entries: list[str]) -> list[str]:
 def set_backup_lock(layout: Layout, node: Node, *, locked: bool) -> None:
     """Lock a member as `db.fsyncLock()` does, or release all of its locks.
 
-    Raises:
-        LabError: the member does not answer, or refuses.
+    Raises LabError if the member does not answer, or refuses.
     """
     import pymongo
 
-    client: Client = pymongo.MongoClient(
-        layout.get_real_address(node),
-        layout.ports.mongodb,
-        directConnection=True,
-        username="operator",
-        password=layout.read_secret("operator.password"),
-        serverSelectionTimeoutMS=LOCK_TIMEOUT_MS,
-        socketTimeoutMS=LOCK_TIMEOUT_MS,
-    )
+    login = {"username": "operator", "password": layout.read_secret("operator.password")}
     try:
-        with client:
+        with _connect_member(layout, node, LOCK_TIMEOUT_MS, socketTimeoutMS=LOCK_TIMEOUT_MS, **login) as client:
             while bool(client.admin.command({"currentOp": 1, "op": "none"}).get("fsyncLock")) != locked:
                 client.admin.command({"fsync": 1, "lock": True} if locked else {"fsyncUnlock": 1})
     except pymongo.errors.PyMongoError as error:
@@ -129,16 +110,6 @@ def set_backup_lock(layout: Layout, node: Node, *, locked: bool) -> None:
             f"Cannot {'lock' if locked else 'unlock'} {node.name}: {error}. It must be a running member of the replica "
             "set; see `watchkeeper --cluster lab status`"
         ) from error
-
-
-def _wait_until(
-    deadline: float, check_alive: Callable[[], None], description: str, is_met: Callable[[], object]
-) -> None:
-    while not is_met():
-        check_alive()
-        if time.monotonic() > deadline:
-            raise LabError(f"Timeout while waiting until {description}. Try again when the machine is less busy")
-        time.sleep(0.03)
 
 
 @contextmanager
@@ -175,15 +146,11 @@ def _send_hello(layout: Layout, node: Node) -> dict[str, object]:
         return {}
 
 
-def _connect_member(layout: Layout, node: Node) -> "Client":
+def _connect_member(layout: Layout, node: Node, timeout_ms: int = 150, **options: Any) -> "Client":
     import pymongo
 
-    return pymongo.MongoClient(
-        layout.get_real_address(node),
-        layout.ports.mongodb,
-        directConnection=True,
-        serverSelectionTimeoutMS=150,
-    )
+    address, port = layout.get_real_address(node), layout.ports.mongodb
+    return pymongo.MongoClient(address, port, directConnection=True, serverSelectionTimeoutMS=timeout_ms, **options)
 
 
 def _connect(layout: Layout, user: str, timeout_ms: int = 8000) -> "Client":
@@ -200,17 +167,14 @@ def _connect(layout: Layout, user: str, timeout_ms: int = 8000) -> "Client":
 
 
 def _create_users(layout: Layout, primary: Node) -> None:
+    def create_user(client: "Client", user: str, roles: list[tuple[str, str]]) -> None:
+        password = layout.read_secret(f"{user}.password")
+        documents = [{"role": role, "db": database} for role, database in roles]
+        client.admin.command("createUser", user, pwd=password, roles=documents, writeConcern={"w": 1})
+
     # While there is no user, a local client may create the first one (localhost exception).
     with _connect_member(layout, primary) as client:
-        client.admin.command(
-            "createUser", "root", pwd=layout.read_secret("root.password"), roles=["root"], writeConcern={"w": 1}
-        )
+        create_user(client, "root", [("root", "admin")])
     with _connect(layout, "root") as client:
         for user, roles in USER_ROLES.items():
-            client.admin.command(
-                "createUser",
-                user,
-                pwd=layout.read_secret(f"{user}.password"),
-                roles=[{"role": role, "db": database} for role, database in roles],
-                writeConcern={"w": 1},
-            )
+            create_user(client, user, roles)

@@ -15,8 +15,7 @@ MAX_LOST_IDS = 10
 def read_traffic_report(name: str, state_dir: Path) -> dict[str, object]:
     """Return the traffic's counts, the gaps since the last reset, and the acknowledged writes that are missing.
 
-    Raises:
-        LabError: there is no such lab, it has no traffic, or there is no Primary to ask.
+    Raises LabError if there is no such lab, it has no traffic, or there is no Primary to ask.
     """
     layout = load_record(name, state_dir).layout
     try:
@@ -45,10 +44,6 @@ def read_traffic_report(name: str, state_dir: Path) -> dict[str, object]:
 
 
 def reset_write_gaps(name: str, state_dir: Path) -> None:
-    """Restart the measurement of write gaps.
-
-    Raises:
-        LabError: there is no such lab.
-    """
+    """Restart the measurement of write gaps. Raises LabError if there is no such lab."""
     layout = load_record(name, state_dir).layout
     write_private(layout.get_path(GAP_RESET_FILE), f"{time.monotonic():.6f}".encode())

@@ -5,15 +5,12 @@
 
 import signal
 import sys
-import time
 from pathlib import Path
 
-from console.cluster.snapshot import Size
-from console.lab import nodes, processes
-from console.lab import service_status as reading
-from console.lab import size as sizes
+from console.lab import nodes, processes, service_status
 from console.lab.error import LabError
 from console.lab.record import load_record
+from console.lab.size import apply_changes
 
 STOP_TIMEOUT_S = 30.0
 COMMANDS = ("state", "start", "stop", "restart", "size", "resize")
@@ -22,8 +19,7 @@ COMMANDS = ("state", "start", "stop", "restart", "size", "resize")
 def start(home: Path, name: str) -> None:
     """Start the node's service with its stored size, and wait until it listens.
 
-    Raises:
-        LabError: there is no such lab or node, or its process does not start.
+    Raises LabError if there is no such lab or node, or its process does not start.
     """
     with nodes.open_locked(home, name) as (record, node):
         if processes.read_state(record.processes[node.name]) == "dead":
@@ -34,36 +30,27 @@ def start(home: Path, name: str) -> None:
 def stop(home: Path, name: str) -> None:
     """Stop the node's service, and wait until it has ended.
 
-    Raises:
-        LabError: there is no such lab or node, or it did not end in time.
+    Raises LabError if there is no such lab or node, or it did not end in time.
     """
     record, node = load_record(home.name, home.parent.parent), nodes.find(name)
     process = record.processes[node.name]
     for number in (signal.SIGTERM, signal.SIGCONT):
         processes.send_signal(process, number)
-    deadline = time.monotonic() + STOP_TIMEOUT_S
-    while processes.read_state(process) != "dead":
-        if time.monotonic() > deadline:
-            log = record.layout.get_path(f"{name}.log")
-            raise LabError(f"{name} did not stop within {STOP_TIMEOUT_S:.0f} s after SIGTERM; see {log}")
-        time.sleep(0.02)
+    if not processes.wait_for_state([process], "dead", STOP_TIMEOUT_S):
+        log = record.layout.get_path(f"{name}.log")
+        raise LabError(f"{name} did not stop within {STOP_TIMEOUT_S:.0f} s after SIGTERM; see {log}")
 
 
 def resize(home: Path, name: str, args: list[str]) -> None:
     """Store another size for the service's next start.
 
-    Raises:
-        LabError: there is no such lab or node, it has no size, or it can't have this one.
+    Raises LabError if there is no such lab or node, it has no size, or it can't have this one.
     """
     with nodes.open_locked(home, name) as (record, node):
-        record.sizes[node.name] = sizes.apply_changes(_get_size(record.sizes, name), args)
+        if node.name not in record.sizes:
+            raise LabError(f"{name} has no size: expected one of {', '.join(record.sizes)}")
+        record.sizes[name] = apply_changes(record.sizes[name], args)
         record.save()
-
-
-def _get_size(stored: dict[str, Size], name: str) -> Size:
-    if name not in stored:
-        raise LabError(f"{name} has no size: expected one of {', '.join(stored)}")
-    return stored[name]
 
 
 def run_command(args: list[str]) -> str:
@@ -77,7 +64,7 @@ def run_command(args: list[str]) -> str:
             stop(Path(home), node)
             start(Path(home), node)
         case [home, node, "state" | "size" as verb]:
-            return reading.describe_service(home, node, verb)
+            return service_status.describe_service(home, node, verb)
         case [home, node, "resize", *values]:
             resize(Path(home), node, values)
         case _:

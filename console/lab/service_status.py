@@ -1,7 +1,7 @@
 """The state and size of a node's service, from `lab.json` and /proc.
 
-`python -I -S reading.py DIR NODE state|size`. The console runs this for every node again and again. It therefore
-imports nothing but quick standard modules: a start takes a tenth of that of the whole package.
+`python -I -S service_status.py DIR NODE state|size`. The console runs this for every node again and again. It
+therefore imports nothing but quick standard modules: a start takes a tenth of that of the whole package.
 """
 
 import json
@@ -31,17 +31,13 @@ def is_alive(pid: int, start_ticks: int) -> bool:
 def read_size(pid: int) -> dict[str, int]:
     """Return the size of a running process as the kernel limits it, and its memory use.
 
-    Raises:
-        OSError: it has ended.
+    Raises OSError if it has ended.
     """
     with open(f"/proc/{pid}/cmdline") as file:
         args = file.read().split("\0")
     with open(f"/proc/{pid}/status") as file:
         data_kib = next(int(line.split()[1]) for line in file if line.startswith("VmData:"))
-    size = {
-        "cpus": len(os.sched_getaffinity(pid)),
-        "memory_bytes": resource.prlimit(pid, resource.RLIMIT_DATA)[0],
-    }
+    size = {"cpus": len(os.sched_getaffinity(pid)), "memory_bytes": resource.prlimit(pid, resource.RLIMIT_DATA)[0]}
     if "--wiredTigerCacheSizeGB" in args:
         # Not from serverStatus: a member outside a replica set has no user with that right.
         size["cache_bytes"] = round(float(args[args.index("--wiredTigerCacheSizeGB") + 1]) * 2**30)

@@ -12,7 +12,6 @@ from console.ports.system.imports import import_quietly
 with import_quietly():
     import asyncssh
 
-SSH_USER = "operator"
 CHUNK_BYTES = 65536
 
 
@@ -32,8 +31,7 @@ class _Server(asyncssh.SSHServer):
 async def listen(layout: Layout) -> None:
     """Serve SSH for every node on its real address, and write the client's key and known_hosts.
 
-    Raises:
-        OSError: a port is taken.
+    Raises OSError if a port is taken.
     """
     client_key = asyncssh.generate_private_key("ssh-ed25519", comment="lab client")
     host_keys = {node: asyncssh.generate_private_key("ssh-ed25519", comment=node.name) for node in NODES}

@@ -5,25 +5,23 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from console.lab import control, files, health, ledger, nodes, processes, replica_set
-from console.lab import size as sizes
 from console.lab.error import LabError
 from console.lab.layout import NODES, SPARE_NODES, Layout, list_initial_nodes
+from console.lab.programs import ProgressCallback
 from console.lab.record import LabRecord
+from console.lab.size import get_initial_size
 
 STEP_TIMEOUT_S = 60.0  # for each step; all of them take about 6 s on two cores
-
-ProgressCallback = Callable[[str], None]
 
 
 def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool, owned: bool) -> None:
     """Start every process of a lab, report the progress, and wait until it is healthy.
 
-    Raises:
-        LabError: a process ended, or a step timed out.
+    Raises LabError if a process ended, or a step timed out.
     """
     startup = _Startup(record, report)
     layout = record.layout
-    record.sizes = {node.name: size for node in NODES if (size := sizes.get_initial_size(node))}
+    record.sizes = {node.name: size for node in NODES if (size := get_initial_size(node))}
     record.save()
     files.write_all(layout, record.haproxy)
     if owned:
@@ -35,11 +33,11 @@ def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool, own
     startup.report("network and SSH servers are up")
     for node in list_initial_nodes("app"):
         nodes.start_service(record, node)
-    replica_set.initiate(layout, startup.check_alive, STEP_TIMEOUT_S)
+    replica_set.initiate(layout, startup.wait_until)
     startup.report("replica set has a Primary")
     for node in SPARE_NODES:  # here, because the replica set is mostly waiting for heartbeats now
         nodes.start_service(record, node)
-    primary = replica_set.finish_setup(layout, startup.check_alive, STEP_TIMEOUT_S)
+    primary = replica_set.finish_setup(layout, startup.wait_until)
     startup.report(f"all members are up to date, Primary is {primary}")
     # The load balancers start last, so that their history does not begin with DOWN servers.
     for node in list_initial_nodes("balancer"):
@@ -74,24 +72,21 @@ class _Startup:
         self._record.processes[job] = processes.start(argv, self._record.layout.get_path(), job)
         self._record.save()
 
-    def check_alive(self) -> None:
+    def _check_alive(self) -> None:
         """Raise LabError with the last lines of the log if a process has ended."""
         for job, started in self._record.processes.items():
             if processes.read_state(started) == "dead":
                 lines = _read_log_tail(self._record.layout, job)
                 raise LabError(f"{job} ended during the start of the lab; end of its log: {lines}")
 
-    def wait_until(self, goal: str, is_met: Callable[[], bool]) -> None:
+    def wait_until(self, goal: str, is_met: Callable[[], object]) -> None:
         """Wait for a condition. Raises LabError after STEP_TIMEOUT_S."""
-        deadline = time.monotonic() + STEP_TIMEOUT_S
-        while not is_met():
-            self.check_alive()
-            if time.monotonic() > deadline:
-                raise LabError(
-                    f"Timeout after {STEP_TIMEOUT_S:.0f} s, waiting until {goal}. "
-                    "Try again when the machine is less busy"
-                )
-            time.sleep(0.03)
+        for _ in processes.poll(STEP_TIMEOUT_S, 0.03):
+            if is_met():
+                return
+            self._check_alive()
+        problem = f"Timeout after {STEP_TIMEOUT_S:.0f} s, waiting until {goal}"
+        raise LabError(f"{problem}. Try again when the machine is less busy")
 
 
 def _is_network_up(layout: Layout) -> bool:

@@ -54,15 +54,11 @@ def status(name: str, state_dir: Path) -> LabStatus:
             f"Lab {name!r} is starting, or its start was interrupted. "
             "Finish it with `watchkeeper lab up`, or remove it with `watchkeeper lab down`"
         )
-    return from_record(record)
+    return read_status(record)
 
 
-def from_record(record: LabRecord) -> LabStatus:
-    """Return the state of the lab in this record.
-
-    Raises:
-        LabError: its hosts process does not answer.
-    """
+def read_status(record: LabRecord) -> LabStatus:
+    """Return the state of the lab in this record. Raises LabError if its hosts process does not answer."""
     layout = record.layout
     partitioned = control.send_to_network(layout, "list")
     nodes = []

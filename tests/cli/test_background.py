@@ -94,6 +94,9 @@ def test_unfinished_work_and_what_it_starts_end_before_the_loop_is_closed() -> N
         finally:
             tasks.append(asyncio.create_task(asyncio.sleep(3600)))
 
+    async def connect() -> None:
+        tasks.append(asyncio.create_task(wait_for_node()))
+
     with closing(SignalHandler()) as signals, closing(BackgroundLoop(signals)) as background:
-        background.submit(wait_for_node())
-    assert [task.cancelled() for task in tasks] == [True]
+        background.run(connect())
+    assert [task.cancelled() for task in tasks] == [True, True]

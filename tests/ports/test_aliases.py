@@ -58,4 +58,4 @@ def test_a_key_of_a_plugin_is_never_taken_for_an_alias() -> None:
 
 @pytest.mark.parametrize("option", ["--roll-back", "--unwind"])
 def test_both_options_roll_a_runbook_back(option: str) -> None:
-    assert resume.make_context("resume", ["1a2b3c4d", option]).params["unwind"] is True
+    assert resume.make_context("resume", ["1a2b3c4d", option]).params["roll_back"] is True

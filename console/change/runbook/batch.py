@@ -8,11 +8,10 @@ from console.change.model.action import Parameter
 from console.change.model.plan import PlanError
 from console.change.planning.registry import find_action
 from console.change.runbook.format import Runbook
-from console.cluster.base.bytesize import ByteSize
-from console.cluster.base.duration import Duration
+from console.change.runbook.parameters import NUMERIC_TYPES
 from console.cluster.snapshot import Snapshot
 
-PARAMETER_TYPES: dict[type, str] = {int: "integer", float: "number", ByteSize: "size", Duration: "duration"}
+PARAMETER_TYPES = {value_type: name for name, value_type in NUMERIC_TYPES.items()}
 PURPOSE_TEMPLATE = "Runs {name} on {number} targets in turn; each is checked after the previous one."
 
 

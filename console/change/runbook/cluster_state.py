@@ -9,13 +9,7 @@ from console.cluster.base.freshness import is_fresh
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, MemberState, PoolMember, Snapshot
 
 SERVING_STATE, ANSWERING_STATE = "serves", "answers"
-HEALTHY_STATES = (
-    SERVING_STATE,
-    ANSWERING_STATE,
-    MemberState.PRIMARY.value,
-    MemberState.SECONDARY.value,
-    MemberState.ARBITER.value,
-)
+HEALTHY_STATES = (SERVING_STATE, ANSWERING_STATE, MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
 """A change to any other state is reported."""
 MISSING_STATE = "missing"
 TIER_KEYS = ("servers", "members", "balancers")
@@ -47,12 +41,8 @@ def capture_state(snapshot: Snapshot) -> dict[str, Any]:
     return full if len(msgspec.json.encode(full)) <= MAX_STATE_BYTES else core
 
 
-def list_regressions(before: Mapping[str, Any], now: Mapping[str, Any], changed: Collection[str]) -> tuple[str, ...]:
+def list_regressions(before: Mapping[str, Any], now: Mapping[str, Any], changed: Collection[str]) -> Iterator[str]:
     """What has become worse, except for the nodes in `changed`, which the runbook itself has changed."""
-    return tuple(_find_regressions(before, now, changed))
-
-
-def _find_regressions(before: Mapping[str, Any], now: Mapping[str, Any], changed: Collection[str]) -> Iterator[str]:
     for kind in TIER_KEYS:
         for name, old in before.get(kind, {}).items():
             new = now[kind].get(name, MISSING_STATE)
@@ -92,10 +82,8 @@ def _read_counters(balancer: Balancer, pools: Iterable[PoolMember]) -> dict[str,
     """Counters of one load balancer by server; None if it does not answer."""
     own = [pool for pool in pools if pool.balancer == balancer.name]
     entries = {f"{pool.backend}/{pool.server}": [pool.requests, pool.errors] for pool in own}
-    return {
-        "process": balancer.process_id,
-        "entries": entries if _describe_balancer(balancer) == ANSWERING_STATE else None,
-    }
+    is_answering = _describe_balancer(balancer) == ANSWERING_STATE
+    return {"process": balancer.process_id, "entries": entries if is_answering else None}
 
 
 def _sum(counts: list[int | None]) -> int | None:

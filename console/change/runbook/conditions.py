@@ -60,19 +60,14 @@ def _check_no_primary(snapshot: Snapshot) -> Check:
 
 def _check_member_redundancy(snapshot: Snapshot) -> Check:
     spare = measure_quorum(snapshot.replica_set).tolerated_losses
-    return Check(
-        name="members that can fail while writes continue", ok=spare >= 1, value=str(spare), limit="at least 1"
-    )
+    name = "members that can fail while writes continue"
+    return Check(name=name, ok=spare >= 1, value=str(spare), limit="at least 1")
 
 
 def _check_server_redundancy(snapshot: Snapshot) -> Check:
     spare = max(0, count_serving(snapshot) - 1)
-    return Check(
-        name="application servers that can fail while service continues",
-        ok=spare >= 1,
-        value=str(spare),
-        limit="at least 1",
-    )
+    name = "application servers that can fail while service continues"
+    return Check(name=name, ok=spare >= 1, value=str(spare), limit="at least 1")
 
 
 def _check_findings(snapshot: Snapshot) -> Check:
@@ -100,14 +95,13 @@ def _check_balancers(snapshot: Snapshot) -> Check:
 def _check_host(snapshot: Snapshot, target: str, boot_id: str) -> Check:
     node = snapshot.node(target)
     if node is None or not node.has_shell:
-        return Check(
-            name=f"host of {target}", ok=True, value="not read: no shell is configured for it", limit="answers"
-        )
-    if node.health is not Health.UP:
-        value = f"{node.health}: {node.reason or 'no reason given'}"
-        return Check(name=f"host of {target}", ok=False, value=value, limit="answers")
-    value = f"answers; rebooted: {_check_rebooted(snapshot, target, boot_id).value}" if boot_id else "answers"
-    return Check(name=f"host of {target}", ok=True, value=value, limit="answers")
+        ok, value = True, "not read: no shell is configured for it"
+    elif node.health is not Health.UP:
+        ok, value = False, f"{node.health}: {node.reason or 'no reason given'}"
+    else:
+        rebooted = _check_rebooted(snapshot, target, boot_id).value
+        ok, value = True, f"answers; rebooted: {rebooted}" if boot_id else "answers"
+    return Check(name=f"host of {target}", ok=ok, value=value, limit="answers")
 
 
 def _check_rebooted(snapshot: Snapshot, target: str, boot_id: str) -> Check:

@@ -1,5 +1,6 @@
 """The session, the operator and the journal of a runbook run."""
 
+from collections.abc import Iterable
 from typing import Any
 
 from console.change.journal import Journal
@@ -28,27 +29,21 @@ class RunbookContext(Immutable):
         return capture_state(self.session.snapshot)
 
     async def record(self, kind: str, **detail: object) -> None:
-        """Append a record of this run to the journal. Raises JournalError."""
-        await self.journal.append(kind, detail={"runbook_run": self.progress.id, **detail})
+        """Append a record of this run to the journal, and update the progress. Raises JournalError."""
+        record = await self.journal.append(kind, detail={"runbook_run": self.progress.id, **detail})
+        self.progress.apply(kind, detail, record.at)  # not `record.detail`, in which texts may be masked or cut
 
     async def select_targets(self, key: str, selector: str, only: str = "") -> tuple[str, ...]:
         """The targets of a selector, chosen when the stage is first reached; a resumed run keeps them."""
         if key not in self.progress.targets:
             targets = select_nodes(await self.session.refresh(), selector, only)
             await self.record(TARGETS_CHOSEN, stage=key, targets=list(targets))
-            self.progress.targets[key] = targets
         return self.progress.targets[key]
 
-    async def record_end(
-        self, task: Task, outcome: str, message: str = "", changed: frozenset[str] = frozenset()
-    ) -> None:
+    async def record_end(self, task: Task, outcome: str, message: str = "", changed: Iterable[str] = ()) -> None:
         """Record the end of a stage and the state of the cluster; `changed` are the nodes changed by hand."""
-        names = sorted(changed - {""})
-        await self.record(
-            STAGE_ENDED, stage=task.key, outcome=outcome, says=message, ours=names, seen=self.cluster_state
-        )
-        self.progress.stage_outcomes[task.key] = outcome
-        self.progress.changed_nodes |= set(names)
+        names, state = sorted(filter(None, changed)), self.cluster_state
+        await self.record(STAGE_ENDED, stage=task.key, outcome=outcome, says=message, ours=names, seen=state)
 
     async def record_skip(self, task: Task, answer: Answer) -> RunbookEvent:
         """Record that the operator skipped a stage, and why."""

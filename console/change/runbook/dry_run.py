@@ -9,12 +9,12 @@ from console.change.model.action import Tier, Value
 from console.change.model.plan import Check, Plan, PlanError, describe_refusals
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import find_action
-from console.change.runbook import target as target_of
 from console.change.runbook.conditions import HOST_REBOOTED
 from console.change.runbook.format import Runbook, StageTable, fill_placeholders
 from console.change.runbook.operator import Task, expand_tasks
 from console.change.runbook.progress import Progress
 from console.change.runbook.selectors import SELECTORS, select_nodes
+from console.change.runbook.target import check_condition
 from console.cluster.analysis.redundancy import Quorum, Redundancy
 from console.cluster.analysis.whatif import Grade, Impact
 from console.cluster.base.immutable import Immutable
@@ -104,12 +104,8 @@ def combine_impacts(stages: Iterable[DryRunStage]) -> Impact | None:
     impacts = [stage.plan.impact for stage in stages if stage.status == "ok" and stage.plan is not None]
     if len(impacts) < 2:
         return None
-    app = max(
-        impacts, key=lambda impact: (-impact.after.servers_up, -impact.after_next_loss.servers_up, *_rank_risk(impact))
-    )
-    members = max(
-        impacts, key=lambda impact: (-impact.after.votes_up, -impact.after_next_loss.votes_up, *_rank_risk(impact))
-    )
+    app = max(impacts, key=lambda i: (-i.after.servers_up, -i.after_next_loss.servers_up, *_rank_risk(i)))
+    members = max(impacts, key=lambda i: (-i.after.votes_up, -i.after_next_loss.votes_up, *_rank_risk(i)))
     # An impact counts one more loss only in the tiers that its plan changes; it describes these tiers.
     tiers = [
         *([app] if app.after_next_loss.servers_up < app.after.servers_up else []),
@@ -132,10 +128,8 @@ def _merge_redundancy(app: Redundancy, members: Redundancy) -> Redundancy:
 
 
 def _rank_risk(impact: Impact) -> tuple[int, ...]:
-    states = (impact.after_next_loss, impact.after)
-    return list(Grade).index(impact.grade), *(
-        -number for state in states for number in (state.servers_up, state.votes_up)
-    )
+    worst, after = impact.after_next_loss, impact.after
+    return list(Grade).index(impact.grade), -worst.servers_up, -worst.votes_up, -after.servers_up, -after.votes_up
 
 
 def _predict_stages(
@@ -164,12 +158,10 @@ def _predict_stages(
 
 def _list_remaining(done: Iterable[Plan], before: Snapshot, now: Snapshot) -> tuple[str, ...]:
     """The titles of the plans whose target is not in the same state as before the first one."""
-    return tuple(
-        plan.title for plan in done if _get_node_state(before, plan.target) != _get_node_state(now, plan.target)
-    )
+    return tuple(plan.title for plan in done if _get_state(before, plan.target) != _get_state(now, plan.target))
 
 
-def _get_node_state(snapshot: Snapshot, name: str) -> object:
+def _get_state(snapshot: Snapshot, name: str) -> object:
     server, member, node = snapshot.app_server(name), snapshot.member(name), snapshot.node(name)
     entries = {(pool.balancer, pool.backend, pool.admin, pool.weight) for pool in server.entries} if server else set()
     votes = (member.state, member.health, member.votes, member.priority) if member else None
@@ -193,10 +185,10 @@ def _predict_task(
 ) -> Iterator[tuple[DryRunStage, Snapshot]]:
     """Predicted results of one stage, one per target, each with the snapshot after it."""
     stage = task.stage
-    if stage.unless and (check := target_of.check_condition(stage.unless, snapshot, task, progress)).ok:
+    if stage.unless and (check := check_condition(stage.unless, snapshot, task, progress)).ok:
         yield DryRunStage(key=task.key, title=task.title, status="left out", message=check.name, check=check), snapshot
     elif condition := stage.check or stage.wait:
-        check = target_of.check_condition(condition, snapshot, task, progress)
+        check = check_condition(condition, snapshot, task, progress)
         status: DryRunStatus = "ok" if check.ok else "refused"
         message = f"{check.name}: {check.value}" if check.ok else describe_refusals([check])
         if condition == HOST_REBOOTED and not check.ok:
@@ -224,11 +216,11 @@ def _predict_action(task: Task, target: str, snapshot: Snapshot, planner: Planne
         return make_result("refused", describe_refusals(plan.refusals), plan), snapshot
     if not plan.steps:
         return make_result("so already", plan.title, plan), snapshot
-    after = predict_snapshot(_without_ended_hold(snapshot, plan), plan)
+    after = predict_snapshot(_drop_ended_hold(snapshot, plan), plan)
     return make_result("ok", f"{plan.title}: {plan.impact.grade}: {plan.impact.summary}", plan), after
 
 
-def _without_ended_hold(snapshot: Snapshot, plan: Plan) -> Snapshot:
+def _drop_ended_hold(snapshot: Snapshot, plan: Plan) -> Snapshot:
     """The snapshot without the hold that the plan ends: a server that is ready again would seem to violate it."""
     if plan.hold is None or plan.hold.admin is not Admin.READY:
         return snapshot

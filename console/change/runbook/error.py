@@ -1,7 +1,23 @@
-"""Errors in runbook files and parameters."""
+"""Errors in runbook files and parameters, and the exceptions that interrupt a run."""
 
 from console.ports.system.error import OperatorError
 
 
 class RunbookError(OperatorError):
     """A runbook cannot be used; the message gives the place in the file and the fix."""
+
+
+class StageError(Exception):
+    """The stage cannot continue; the message gives the reason."""
+
+    def __init__(self, summary: str, differences: tuple[str, ...] = ()) -> None:
+        super().__init__(summary + "; ".join(differences))
+        self.summary, self.differences = summary, differences
+
+
+class RunStopped(Exception):
+    """The runbook stops; the message gives the reason."""
+
+
+class RollbackRequested(Exception):
+    """The completed changes must be rolled back."""

@@ -100,11 +100,9 @@ class Estimate(Immutable):
         return f"{_format_seconds(self.median_s)}{f' ({spread})' if spread else ''}, {basis}"
 
     def _list_known(self) -> Iterator[tuple[DurationStats, int]]:
-        return (
-            (stage.duration, stage.target_count)
-            for stage in self.stages
-            if stage.duration and stage.target_count is not None
-        )
+        for stage in self.stages:
+            if stage.duration and stage.target_count is not None:
+                yield stage.duration, stage.target_count
 
 
 def estimate_duration(
@@ -121,9 +119,8 @@ def estimate_duration(
         counts = {name: len(choose(snapshot)) for name, choose in SELECTORS.items()}
         for stage in runbook.table.stages:
             if stage.only and values:
-                counts[stage.each + stage.only] = len(
-                    select_nodes(snapshot, stage.each, fill_placeholders(stage.only, values))
-                )
+                only = fill_placeholders(stage.only, values)
+                counts[stage.each + stage.only] = len(select_nodes(snapshot, stage.each, only))
     actions = _read_action_durations(trusted)
     return Estimate(tuple(_estimate_stage(position, earlier, actions, counts) for position in list_positions(runbook)))
 
@@ -135,10 +132,8 @@ def _estimate_stage(
     counts: Mapping[str, int],
 ) -> StageEstimate:
     stage, group = position.stage, position.group
-    own, fallback = (
-        DurationStats.from_samples(earlier.get(_identify_stage(position), ())),
-        DurationStats.from_samples(actions.get(stage.action, ())),
-    )
+    own = DurationStats.from_samples(earlier.get(_identify_stage(position), ()))
+    fallback = DurationStats.from_samples(actions.get(stage.action, ()))
     count = counts.get(group.each + group.only, counts.get(group.each)) if group else 1
     if own is None and stage.on in SELECTORS:
         # The duration of a stage covers all targets of its selector; that of a separate action covers one.

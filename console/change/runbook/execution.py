@@ -17,6 +17,7 @@ from console.change.model.plan import PlanError
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.runbook.conditions import HOST_REBOOTED, TARGET_CONDITIONS
 from console.change.runbook.context import RunbookContext, require_journal
+from console.change.runbook.error import RollbackRequested, RunStopped, StageError
 from console.change.runbook.format import Runbook, StageTable, fill_placeholders
 from console.change.runbook.operator import (
     CONTINUE,
@@ -45,7 +46,7 @@ from console.change.runbook.progress import (
 )
 from console.change.runbook.rollback import describe_lost_effect, list_rollbacks
 from console.change.runbook.selectors import list_unavailable
-from console.change.runbook.stage import RollbackRequested, RunStopped, StageError, StageRunner
+from console.change.runbook.stage import StageRunner
 
 
 class RunbookRun:
@@ -66,16 +67,9 @@ class RunbookRun:
     ) -> "RunbookRun":
         """Start a new run and journal it. Raises JournalError or PlanError."""
         journal, id, file = require_journal(session), secrets.token_hex(4), runbook.path.name
-        detail = {
-            "runbook_run": id,
-            "runbook": runbook.name,
-            "file": file,
-            "text": runbook.text,
-            "values": dict(values),
-        }
+        detail = {"runbook_run": id, "runbook": runbook.name, "file": file, "text": runbook.text, "values": values}
         record = await journal.append(RUN_BEGAN, reason=reason, detail=detail)
-        progress = get_runbook_run([record], id)
-        return cls(session, operator, progress)
+        return cls(session, operator, get_runbook_run([record], id))
 
     @classmethod
     async def resume(cls, session: RunbookSession, operator: Operator, id: str) -> "RunbookRun":
@@ -87,12 +81,11 @@ class RunbookRun:
         if progress.is_finished:
             raise PlanError(f"{progress.summary}. It has ended and cannot be resumed")
         if progress.is_running_elsewhere:
-            raise PlanError(
-                f"{progress.summary}. It is running in another console: process {progress.owner.get('process.pid')}"
-            )
-        await journal.append(RUN_RESUMED, detail={"runbook_run": id})
-        progress.outcome = ""
-        return cls(session, operator, progress)
+            pid = progress.owner.get("process.pid")
+            raise PlanError(f"{progress.summary}. It is running in another console: process {pid}")
+        run = cls(session, operator, progress)
+        await run._context.record(RUN_RESUMED)
+        return run
 
     def stop(self, source: str) -> None:
         """Stop after the current step."""
@@ -131,7 +124,6 @@ class RunbookRun:
                         yield event
                 except RollbackRequested as reason:
                     await self._context.record(ROLLBACK_STARTED, says=str(reason))
-                    self.progress.rolling_back = True
                     self._stage.cancelled = bool(self._stopped_by)  # a rollback is confirmed like any other change
             if self.progress.rolling_back:
                 yield RunbookEvent(kind="unwinding", message="rolling back completed changes, newest first")
@@ -139,17 +131,12 @@ class RunbookRun:
                     yield event
         except RunStopped as stop:
             await self._record_end("stopped", str(stop))
-            yield RunbookEvent(
-                kind="stopped",
-                message=join_sentences(str(stop), f"To resume: `watchkeeper runbook resume {self.progress.id}`"),
-            )
+            hint = f"To resume: `watchkeeper runbook resume {self.progress.id}`"
+            yield RunbookEvent(kind="stopped", message=join_sentences(str(stop), hint))
             return
-        outcome = "unwound" if self.progress.rolling_back else "done"
+        outcome, label = ("unwound", "rolled back") if self.progress.rolling_back else ("done", "done")
         await self._record_end(outcome)
-        yield RunbookEvent(
-            kind="finished",
-            message=f"{self.progress.runbook.table.title}: {'rolled back' if outcome == 'unwound' else outcome}",
-        )
+        yield RunbookEvent(kind="finished", message=f"{self.progress.runbook.table.title}: {label}")
 
     async def _run_stages(self) -> AsyncIterator[RunbookEvent]:
         if self._rollback_by:
@@ -192,7 +179,6 @@ class RunbookRun:
             if reason := describe_lost_effect(plan, snapshot, since_s, rebooted=rebooted):
                 stages = self._list_repeated_stages(key)
                 await self._context.record(STAGE_REPEATED, stage=key, target=target, stages=stages, says=reason)
-                self.progress.reset_stages((key, target), stages)
                 message = f"{plan.title} (stage {key}) is no longer in effect: {reason}. The stage is repeated"
                 yield RunbookEvent(kind="check", message=message)
 
@@ -265,8 +251,7 @@ class RunbookRun:
         answer = await self._context.operator.answer(question)
         detail: dict[str, object] = {"way": answer.choice, "reason": answer.reason}
         if problem.differences and answer.choice == "skip":  # the operator has read the differences: show them once
-            self.progress.last_state, self.progress.changed_nodes = self._context.cluster_state, set()
-            detail |= {"compared": True, "seen": self.progress.last_state}
+            detail |= {"compared": True, "seen": self._context.cluster_state}
         await self._context.record(PROBLEM_ANSWERED, stage=task.key, **detail)
         if answer.choice == "stop":
             raise RunStopped(message)
@@ -278,4 +263,3 @@ class RunbookRun:
 
     async def _record_end(self, outcome: str, message: str = "") -> None:
         await self._context.record(RUN_FINISHED, outcome=outcome, says=message, seen=self._context.cluster_state)
-        self.progress.outcome = outcome

@@ -12,7 +12,6 @@ Markdown with TOML front matter (markdown.py).
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Any
 
 import msgspec
 
@@ -21,7 +20,7 @@ from console.change.model.plan import PlanError
 from console.change.planning.registry import find_action
 from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS
 from console.change.runbook.error import RunbookError
-from console.change.runbook.markdown import MARKDOWN_SUFFIX, TextSection, add_descriptions, split_front_matter
+from console.change.runbook.markdown import MARKDOWN_SUFFIX, TextSection, split_front_matter
 from console.change.runbook.parameters import ParameterTable
 from console.change.runbook.selectors import NODE_LIST_TYPES, SELECTORS
 from console.change.runbook.toml_lines import describe_path, find_line
@@ -160,20 +159,18 @@ class Runbook:
             lines = {section.path: section.line for section in sections}
             raw = parse_toml(tables)
             table = decode_table(raw, RunbookTable, "$")
-            lines |= add_descriptions(table, sections)
+            lines |= _add_descriptions(table, sections)
             _validate(table)
         except ValueError as error:
             raise RunbookError(f"{path}: {error}") from None
         except InvalidValueError as invalid:
             field = restore_key_alias(invalid.path, raw)
-            raise _locate_error(
-                path, lines.get(field) or find_line(tables, field), InvalidValueError(field, invalid.message)
-            ) from None
+            raise _locate_error(path, lines.get(field) or find_line(tables, field), field, invalid.message) from None
         return cls(name, table, path, text)
 
     def make_error(self, field: str, message: str) -> RunbookError:
         """An error in the field at a path such as `$.stages[1].on`, with its line."""
-        return _locate_error(self.path, find_line(self.text, field), InvalidValueError(field, message))
+        return _locate_error(self.path, find_line(self.text, field), field, message)
 
     def check_names(self, values: Mapping[str, Value], snapshot: Snapshot) -> None:
         """Check node names in parameters. Raises RunbookError with the nearest name."""
@@ -204,10 +201,9 @@ def fill_placeholders(text: str, values: Mapping[str, Value]) -> str:
     return PLACEHOLDER.sub(lambda match: str(values.get(match[1], match[0])), text)
 
 
-def _locate_error(path: Path, line: int | None, invalid: InvalidValueError) -> RunbookError:
-    return RunbookError(
-        ": ".join(filter(None, (f"{path}:{line}" if line else f"{path}", describe_path(invalid.path), invalid.message)))
-    )
+def _locate_error(path: Path, line: int | None, field: str, message: str) -> RunbookError:
+    location = f"{path}:{line}" if line else str(path)
+    return RunbookError(": ".join(filter(None, (location, describe_path(field), message))))
 
 
 def _list_literals(table: RunbookTable) -> Iterator[tuple[str, Callable[[Value], Value], Value]]:
@@ -218,17 +214,43 @@ def _list_literals(table: RunbookTable) -> Iterator[tuple[str, Callable[[Value],
             yield f"$.parameters[{index}].default", parameter.parse, parameter.default
     for name, value in table.rehearsal.parameters.items():
         yield f"$.rehearsal.with.{name}", known[name].parse, value
-    for path, stage in walk_stages("$", table.stages):
+    for path, stage in _walk_stages("$", table.stages):
         for option in find_action(stage.action).parameters if stage.action else ():
             if option.name in stage.parameters and not PLACEHOLDER.search(str(stage.parameters[option.name])):
                 yield f"{path}.with.{option.name}", option.parse, stage.parameters[option.name]
 
 
-def walk_stages(path: str, stages: Iterable[StageTable]) -> Iterator[tuple[str, StageTable]]:
+def _walk_stages(path: str, stages: Iterable[StageTable]) -> Iterator[tuple[str, StageTable]]:
     """All stages with their paths."""
     for index, stage in enumerate(stages):
         yield f"{path}.stages[{index}]", stage
-        yield from walk_stages(f"{path}.stages[{index}]", stage.stages)
+        yield from _walk_stages(f"{path}.stages[{index}]", stage.stages)
+
+
+def _add_descriptions(table: RunbookTable, sections: Iterable[TextSection]) -> dict[str, int]:
+    """Copy the texts into the runbook; return their line numbers by field path."""
+    lines, stages = {}, list(_walk_stages("$", table.stages))
+    for section in sections:
+        if not section.heading:
+            if table.about:
+                raise InvalidValueError(section.path, "is both in the TOML and below it; delete one")
+            table.about = section.text
+            continue
+        matches = [(at, stage) for at, stage in stages if stage.name == section.heading]
+        if not matches:
+            names = [stage.name for _, stage in stages]
+            hint = suggest_name(section.heading, names).rstrip() or "use ### for headings within a text"
+            raise InvalidValueError(section.path, f"no stage has that name; {hint}")
+        if len(matches) > 1:
+            raise InvalidValueError(section.path, f"{len(matches)} stages have that name; use unique names")
+        [(at, stage)] = matches
+        if stage.says:
+            raise InvalidValueError(
+                section.path, f"duplicate text: here and in {describe_path(f'{at}.says')}, or twice here; delete one"
+            )
+        stage.says = section.text
+        lines[f"{at}.says"] = section.line
+    return lines
 
 
 def _validate(table: RunbookTable) -> None:
@@ -310,7 +332,7 @@ def _check_action(stage: StageTable, path: str) -> None:
         _check_known(f"{path}.with", name, known, f"parameter of {action.name}")
 
 
-def _check_known(path: str, name: str, names: Any, kind: str) -> None:
+def _check_known(path: str, name: str, names: Collection[str], kind: str) -> None:
     if name in names:
         return
     if (kind, name) in EACH_ONLY_NAMES and path.startswith("$.stages"):

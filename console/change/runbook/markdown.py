@@ -4,38 +4,16 @@ The text under a heading `## name` is the description of the stage with that nam
 the longer description of the runbook.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import pairwise
-from typing import Protocol
 
 from markdown_it import MarkdownIt
 
-from console.change.runbook.toml_lines import describe_path
 from console.cluster.base.immutable import Immutable
-from console.cluster.text import suggest_name
 from console.ports.toml.decode import InvalidValueError
 
 TOML_FENCE = "+++"
 MARKDOWN_SUFFIX = ".md"
-
-
-class StageLike(Protocol):
-    """A stage that can get a description."""
-
-    name: str
-    says: str
-
-    @property
-    def stages(self) -> Sequence["StageLike"]: ...
-
-
-class RunbookLike(Protocol):
-    """The decoded runbook."""
-
-    about: str
-
-    @property
-    def stages(self) -> Sequence[StageLike]: ...
 
 
 class TextSection(Immutable):
@@ -64,32 +42,6 @@ def split_front_matter(text: str) -> tuple[str, tuple[TextSection, ...]]:
     return "\n".join(["", *lines[1 : fences[1]]]), tuple(_split_sections(lines, fences[1] + 1))
 
 
-def add_descriptions(table: RunbookLike, sections: Iterable[TextSection]) -> dict[str, int]:
-    """Copy the texts into the runbook; return their line numbers by field path."""
-    lines, stages = {}, list(_walk_stages("$", table.stages))
-    for section in sections:
-        if not section.heading:
-            if table.about:
-                raise InvalidValueError(section.path, "is both in the TOML and below it; delete one")
-            table.about = section.text
-            continue
-        matches = [(at, stage) for at, stage in stages if stage.name == section.heading]
-        if not matches:
-            names = [stage.name for _, stage in stages]
-            hint = suggest_name(section.heading, names).rstrip() or "use ### for headings within a text"
-            raise InvalidValueError(section.path, f"no stage has that name; {hint}")
-        if len(matches) > 1:
-            raise InvalidValueError(section.path, f"{len(matches)} stages have that name; use unique names")
-        [(at, stage)] = matches
-        if stage.says:
-            raise InvalidValueError(
-                section.path, f"duplicate text: here and in {describe_path(f'{at}.says')}, or twice here; delete one"
-            )
-        stage.says = section.text
-        lines[f"{at}.says"] = section.line
-    return lines
-
-
 def _split_sections(lines: Sequence[str], first: int) -> Iterator[TextSection]:
     """Split at second-level headings, except those in code blocks."""
     body = lines[first:]
@@ -104,10 +56,3 @@ def _split_sections(lines: Sequence[str], first: int) -> Iterator[TextSection]:
         yield TextSection("", before, first + 1)
     for (start, after, heading), end in zip(headings, starts[1:], strict=True):
         yield TextSection(heading, "\n".join(body[after:end]).strip(), first + start + 1)
-
-
-def _walk_stages(at: str, stages: Sequence[StageLike]) -> Iterator[tuple[str, StageLike]]:
-    for index, stage in enumerate(stages):
-        path = f"{at}.stages[{index}]"
-        yield path, stage
-        yield from _walk_stages(path, stage.stages)

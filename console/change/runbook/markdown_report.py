@@ -30,11 +30,9 @@ def list_run_facts(report: RunReport) -> Iterator[tuple[str, str]]:
     yield "reason", report.reason
     if report.parameters:
         yield "parameters", ", ".join(f"{name} = {value}" for name, value in report.parameters)
-    ended = (
-        f"ended {format_time(report.ended_at)}; duration {format_elapsed(report.duration_s)}"
-        if report.ended_at
-        else "not finished"
-    )
+    ended = "not finished"
+    if report.ended_at:
+        ended = f"ended {format_time(report.ended_at)}; duration {format_elapsed(report.duration_s)}"
     yield "time", f"started {format_time(report.started_at)}; {ended}"
     yield "requests", report.request_counts.summary
     yield "writes", describe_writes(report)

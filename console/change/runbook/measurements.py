@@ -1,6 +1,7 @@
 """Measures the effect of a runbook on clients: failed requests, and time without a Primary."""
 
 from collections.abc import Iterable, Mapping
+from itertools import pairwise
 from typing import Any
 
 import msgspec
@@ -8,18 +9,21 @@ import msgspec
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
 
+ServerCounters = dict[str, tuple[int | None, int | None]]
+"""(requests, errors) by `backend/server`, each None if not counted."""
+
 
 class BalancerCounters(msgspec.Struct, kw_only=True):
     """Counters of one load balancer since its start."""
 
     process: int | None = None
     """Changes when it is restarted."""
-    entries: dict[str, tuple[int | None, int | None]] | None = None
-    """(requests, errors) by `backend/server`, each None if not counted; None: no answer."""
+    entries: ServerCounters | None = None
+    """None: no answer."""
 
 
 class ClusterState(msgspec.Struct, kw_only=True):
-    """State of the cluster at one moment, as stored in the journal (observation.py)."""
+    """State of the cluster at one moment, as stored in the journal (cluster_state.py)."""
 
     servers: dict[str, str] = msgspec.field(default_factory=dict)
     members: dict[str, str] = msgspec.field(default_factory=dict)
@@ -71,48 +75,35 @@ class RequestCounter(msgspec.Struct):
     requests: int = 0
     failed: int = 0
     known: bool = False
-    gaps: dict[str, None] = msgspec.field(default_factory=dict)
-    """In the order in which they occurred."""
+    omissions: set[str] = msgspec.field(default_factory=set)
 
     def add(self, before: ClusterState | None, after: ClusterState | None) -> None:
         """Add the requests between two states."""
         if before is None or after is None or before.counters is None or after.counters is None:
-            self.gaps["load balancer counters were not recorded"] = None
+            self.omissions.add("load balancer counters were not recorded")
             return
         for name in before.counters.keys() | after.counters.keys():
             self._add_balancer(name, before.counters.get(name), after.counters.get(name))
 
-    @property
-    def total(self) -> RequestCounts:
-        omissions = tuple(sorted(self.gaps))
-        return (
-            RequestCounts(self.requests, self.failed, omissions) if self.known else RequestCounts(omissions=omissions)
-        )
-
     def _add_balancer(self, name: str, before: BalancerCounters | None, after: BalancerCounters | None) -> None:
         if not before or not after or before.entries is None or after.entries is None:
-            self.gaps[f"{name} did not answer"] = None
+            self.omissions.add(f"{name} did not answer")
         elif before.process != after.process:
-            self.gaps[f"{name} was restarted"] = None
+            self.omissions.add(f"{name} was restarted")
         else:
             self._add_entries(name, before.entries, after.entries)
 
-    def _add_entries(
-        self,
-        name: str,
-        before: Mapping[str, tuple[int | None, int | None]],
-        after: Mapping[str, tuple[int | None, int | None]],
-    ) -> None:
+    def _add_entries(self, name: str, before: ServerCounters, after: ServerCounters) -> None:
         for entry in sorted(before.keys() - after.keys()):
-            self.gaps[f"{entry} was removed from {name}"] = None
+            self.omissions.add(f"{entry} was removed from {name}")
         for entry, (requests, errors) in after.items():
             old_requests, old_errors = before.get(entry, (0, 0))
             if None in (requests, errors, old_requests, old_errors):
-                self.gaps[f"{name} has no counters"] = None
+                self.omissions.add(f"{name} has no counters")
                 continue
             added, failed = (requests or 0) - (old_requests or 0), (errors or 0) - (old_errors or 0)
             if min(added, failed) < 0:
-                self.gaps[f"{name} reset the counters of {entry}"] = None
+                self.omissions.add(f"{name} reset the counters of {entry}")
                 continue
             self.known, self.requests, self.failed = True, self.requests + added, self.failed + failed
 
@@ -127,12 +118,11 @@ def read_state(detail: Mapping[str, Any]) -> ClusterState | None:
 
 def count_requests(states: Iterable[ClusterState | None]) -> RequestCounts:
     """Requests over successive states."""
-    counter, before = RequestCounter(), None
-    for number, after in enumerate(states):
-        if number:
-            counter.add(before, after)
-        before = after
-    return counter.total
+    counter = RequestCounter()
+    for before, after in pairwise(states):
+        counter.add(before, after)
+    requests, failed = (counter.requests, counter.failed) if counter.known else (None, None)
+    return RequestCounts(requests, failed, tuple(sorted(counter.omissions)))
 
 
 def find_primary_change(before: ClusterState | None, after: ClusterState | None) -> PrimaryChange | None:

@@ -70,10 +70,9 @@ class Task(Immutable, kw_only=True):
 def expand_tasks(key: str, stage: StageTable, values: Mapping[str, Value], targets: Iterable[str]) -> Iterator[Task]:
     """The stages of an `each`, for one target after the other."""
     for target in targets:
+        target_values = {**values, TARGET_PARAMETER: target}
         for number, inner in enumerate(stage.stages, 1):
-            yield Task(
-                key=f"{key}/{target}/{number}", stage=inner, target=target, values={**values, TARGET_PARAMETER: target}
-            )
+            yield Task(key=f"{key}/{target}/{number}", stage=inner, target=target, values=target_values)
 
 
 class RunbookEvent(Immutable, kw_only=True):

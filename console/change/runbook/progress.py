@@ -75,11 +75,34 @@ class Progress(msgspec.Struct, kw_only=True):
         """Whether the stage is completed, skipped or left out."""
         return self.stage_outcomes.get(key) in COMPLETED_OUTCOMES
 
-    def reset_stages(self, change: tuple[str, str], stages: Iterable[str]) -> None:
-        """Forget a change, by stage key and target, and that these stages are completed."""
-        self.run_ids.pop(change, None)
-        for key in stages:
+    def apply(self, kind: str, detail: Mapping[str, Any], at: datetime) -> None:
+        """Update the progress from one record, when it is written or read."""
+        key, target = str(detail.get("stage", "")), str(detail.get("target", ""))
+        if kind == TARGETS_CHOSEN:
+            self.targets[key] = tuple(map(str, detail.get("targets") or ()))
+        elif kind == STAGE_REACHED:
+            self.current_stage = key
             self.stage_outcomes.pop(key, None)
+            if "boot_id" in detail:
+                self.boot_ids[key.partition("/")[2].removesuffix("/1")] = str(detail["boot_id"])
+        elif kind == CHANGE_STARTED:
+            self.run_ids.pop((key, target), None)  # keeps the order in which they ran
+            self.run_ids[key, target] = str(detail.get("run", ""))
+            self.reversals.setdefault((key, target), _decode_reversal(detail.get("way_back")))
+            self.changed_at[target] = at
+        elif kind == STAGE_REPEATED:
+            self.run_ids.pop((key, target), None)
+            repeated = set(detail.get("stages") or ())
+            self.stage_outcomes = {key: outcome for key, outcome in self.stage_outcomes.items() if key not in repeated}
+        elif kind == STAGE_ENDED:
+            self.stage_outcomes[key] = str(detail.get("outcome", ""))
+        elif kind in (RUN_FINISHED, RUN_RESUMED):
+            self.outcome = str(detail.get("outcome", ""))
+        elif kind == ROLLBACK_STARTED:
+            self.rolling_back = True
+        self.changed_nodes.update(map(str, detail.get("ours") or ()))
+        if detail.get("compared"):
+            self.last_state, self.changed_nodes = detail.get("seen") or {}, set()
 
     @property
     def resumable(self) -> bool:
@@ -111,7 +134,7 @@ def list_runbook_runs(records: Iterable[Record]) -> list[Progress]:
             runs[id] = run
         elif id in runs:
             try:
-                _apply(runs[id], record)
+                runs[id].apply(record.kind, record.detail, record.at)
             except MALFORMED:
                 del runs[id]
                 continue
@@ -170,46 +193,7 @@ def _make_progress(id: str, record: Record) -> Progress | None:
     )
 
 
-def _apply(run: Progress, record: Record) -> None:
-    kind, detail = record.kind, record.detail
-    key = str(detail.get("stage", ""))
-    if kind == TARGETS_CHOSEN:
-        run.targets[key] = tuple(str(name) for name in detail.get("targets") or ())
-    elif kind == STAGE_REACHED:
-        run.current_stage = key
-        run.stage_outcomes.pop(key, None)
-        if "boot_id" in detail:
-            run.boot_ids[key.split("/")[1]] = str(detail["boot_id"])
-    elif kind == CHANGE_STARTED:
-        _apply_start(run, (key, str(detail.get("target", ""))), detail)
-        run.changed_at[str(detail.get("target", ""))] = record.at
-    elif kind == STAGE_REPEATED:
-        run.reset_stages((key, str(detail.get("target", ""))), detail.get("stages") or ())
-    elif kind == STAGE_ENDED:
-        run.stage_outcomes[key] = str(detail.get("outcome", ""))
-        run.changed_nodes |= _read_names(detail, "ours")
-    elif kind in (RUN_FINISHED, RUN_RESUMED):
-        run.outcome = str(detail.get("outcome", ""))
-    elif kind == ROLLBACK_STARTED:
-        run.rolling_back = True
-    if detail.get("compared"):
-        run.last_state, run.changed_nodes = detail.get("seen") or {}, set()
-
-
-def _apply_start(run: Progress, change: tuple[str, str], detail: Mapping[str, Any]) -> None:
-    run.run_ids.pop(change, None)  # keeps the order in which they ran
-    run.run_ids[change] = str(detail.get("run", ""))
-    run.changed_nodes |= _read_names(detail, "ours")
-    reversal = detail.get("way_back")
-    if change not in run.reversals:
-        run.reversals[change] = (
-            Reversal(
-                action=reversal["action"], target=reversal["target"], parameters=tuple(reversal["parameters"].items())
-            )
-            if reversal
-            else None
-        )
-
-
-def _read_names(detail: Mapping[str, Any], key: str) -> set[str]:
-    return {str(name) for name in detail.get(key) or ()}
+def _decode_reversal(stored: Mapping[str, Any] | None) -> Reversal | None:
+    if not stored:
+        return None
+    return Reversal(action=stored["action"], target=stored["target"], parameters=tuple(stored["parameters"].items()))

@@ -131,11 +131,9 @@ def _format_title(runbook: Runbook | None, key: str) -> str:
     prefix, _, rest = key.partition("/")
     if runbook is None:
         return ""
-    return (
-        f"rollback of {get_stage_title(runbook, rest.rpartition('/')[0])}"
-        if prefix == "back"
-        else get_stage_title(runbook, key)
-    )
+    if prefix == "back":
+        return f"rollback of {get_stage_title(runbook, rest.rpartition('/')[0])}"
+    return get_stage_title(runbook, key)
 
 
 def _read_changes(between: Sequence[Record], first: int, last: int) -> Iterator[ChangeReport]:
@@ -222,9 +220,7 @@ def _format_operator(record: Record) -> str:
     """User and host, and where they logged in from."""
     body = record.body
     host, origin, sudo = (str(body.get(name) or "") for name in ("host.name", "source.ip", "user.sudo"))
-    details = ", ".join(
-        f"{label} {value}" for label, value in (("by sudo from", sudo), ("over SSH from", origin)) if value
-    )
+    details = ", ".join(filter(None, (sudo and f"by sudo from {sudo}", origin and f"over SSH from {origin}")))
     return _clean(f"{record.user}{f'@{host}' if host else ''}{f' ({details})' if details else ''}")
 
 

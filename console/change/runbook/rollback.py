@@ -58,11 +58,8 @@ def list_rollbacks(progress: Progress, records: Sequence[Record]) -> Iterator[Pe
     for (target, _), (key, action, id) in reversed(first.items()):
         reversal = progress.reversals.get((key, target))
         if id:
-            yield PendingRollback(
-                description=f"roll back run {id}",
-                task=_make_task(key, Reversal(action=action, target=target)),
-                run_id=id,
-            )
+            task = _make_task(key, Reversal(action=action, target=target))
+            yield PendingRollback(description=f"roll back run {id}", task=task, run_id=id)
         elif reversal is None:
             yield PendingRollback(description=f"{action} {target} (stage {key}) cannot be rolled back", task=None)
         else:
@@ -70,8 +67,6 @@ def list_rollbacks(progress: Progress, records: Sequence[Record]) -> Iterator[Pe
 
 
 def _make_task(key: str, reversal: Reversal) -> Task:
-    parameters: dict[str, str | int | float] = dict(reversal.parameters)
-    stage = StageTable(
-        name=f"roll back: {reversal.action}", action=reversal.action, on=reversal.target, parameters=parameters
-    )
+    name = f"roll back: {reversal.action}"
+    stage = StageTable(name=name, action=reversal.action, on=reversal.target, parameters=dict(reversal.parameters))
     return Task(key=f"back/{key}/{reversal.target}", stage=stage, target=reversal.target, values={})

@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections.abc import AsyncIterator
-from datetime import UTC, datetime
+from typing import Final
 
 from msgspec.structs import replace
 
@@ -12,44 +12,21 @@ from console.change.journal import find_run
 from console.change.model.events import Outcome
 from console.change.model.plan import Check, Plan, PlanError, describe_refusals
 from console.change.planning.planner import find_reversal
-from console.change.runbook import target as target_of
 from console.change.runbook.approval import request_approval
 from console.change.runbook.cluster_state import capture_state, list_regressions
 from console.change.runbook.context import RunbookContext
+from console.change.runbook.error import RollbackRequested, RunStopped, StageError
 from console.change.runbook.format import PLACEHOLDER
-from console.change.runbook.operator import (
-    DEFAULT_CHOICES,
-    Answer,
-    Choice,
-    QuestionKind,
-    RunbookEvent,
-    StageQuestion,
-    Task,
-)
+from console.change.runbook.operator import DEFAULT_CHOICES, Answer, Choice, RunbookEvent, StageQuestion, Task
 from console.change.runbook.progress import APPROVAL_ASKED, CHANGE_STARTED, STAGE_APPROVED, STAGE_REACHED, read_changes
 from console.change.runbook.rollback import list_changed_nodes
 from console.change.runbook.selectors import SELECTORS
+from console.change.runbook.target import check_condition, describe_target
 from console.cluster.snapshot import Snapshot
 
 POLL_INTERVAL_S = 0.5
 RECOVERY_TIMEOUT_S = 10.0
 """Time to wait for a recovery before the operator is asked."""
-
-
-class StageError(Exception):
-    """The stage cannot continue; the message gives the reason."""
-
-    def __init__(self, summary: str, differences: tuple[str, ...] = ()) -> None:
-        super().__init__(summary + "; ".join(differences))
-        self.summary, self.differences = summary, differences
-
-
-class RunStopped(Exception):
-    """The runbook stops; the message gives the reason."""
-
-
-class RollbackRequested(Exception):
-    """The completed changes must be rolled back."""
 
 
 class StageRunner:
@@ -59,6 +36,7 @@ class StageRunner:
         self._context = context
         self._session = context.session
         self._operator = context.operator
+        self._progress = context.progress
         self.current_run: Run | None = None
         self.cancelled = False
         """The operator has stopped the run: do not wait any more."""
@@ -67,23 +45,21 @@ class StageRunner:
 
     async def execute(self, task: Task, undo_id: str) -> AsyncIterator[RunbookEvent]:
         """Run one stage. Raises StageError, RunStopped or RollbackRequested."""
-        stage, progress = task.stage, self._context.progress
+        stage, progress = task.stage, self._progress
         compares = bool(stage.action) or not progress.last_state
         snapshot = await (self._compare(task) if stage.action else self._session.refresh())
         state = capture_state(snapshot)
         boot: dict[str, object] = {}
         if task.is_first_for_target:
             node = snapshot.node(task.target)
-            boot["boot_id"] = progress.boot_ids[task.target] = node.boot_id if node else ""
+            boot["boot_id"] = node.boot_id if node else ""
         await self._context.record(STAGE_REACHED, stage=task.key, compared=compares, seen=state, **boot)
-        if compares:
-            progress.last_state, progress.changed_nodes = state, set()
         yield RunbookEvent(kind="stage", task=task, message=task.fill_placeholders(stage.says))
-        if stage.unless and (check := target_of.check_condition(stage.unless, snapshot, task, progress)).ok:
+        if stage.unless and (check := check_condition(stage.unless, snapshot, task, progress)).ok:
             await self._context.record_end(task, "left out", f"{check.name}: {check.value}")
             yield RunbookEvent(kind="left out", task=task, message=f"left out: {check.name}: {check.value}")
             return
-        message, changed = "", frozenset[str]()
+        message, changed = "", set[str]()
         if stage.action:
             async for event in self._run_action(task, undo_id):
                 yield event
@@ -98,9 +74,8 @@ class StageRunner:
             if answer.choice == "skip":
                 yield await self._context.record_skip(task, answer)
                 return
-            changed = frozenset(
-                (task.target, *(str(task.values.get(name, "")) for name in PLACEHOLDER.findall(stage.manual)))
-            )
+            named = (str(task.values.get(name, "")) for name in PLACEHOLDER.findall(stage.manual))
+            changed = {task.target, *named}
             async for event in self._get_approval(task, task.fill_placeholders(stage.question or stage.manual)):
                 yield event
         await self._context.record_end(task, "done", message, changed)
@@ -108,12 +83,10 @@ class StageRunner:
 
     async def _compare(self, task: Task) -> Snapshot:
         """Read the cluster and compare it with its last state. Raises StageError if it is worse and not accepted."""
-        deadline_s, progress = time.monotonic() + RECOVERY_TIMEOUT_S, self._context.progress
+        deadline_s, progress = time.monotonic() + RECOVERY_TIMEOUT_S, self._progress
         while True:
             snapshot = await self._session.refresh()
-            worse = list_regressions(
-                progress.last_state, capture_state(snapshot), progress.changed_nodes
-            )  # empty for the first stage
+            worse = tuple(list_regressions(progress.last_state, capture_state(snapshot), progress.changed_nodes))
             if not worse or self.state_accepted:
                 self.state_accepted = False
                 return snapshot
@@ -123,11 +96,11 @@ class StageRunner:
 
     async def _check(self, task: Task) -> Check:
         """Check or wait for the condition. Raises StageError if it does not hold, or not in time."""
-        stage, progress = task.stage, self._context.progress
+        stage, progress = task.stage, self._progress
         deadline_s, since_s = time.monotonic() + (stage.patience_s if stage.wait else 0.0), None
         while True:
             snapshot, now_s = await self._session.refresh(), time.monotonic()
-            check = target_of.check_condition(stage.check or stage.wait, snapshot, task, progress)
+            check = check_condition(stage.check or stage.wait, snapshot, task, progress)
             since_s = (since_s if since_s is not None else now_s) if check.ok else None
             if since_s is not None and now_s - since_s >= stage.steady_s:
                 return check
@@ -138,14 +111,14 @@ class StageRunner:
     async def _ask(self, task: Task) -> Answer:
         """Ask the operator. Raises RunStopped or RollbackRequested."""
         text = task.fill_placeholders(task.stage.question or task.stage.manual)
-        kind: QuestionKind = "question" if task.stage.question else "manual"
-        facts = target_of.describe_target(self._session.snapshot, task, self._context.progress)
+        kind: Final = "question" if task.stage.question else "manual"
+        facts = describe_target(self._session.snapshot, task, self._progress)
         question = StageQuestion(kind=kind, task=task, message=text, choices=self._choices, target_facts=facts)
         return _raise_if_ended(task, await self._operator.answer(question))
 
     @property
     def _choices(self) -> tuple[Choice, ...]:
-        return DEFAULT_CHOICES if self._context.progress.rolling_back else (*DEFAULT_CHOICES, "unwind")
+        return DEFAULT_CHOICES if self._progress.rolling_back else (*DEFAULT_CHOICES, "unwind")
 
     async def _run_action(self, task: Task, undo_id: str) -> AsyncIterator[RunbookEvent]:
         """Run the action for each target. Raises StageError, RunStopped or RollbackRequested."""
@@ -167,14 +140,12 @@ class StageRunner:
             plan, resume_id = self._make_plan(task, target, undo_id)
             if not resume_id and not plan.steps and not plan.refusals:
                 return  # no change needed
-            yield RunbookEvent(
-                kind="plan", task=task, plan=plan, message=f"resume run {resume_id}" if resume_id else plan.title
-            )
+            message = f"resume run {resume_id}" if resume_id else plan.title
+            yield RunbookEvent(kind="plan", task=task, plan=plan, message=message)
             if plan.refusals and not resume_id:
                 raise StageError(describe_refusals(plan.refusals))
-            question = StageQuestion(
-                kind="plan", task=task, message=plan.title, plan=plan, choices=("again", *self._choices)
-            )
+            choices: tuple[Choice, ...] = ("again", *self._choices)
+            question = StageQuestion(kind="plan", task=task, message=plan.title, plan=plan, choices=choices)
             answer = _raise_if_ended(task, await self._operator.answer(question))
         if answer.choice == "skip" or answer.confirmation is None:
             yield await self._context.record_skip(task, answer)
@@ -200,24 +171,17 @@ class StageRunner:
     async def _record_start(self, task: Task, target: str, plan: Plan, run: Run) -> None:
         snapshot = self._session.snapshot
         reversal, changed = find_reversal(plan, snapshot), list_changed_nodes(plan, target, snapshot)
-        detail = (
-            {"action": reversal.action, "target": reversal.target, "parameters": dict(reversal.parameters)}
-            if reversal
-            else None
-        )
+        detail = None
+        if reversal:
+            detail = {"action": reversal.action, "target": reversal.target, "parameters": dict(reversal.parameters)}
         await self._context.record(
             CHANGE_STARTED, stage=task.key, target=target, run=run.id, way_back=detail, ours=sorted(changed)
         )
-        self._context.progress.run_ids.pop((task.key, target), None)
-        self._context.progress.run_ids[task.key, target] = run.id
-        self._context.progress.reversals.setdefault((task.key, target), reversal)
-        self._context.progress.changed_at[target] = datetime.now(UTC)
-        self._context.progress.changed_nodes |= changed
 
     def _has_run(self, task: Task, target: str) -> bool:
         """Whether the change was done before an interruption. Raises JournalError."""
-        id = self._context.progress.run_ids.get((task.key, target), "")
-        run = find_run(read_changes(self._context.journal, self._context.progress), id) if id else None
+        id = self._progress.run_ids.get((task.key, target), "")
+        run = find_run(read_changes(self._context.journal, self._progress), id) if id else None
         return run is not None and run.outcome == "done"
 
     async def _select_targets(self, task: Task) -> tuple[str, ...]:
@@ -240,23 +204,13 @@ class StageRunner:
         """Get the approval of a second operator, if required. Raises StageError or RunStopped."""
         if not task.stage.approval:
             return
-        yield RunbookEvent(
-            kind="approval",
-            task=task,
-            message=f"waiting for another operator to run `watchkeeper runbook approve {self._context.progress.id}`",
-        )
+        id, reason, store = self._progress.id, self._progress.reason, self._session.lease_store
+        message = f"waiting for another operator to run `watchkeeper runbook approve {id}`"
+        yield RunbookEvent(kind="approval", task=task, message=message)
         await self._context.record(APPROVAL_ASKED, stage=task.key, says=title)
-        answer = await request_approval(
-            self._session.lease_store,
-            f"{self._context.progress.id}/{task.key}",
-            title,
-            self._context.progress.reason,
-            lambda: self.cancelled,
-        )
-        if not answer.approved:
-            raise StageError(answer.refusal)
-        await self._context.record(STAGE_APPROVED, stage=task.key, by=answer.approver)
-        yield RunbookEvent(kind="approval", task=task, message=f"approved by {answer.approver}")
+        approver = await request_approval(store, f"{id}/{task.key}", title, reason, lambda: self.cancelled)
+        await self._context.record(STAGE_APPROVED, stage=task.key, by=approver)
+        yield RunbookEvent(kind="approval", task=task, message=f"approved by {approver}")
 
 
 def _raise_if_ended(task: Task, answer: Answer) -> Answer:

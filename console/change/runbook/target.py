@@ -17,9 +17,8 @@ def check_condition(condition: str, snapshot: Snapshot, task: Task, progress: Pr
     """The result of a condition, for the target of this stage."""
     if condition in CONDITIONS:
         return CONDITIONS[condition](snapshot)
-    return TARGET_CONDITIONS[condition](
-        snapshot, task.target, progress.boot_ids.get(task.target, "") if progress else ""
-    )
+    boot_id = progress.boot_ids.get(task.target, "") if progress else ""
+    return TARGET_CONDITIONS[condition](snapshot, task.target, boot_id)
 
 
 def describe_target(snapshot: Snapshot, task: Task, progress: Progress) -> tuple[str, ...]:
@@ -37,9 +36,8 @@ def _list_facts(snapshot: Snapshot, task: Task, progress: Progress) -> Iterator[
         member = snapshot.member(target)
         others = [other for other in snapshot.replica_set.members if other is not member]
         if member and member.data_bearing and (window_s := oplog.find_max_window_s(others)) is not None:
-            yield (
-                f"the oplog covers {format_span(window_s)}: if {target} is down for longer, it must copy all data again"
-            )
+            window = format_span(window_s)
+            yield f"the oplog covers {window}: if {target} is down for longer, it must copy all data again"
     rebooted = check_condition(HOST_REBOOTED, snapshot, task, progress)
     if rebooted.ok or task.stage.unless == HOST_REBOOTED:
         yield f"{rebooted.name}: {rebooted.value}"

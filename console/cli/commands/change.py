@@ -5,7 +5,7 @@ import contextlib
 import signal
 import sys
 import time
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Iterator, Mapping
 from datetime import UTC, datetime
 from functools import partial
 from typing import Any, TypeVar
@@ -148,9 +148,8 @@ async def confirm_plan(plan: Plan, reason: str, yes: bool, confirm: str | None) 
 
 def _make_plan_command(action: Action) -> click.Command:
     def command(target: str, as_json: bool, **parameters: Value) -> None:
-        new_plan = run_blocking(
-            _make_plan(get_settings().read_cluster_file(), action, target, _collect_values(parameters))
-        )
+        file = get_settings().read_cluster_file()
+        new_plan = run_blocking(_make_plan(file, action, target, _collect_values(parameters)))
         if as_json:
             echo_json(plan_to_json(new_plan))
         else:
@@ -217,9 +216,7 @@ def _make_command(action: Action, body: Callable[..., None], options: list[Any])
                 **flag,
             )
         )
-    for option in reversed(
-        (*arguments, *options, with_common_options)
-    ):  # as with decorators, the last one is listed first
+    for option in reversed((*arguments, *options, with_common_options)):  # in the order of decorators
         body = option(body)
     return click.command(action.name, help=action.description + ".")(body)
 
@@ -307,11 +304,8 @@ async def _choose(event: Event, as_json: bool) -> str:
     """The operator's choice; without a terminal, roll back."""
     if as_json or not sys.stdin.isatty():
         return "undo"
-    return await ask_operator(
-        partial(
-            ask_choice, "choose", {choice: DEADLINE_CHOICES.get(choice, choice) for choice in event.choices}, "wait"
-        )
-    )
+    choices = {choice: DEADLINE_CHOICES.get(choice, choice) for choice in event.choices}
+    return await ask_operator(partial(ask_choice, "choose", choices, "wait"))
 
 
 def ask_choice(prompt: str, choices: Mapping[ChoiceT, str], default: ChoiceT) -> ChoiceT:
@@ -325,7 +319,7 @@ def ask_choice(prompt: str, choices: Mapping[ChoiceT, str], default: ChoiceT) ->
 
 
 @contextlib.contextmanager
-def stop_on_signals(stop: Callable[[str], None]) -> Any:
+def stop_on_signals(stop: Callable[[str], None]) -> Iterator[None]:
     """On SIGHUP, SIGTERM and SIGINT, finish the current step and start no other."""
     if (background := get_settings().background_loop) is not None:  # the prompt handles signals and asks what to do
         background.stop_callbacks.append(stop)

@@ -85,9 +85,8 @@ async def read_sources(sources: Sequence[ConfigurationSource]) -> list[ParsedSou
                     stack.push_async_callback(shells.close)
                 files = await _connect(source, shells)
             config = await _read_config(source, files)
-            results.append(
-                (source, config, BalancerHost(address=files.address, shell_name=files.host) if files.host else None)
-            )
+            host = BalancerHost(address=files.address, shell_name=files.host) if files.host else None
+            results.append((source, config, host))
     return results
 
 

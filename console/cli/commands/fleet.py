@@ -47,7 +47,7 @@ def fleet(as_json: bool) -> None:
 
 def make_fleet_document(cluster: ClusterStatus) -> dict[str, object]:
     """One cluster of `fleet --json`."""
-    snapshot = cluster.snapshot
+    snapshot, finding = cluster.snapshot, cluster.worst_finding
     return {
         "name": cluster.name,
         "file": str(cluster.path),
@@ -57,9 +57,7 @@ def make_fleet_document(cluster: ClusterStatus) -> dict[str, object]:
         "tolerates": tolerance_to_json(snapshot.tolerance) if snapshot else None,
         **(service_to_json(snapshot) if snapshot else {"verdict": None, "service": None}),
         "primary": snapshot.replica_set.primary.name if snapshot and snapshot.replica_set.primary else None,
-        "worst": {"severity": str(cluster.worst_finding.severity), "says": cluster.worst_finding.message}
-        if cluster.worst_finding
-        else None,
+        "worst": {"severity": str(finding.severity), "says": finding.message} if finding else None,
     }
 
 
@@ -68,7 +66,6 @@ def _format_line(cluster: ClusterStatus) -> str:
         return f"{cluster.name}: cannot be read: {cluster.problem}"
     tolerance = f"tolerates the loss of: {cluster.snapshot.tolerance.description}"
     answers = "; ".join(f"{name} succeed: {answer.result}" for name, answer in cluster.snapshot.service.answers.items())
-    worst = (
-        f"{cluster.worst_finding.severity}: {cluster.worst_finding.message}" if cluster.worst_finding else "no findings"
-    )
+    finding = cluster.worst_finding
+    worst = f"{finding.severity}: {finding.message}" if finding else "no findings"
     return f"{cluster.name} ({cluster.snapshot.environment or 'no environment'}): {tolerance}; {answers}; {worst}"

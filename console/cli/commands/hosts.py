@@ -31,13 +31,13 @@ def hosts(context: click.Context, as_json: bool) -> None:
     """
     if context.invoked_subcommand is not None:
         return
-    lines = run_blocking(_inspect(get_settings().read_cluster_file()))
+    reports = run_blocking(_inspect(get_settings().read_cluster_file()))
     if as_json:
-        echo_json([make_host_document(line) for line in lines])
+        echo_json([make_host_document(report) for report in reports])
         return
-    for line in lines:
-        echo(_format_host(line))
-    if not lines:
+    for report in reports:
+        echo(_format_host(report))
+    if not reports:
         echo("The cluster file names no hosts for SSH. To add them: [shell] in docs/cluster-file.md", err=True)
 
 
@@ -71,12 +71,12 @@ def trust(nodes: tuple[str, ...], fingerprints: tuple[str, ...]) -> None:
         raise click.exceptions.Exit(EXIT_REFUSED) from None
 
 
-def make_host_document(line: HostReport) -> dict[str, Any]:
+def make_host_document(report: HostReport) -> dict[str, Any]:
     """One host of `hosts --json`."""
-    route, key = line.route, line.key
+    route, key = report.route, report.key
     return {
-        "name": line.name,
-        "nodes": list(line.nodes),
+        "name": report.name,
+        "nodes": list(report.nodes),
         "user": route and route.user,
         "address": route and route.address,
         "port": route and route.port,
@@ -84,21 +84,21 @@ def make_host_document(line: HostReport) -> dict[str, Any]:
         "key": key.trust if key else "not seen",
         "key_kind": key and key.kind,
         "fingerprint": key and key.fingerprint,
-        "reached": not line.problem,
-        "round_trip_ms": None if line.round_trip_ms is None else round(line.round_trip_ms, 1),
-        "problem": line.problem,
-        "forbidden": list(line.missing_rights),
+        "reached": not report.problem,
+        "round_trip_ms": None if report.round_trip_ms is None else round(report.round_trip_ms, 1),
+        "problem": report.problem,
+        "forbidden": list(report.missing_rights),
     }
 
 
-def _format_host(line: HostReport) -> str:
-    host = make_host_document(line)
-    route = f"{host['user']}@{host['address']}:{host['port']}" if line.route else "route unknown"
+def _format_host(report: HostReport) -> str:
+    host = make_host_document(report)
+    route = f"{host['user']}@{host['address']}:{host['port']}" if report.route else "route unknown"
     through = f" through {', '.join(host['jumps'])}" if host["jumps"] else ""
-    key = f", host key {host['key']} ({host['fingerprint']})" if line.key else ", host key not read"
-    reached = f"answers in {host['round_trip_ms']} ms" if host["reached"] else line.problem
-    lines = [f"{line.name:<10}{route}{through}{key}", f"          {reached}"]
-    lines += [f"          not permitted: {command}" for command in line.missing_rights]
+    key = f", host key {host['key']} ({host['fingerprint']})" if report.key else ", host key not read"
+    reached = f"answers in {host['round_trip_ms']} ms" if host["reached"] else report.problem
+    lines = [f"{report.name:<10}{route}{through}{key}", f"          {reached}"]
+    lines += [f"          not permitted: {command}" for command in report.missing_rights]
     return "\n".join(clean(text, limit=1000) for text in lines)
 
 

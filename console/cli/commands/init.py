@@ -44,7 +44,7 @@ ENV_VAR_PATTERN = re.compile(r"\$\{?(\w+)\}?")
 )
 @click.option(
     "--haproxy",
-    "haproxies",
+    "haproxy_files",
     multiple=True,
     metavar=SOURCE_METAVAR,
     help="A haproxy.cfg or a directory, local or over SSH. Repeat for each load balancer; "
@@ -52,7 +52,7 @@ ENV_VAR_PATTERN = re.compile(r"\$\{?(\w+)\}?")
 )
 @click.option(
     "--nginx",
-    "nginxes",
+    "nginx_files",
     multiple=True,
     metavar=SOURCE_METAVAR,
     help="An nginx.conf, local or over SSH. Repeat for each load balancer.",
@@ -88,8 +88,8 @@ ENV_VAR_PATTERN = re.compile(r"\$\{?(\w+)\}?")
 def init(
     name: str | None,
     environment: str | None,
-    haproxies: tuple[str, ...],
-    nginxes: tuple[str, ...],
+    haproxy_files: tuple[str, ...],
+    nginx_files: tuple[str, ...],
     uri: str | None,
     health_path: str,
     urls: tuple[str, ...],
@@ -103,14 +103,14 @@ def init(
     Without options, it asks for the files. Exit code 3 if a connection test fails.
     """
     probes = [_check_url(url) for url in dict.fromkeys(urls)]
-    has_sources = bool(haproxies or nginxes or uri)
+    has_sources = bool(haproxy_files or nginx_files or uri)
     if not has_sources:
         if not sys.stdin.isatty():
             raise UsageError("Give --haproxy FILE, --nginx FILE or --mongodb URI (there is no terminal to ask on)")
         balancers, replica_set = _ask_for_sources()
     else:
-        balancers = _read_balancers("haproxy", haproxies, 0)
-        balancers += _read_balancers("nginx", nginxes, len(balancers))
+        balancers = _read_balancers("haproxy", haproxy_files, 0)
+        balancers += _read_balancers("nginx", nginx_files, len(balancers))
         replica_set = _parse_uri(uri) if uri else None
     name = name or _ask("name of the cluster", "--name", "cluster")
     environment = environment or _ask("environment (production, test, …)", "--environment", "test")
@@ -160,10 +160,8 @@ def _ask_for_sources() -> tuple[list[ParsedSource], WrittenSet | None]:
     echo("For a file on another host: ssh://HOST/PATH, with HOST as in your ~/.ssh/config.", err=True)
     prompt = "path of haproxy.cfg (several: separate with spaces)"
     balancers = _ask_until_valid(prompt, lambda answer: _read_balancers("haproxy", answer.split(), 0)) or []
-    balancers += (
-        _ask_until_valid("path of nginx.conf", lambda answer: _read_balancers("nginx", answer.split(), len(balancers)))
-        or []
-    )
+    prompt = "path of nginx.conf"
+    balancers += _ask_until_valid(prompt, lambda answer: _read_balancers("nginx", answer.split(), len(balancers))) or []
     replica_set = _ask_until_valid("MongoDB URI", _parse_uri)
     if not (balancers or replica_set):
         raise UsageError("Nothing to read: give a haproxy.cfg, an nginx.conf or a MongoDB URI")
@@ -227,11 +225,8 @@ def _write(path: Path, template: InitTemplate, force: bool) -> None:
         limit = f"{MAX_FILE_BYTES // 1024} KiB, the limit of a cluster file"
         raise UsageError(f"The servers need more than {limit}: write one for each part of the load balancers")
     ClusterFile.decode(text, path, get_settings().plugins)
-    if (
-        path.exists()
-        and not force
-        and not (sys.stdin.isatty() and click.confirm(f"{path} exists; replace it", default=False, err=True))
-    ):
+    question = f"{path} exists; replace it"
+    if path.exists() and not force and not (sys.stdin.isatty() and click.confirm(question, default=False, err=True)):
         raise UsageError(f"{path} exists; give --force to replace it, or --out with another file")
     if tokens := template.tokens:
         folder = get_settings().config_dir / "secrets"

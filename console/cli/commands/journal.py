@@ -109,11 +109,8 @@ def unfinished(as_json: bool) -> None:
             else:
                 echo(clean(run.summary, limit=1000))
         if resumable := sum(run.resumable for run in list_runbook_runs(store.read_open_records())):
-            runs = pluralize(resumable, "runbook run")
-            echo(
-                f"{runs} can be resumed; to list {inflect(resumable, 'it', 'them')}: `watchkeeper runbook resume`",
-                err=True,
-            )
+            runs, pronoun = pluralize(resumable, "runbook run"), inflect(resumable, "it", "them")
+            echo(f"{runs} can be resumed; to list {pronoun}: `watchkeeper runbook resume`", err=True)
 
 
 @journal.command(name="export")
@@ -127,7 +124,7 @@ def export_journal() -> None:
 @journal.command(name="copies")
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON object per copy.")
 @with_common_options
-def copies_of_journal(as_json: bool) -> None:
+def sync_copies(as_json: bool) -> None:
     """Send missing records to the copies, and show how far each one is.
 
     Exit code 4 if a copy is behind, or differs from the journal.
@@ -160,6 +157,7 @@ async def _compare_copies(result: VerificationResult) -> VerificationResult:
 
 
 def _make_recovery_command(verb: str, description: str) -> click.Command:
+    @click.argument("run")
     def command(
         run: str, reason: str, yes: bool, confirm: str | None, without_lease: bool, again: bool, as_json: bool
     ) -> None:
@@ -169,12 +167,9 @@ def _make_recovery_command(verb: str, description: str) -> click.Command:
 
         raise click.exceptions.Exit(run_blocking(_recover(verb, run, ask, as_json)))
 
-    body = command
-    for option in reversed(
-        (click.argument("run"), *CONFIRM_OPTIONS, *OVERRIDE_OPTIONS, JSON_LINES_OPTION, with_common_options)
-    ):
-        body = option(body)
-    return click.command(verb, help=description)(body)
+    for option in reversed((*CONFIRM_OPTIONS, *OVERRIDE_OPTIONS, JSON_LINES_OPTION, with_common_options)):
+        command = option(command)
+    return click.command(verb, help=description)(command)
 
 
 async def _recover(verb: str, run: str, ask: Callable[[Plan], Awaitable[Confirmation]], as_json: bool) -> int:

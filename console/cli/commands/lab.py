@@ -3,8 +3,6 @@
 import asyncio
 from contextlib import aclosing, suppress
 from functools import partial
-from pathlib import Path
-from typing import Any
 
 import click
 
@@ -98,21 +96,21 @@ for _fault, _help in FAULT_HELP.items():
 
 
 @click.command()
-@click.option("--plain", "in_words", is_flag=True, help="Line-based prompt instead of the full-screen UI.")
+@click.option("--plain", is_flag=True, help="Line-based prompt instead of the full-screen UI.")
 @click.option("--keep-going", is_flag=True, help="With --plain: continue a script after a command that fails.")
 @with_common_options
 @click.pass_context
-def demo(context: click.Context, in_words: bool, keep_going: bool) -> None:
+def demo(context: click.Context, plain: bool, keep_going: bool) -> None:
     """Start a lab and open the console on it.
 
     When the console closes, the lab stops and its files are deleted. Without a terminal, the status is printed once.
     """
-    state_dir = get_settings().state_dir
-    full_screen = not in_words and can_show_tui()
+    state_dir, config_dir = get_settings().state_dir, get_settings().config_dir
+    full_screen = not plain and can_show_tui()
     started = cluster_lab.up("lab", state_dir, _print_progress, owned=True)
     try:
-        file = ClusterFile.read(Path(started.cluster_file), get_settings().plugins)
-        if in_words:
+        file = ClusterFile.read(started.cluster_file, get_settings().plugins)
+        if plain:
             from console.cli.commands.plain import run_plain_mode
 
             code = run_plain_mode(file, get_settings(), context.find_root().command, keep_going=keep_going)
@@ -120,9 +118,7 @@ def demo(context: click.Context, in_words: bool, keep_going: bool) -> None:
             from console.tui import run_console  # here, because other commands start faster without textual
 
             faults = {name: partial(getattr(cluster_lab, name), "lab", state_dir) for name in FAULT_HELP}
-            code = run_console(
-                file, state_dir, read_only=False, theme=None, config_dir=get_settings().config_dir, faults=faults
-            )
+            code = run_console(file, state_dir, read_only=False, theme=None, config_dir=config_dir, faults=faults)
         else:
             code = 0
             print_snapshot(run_blocking(_wait_until_ready(file)))
@@ -134,8 +130,7 @@ def demo(context: click.Context, in_words: bool, keep_going: bool) -> None:
 async def _wait_until_ready(file: ClusterFile) -> Snapshot:
     """The first snapshot in which the whole lab is in service; a slow machine needs a while after the start.
 
-    Raises:
-        LabError: not everything was in service in time.
+    Raises LabError if not everything was in service in time.
     """
     async with open_session(file) as session:
         snapshot = await session.refresh()
@@ -166,15 +161,12 @@ def _print_progress(message: str) -> None:
     echo(message, err=True)
 
 
-def _print_status(status: Any, as_json: bool) -> None:
+def _print_status(status: cluster_lab.LabStatus, as_json: bool) -> None:
     if as_json:
         echo_json(status.to_json())
         return
-    document = status.to_json()
-    echo(f"lab '{document['name']}' in {document['dir']}")
-    echo(f"cluster file: {document['cluster_file']}")
-    echo("front ends: " + " ".join(document["urls"]))
-    for node in document["nodes"]:
-        echo(
-            f"{node['name']:<6}{node['role']:<10}{node['address']}:{node['port']:<7}pid {node['pid']:<9}{node['state']}"
-        )
+    echo(f"lab '{status.name}' in {status.dir}")
+    echo(f"cluster file: {status.cluster_file}")
+    echo("front ends: " + " ".join(status.urls))
+    for node in status.nodes:
+        echo(f"{node.name:<6}{node.role:<10}{node.address}:{node.port:<7}pid {node.pid:<9}{node.state}")

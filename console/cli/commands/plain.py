@@ -55,11 +55,9 @@ def run_plain_mode(file: ClusterFile, settings: Settings, root: click.Command, *
     interactive = sys.stdin.isatty()
     signals = SignalHandler(sys.stdin.fileno() if interactive else None)
     background = BackgroundLoop(signals)
-    prompt = Prompt(
-        root, replace(settings, cluster=None, background_loop=background, interactive=interactive), signals, keep_going
-    )
+    settings = replace(settings, cluster=None, background_loop=background, interactive=interactive)
     try:
-        return prompt.run(file)
+        return Prompt(root, settings, signals, keep_going).run(file)
     except SignalExit as request:
         return int(str(request))
     finally:
@@ -104,18 +102,16 @@ class Prompt:
             return code
         finally:
             self._signals.exiting = True
-            self._stop("quit")
+            if run := self._active_run:
+                run.stop("quit")
             self._background.stop_callbacks.clear()
             self._background.run(self._close())
 
     async def _open(self, file: ClusterFile) -> PromptContext:
-        session = await self._stack.enter_async_context(
-            Session.open(file, self._settings.state_dir, read_only=self._settings.read_only)
-        )
+        state_dir, read_only = self._settings.state_dir, self._settings.read_only
+        session = await self._stack.enter_async_context(Session.open(file, state_dir, read_only=read_only))
         await session.refresh()
-        context = PromptContext(
-            session, self._settings.state_dir, self._settings.interactive, show_events=self._settings.interactive
-        )
+        context = PromptContext(session, state_dir, self._settings.interactive, show_events=self._settings.interactive)
         self._event_task = asyncio.create_task(self._print_events(context))
         return context
 
@@ -212,11 +208,8 @@ class Prompt:
             self._background.stop_callbacks[-1]("SIGINT")
             return
         run = self._active_run
-        choices = (
-            INTERRUPT_CHOICES
-            if run and run.stop == self._background.stop_callbacks[-1]
-            else {name: INTERRUPT_CHOICES[name] for name in ("wait", "stop")}
-        )
+        can_leave = run and run.stop == self._background.stop_callbacks[-1]
+        choices = {name: text for name, text in INTERRUPT_CHOICES.items() if can_leave or name != "leave"}
         choice = "wait"
         with suppress(click.Abort, KeyboardInterrupt):
             choice = ask_choice("a change is running", choices, "wait")
@@ -229,26 +222,19 @@ class Prompt:
         run = self._active_run
         if run is None or not self._settings.interactive:
             return True
-        return click.confirm(
-            f"{run.plan.title} is running. Stop it after the current step and quit", default=False, err=True
-        )
+        question = f"{run.plan.title} is running. Stop it after the current step and quit"
+        return click.confirm(question, default=False, err=True)
 
     def _print_remaining(self) -> None:
         """Print what this operator has left changed; not to the output of a script."""
         session = self.context.session
         try:
-            lines = list_lasting_changes(
-                list_past_changes(read_newest_records(session.journal, self.context.state_dir, session.cluster)),
-                session.snapshot,
-            )
+            records = read_newest_records(session.journal, self.context.state_dir, session.cluster)
+            lines = list_lasting_changes(list_past_changes(records), session.snapshot)
         except JournalError as error:
             lines = (f"It is unknown what you have left changed: {error}",)
         for line in lines:
             echo(clean(line, limit=1000), err=not self._settings.interactive)
-
-    def _stop(self, source: str) -> None:
-        if run := self._active_run:
-            run.stop(source)
 
     def _make_greeting(self) -> Iterator[str]:
         session = self.context.session
@@ -261,9 +247,8 @@ class Prompt:
         if session.read_only:
             yield f"read-only: {session.journal_problem}"
         else:
-            yield from (
-                f"interrupted: {run.summary}; `unfinished` lists them" for run in session.list_unfinished_runs()
-            )
+            for run in session.list_unfinished_runs():
+                yield f"interrupted: {run.summary}; `unfinished` lists them"
         yield "Type `help` for a list of commands, `quit` to exit."
 
     def _enable_completion(self) -> None:

@@ -5,6 +5,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import datetime
 from functools import partial
+from itertools import takewhile
 from pathlib import Path
 
 import msgspec
@@ -13,8 +14,9 @@ import console
 from console.change.engine.cluster_lock import format_owner
 from console.change.journal import JournalError, read_recent_changes
 from console.change.journal.history import read_timeline
-from console.cli.command_list import COMMAND_MODULES as CLI_COMMANDS
+from console.cli.command_list import COMMAND_MODULES
 from console.cli.commands.change import follow_run
+from console.cli.commands.status import run_blocking
 from console.cli.commands.timeline import format_incident
 from console.cli.commands.topology import print_topology
 from console.cli.common.echo import echo
@@ -91,12 +93,8 @@ def _show_node(context: PromptContext, args: list[str]) -> None:
         print_findings(own, snapshot)
     print_lines(format_event(at, change) for at, change in context.events if name in change.subject.split("/"))
     try:
-        print_lines(
-            map(
-                summarize_change,
-                read_recent_changes(context.session.journal, context.state_dir, context.session.cluster, name),
-            )
-        )
+        changes = read_recent_changes(context.session.journal, context.state_dir, context.session.cluster, name)
+        print_lines(map(summarize_change, changes))
     except JournalError as problem:
         print_lines([f"changes unknown: {problem}"])
     actions = [action.name for action in context.session.actions if name in action.list_targets(snapshot)]
@@ -137,8 +135,6 @@ def _show_timeline(context: PromptContext, args: list[str]) -> None:
 
 
 def _follow(context: PromptContext, args: list[str]) -> int:
-    from console.cli.commands.status import run_blocking
-
     if context.session.run is None:
         raise UsageError("No change was started in this console")
     return run_blocking(follow_run(context.session.run, False))
@@ -156,11 +152,8 @@ def _reverse(context: PromptContext, args: list[str]) -> list[str] | None:
     if result is None:
         raise UsageError("No completed change in this console")
     print_aftercare(result)
-    return (
-        ["run", *shlex.split(str(result.reversal)), *args]
-        if result.reversal and (context.interactive or args)
-        else None
-    )
+    should_run = result.reversal and (context.interactive or args)
+    return ["run", *shlex.split(str(result.reversal)), *args] if should_run else None
 
 
 PLAIN_COMMANDS = (
@@ -235,19 +228,17 @@ def parse_line(context: PromptContext, line: str) -> tuple[CommandHandler | None
         return command.handler, rest if command.handler else [*(shlex.split(command.short_for) or [name]), *rest]
     if name in actions:
         return None, _make_action_args(name, rest)
-    if name in CLI_COMMANDS and name not in EXCLUDED_COMMANDS:
+    if name in COMMAND_MODULES and name not in EXCLUDED_COMMANDS:
         return None, [name, *rest]
-    known = [*(command.name for command in PLAIN_COMMANDS), *sorted(actions), *CLI_COMMANDS]
+    known = [*(command.name for command in PLAIN_COMMANDS), *sorted(actions), *COMMAND_MODULES]
     hint = suggest_name(name, known)
     raise UsageError(f"Unknown command '{name}'; {hint}`help` lists all commands")
 
 
 def _make_action_args(action: str, rest: list[str]) -> list[str]:
     """The arguments for an action: `run` for one target, a runbook for several."""
-    targets = 0
-    while targets < len(rest) and not rest[targets].startswith("-"):
-        targets += 1
-    return ["run", action, *rest] if targets < 2 else ["runbook", "run", action, *rest]
+    targets = list(takewhile(lambda arg: not arg.startswith("-"), rest))
+    return ["run", action, *rest] if len(targets) < 2 else ["runbook", "run", action, *rest]
 
 
 def format_help(context: PromptContext) -> Iterable[str]:
@@ -256,7 +247,7 @@ def format_help(context: PromptContext) -> Iterable[str]:
         yield f"{command.name} {command.usage}".strip() + f": {command.description}"
     for action in context.session.actions:
         yield f"{action.name} {'TARGET...' if action.tier != 'replica_set' else '[TARGET]'}: {action.description}"
-    others = sorted(set(CLI_COMMANDS) - EXCLUDED_COMMANDS - {command.name for command in PLAIN_COMMANDS})
+    others = sorted(set(COMMAND_MODULES) - EXCLUDED_COMMANDS - {command.name for command in PLAIN_COMMANDS})
     yield f"Also available: {', '.join(others)}; use --help for details"
 
 

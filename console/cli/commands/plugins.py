@@ -109,10 +109,8 @@ async def _test_plugin(name: str, change: str, as_json: bool) -> bool:
     try:
         suites = await list_suite_runs(file, instances, other, name, change)
         if not suites:
-            raise UsageError(
-                f"{file.path} does not use a plugin '{name}'; it uses: "
-                f"{', '.join(_list_used_plugins(file.table)) or 'none'}"
-            )
+            used = ", ".join(sorted(set(_find_plugin_names(msgspec.to_builtins(file.table))))) or "none"
+            raise UsageError(f"{file.path} does not use a plugin '{name}'; it uses: {used}")
         if change:
             _record_test(file, name, change, suites)
         broken = [await _run_trial(name, trial, as_json) for trial in suites]
@@ -149,26 +147,19 @@ async def _run_trial(plugin: str, trial: SuiteRun, as_json: bool) -> bool:
             fields = {"plugin": plugin, "port": trial.suite.port, "name": trial.name}
             echo_json({**fields, "says": outcome.name, "verdict": outcome.result, "why": outcome.reason})
         elif not needs_change:
-            echo(
-                f"  {RESULT_LABELS[outcome.result]:<11} {outcome.name}{f': {outcome.reason}' if outcome.reason else ''}"
-            )
+            reason = f": {outcome.reason}" if outcome.reason else ""
+            echo(f"  {RESULT_LABELS[outcome.result]:<11} {outcome.name}{reason}")
     if skipped and not as_json:
         echo(f"  not tested  {skipped} that change something; `--change {trial.name}` runs them")
     return broken
 
 
-def _list_used_plugins(table: object) -> list[str]:
-    """The plugins in a cluster file."""
-    names: set[str] = set()
-
-    def walk(value: object) -> None:
-        if isinstance(value, dict):
-            names.update(v for k, v in value.items() if k == "plugin" and isinstance(v, str))
-            for inner in value.values():
-                walk(inner)
-        elif isinstance(value, list | tuple):
-            for inner in value:
-                walk(inner)
-
-    walk(msgspec.to_builtins(table))
-    return sorted(names)
+def _find_plugin_names(value: object) -> Iterator[str]:
+    """The value of each key `plugin` in nested tables and lists."""
+    if isinstance(value, dict):
+        if isinstance(name := value.get("plugin"), str):
+            yield name
+        value = list(value.values())
+    if isinstance(value, list | tuple):
+        for item in value:
+            yield from _find_plugin_names(item)

@@ -4,6 +4,7 @@ import asyncio
 import sys
 import time
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path
 
 from console import lab
@@ -11,7 +12,6 @@ from console.change.model.action import Value
 from console.change.runbook import Runbook
 from console.change.runbook.conditions import CONDITIONS
 from console.change.runbook.execution import RunbookRun
-from console.change.runbook.operator import Operator
 from console.cli.commands.runbook_run import OUTCOME_EXIT_CODES, TerminalOperator, follow_runbook
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import UsageError, get_settings
@@ -53,11 +53,10 @@ async def run_rehearsal(runbook: Runbook, given: Mapping[str, Value], as_json: b
 def _read_traffic(state_dir: Path) -> dict[str, object]:
     """Results of the test traffic; writes cannot be counted without a Primary."""
     try:
-        return {
-            name: value for name, value in lab.read_traffic_report(LAB_NAME, state_dir).items() if name in TRAFFIC_KEYS
-        }
+        report = lab.read_traffic_report(LAB_NAME, state_dir)
     except lab.LabError as error:
         return {ERROR_KEY: str(error)}
+    return {name: value for name, value in report.items() if name in TRAFFIC_KEYS}
 
 
 async def _run(
@@ -70,10 +69,7 @@ async def _run(
             lab.kill(LAB_NAME, state_dir, node)
         await _wait_for_fault(runbook, session)
         values = runbook.resolve_rehearsal_values(given, await session.refresh())
-
-        async def start(session: Session, operator: Operator) -> RunbookRun:
-            return await RunbookRun.start(session, operator, runbook, values, "a rehearsal")
-
+        start = partial(RunbookRun.start, runbook=runbook, values=values, reason="a rehearsal")
         approver = asyncio.create_task(_approve_all(session))
         try:
             return await follow_runbook(session, operator, start, as_json)

@@ -74,20 +74,13 @@ def _merge(answers: Sequence[Sequence[Permission]]) -> list[Permission]:
 
 
 def _make_document(permission: Permission) -> dict[str, Any]:
-    return {
-        "where": permission.where,
-        "text": permission.text,
-        "note": permission.note,
-        "problem": permission.problem,
-    }
+    return {"where": permission.where, "text": permission.text, "note": permission.note, "problem": permission.problem}
 
 
 def _format_permissions(use: Use, permissions: Sequence[Permission]) -> str:
     parts = [f"{permissions[0].comment if permissions else '#'} {use}: {USE_DESCRIPTIONS[use]}"]
     for item in permissions:
-        note, missing = (
-            item.note and f"{item.comment} {item.note}",
-            item.problem and f"{item.comment} MISSING: {item.problem}",
-        )
+        note = item.note and f"{item.comment} {item.note}"
+        missing = item.problem and f"{item.comment} MISSING: {item.problem}"
         parts.append("\n".join(line for line in (f"{item.comment} {item.where}", item.text, note, missing) if line))
     return "\n\n".join(parts if permissions else [*parts, "# no permissions needed"])

@@ -18,7 +18,7 @@ from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import find_runbooks, load_runbook
 from console.change.runbook.markdown_report import render_markdown
 from console.change.runbook.operator import Operator
-from console.change.runbook.progress import Progress, list_runbook_runs, read_progress
+from console.change.runbook.progress import list_runbook_runs, read_progress
 from console.change.runbook.report_reader import read_report
 from console.change.runbook.schema import encode_schema
 from console.cli.commands.change import require_reason
@@ -84,12 +84,8 @@ def show(name: str) -> None:
     table, duration = book.table, estimate_duration(_read_records(), book, cluster=cluster)
     print_facts([Row("", table.title), *present_purpose(book), Row("", f"\n{table.about}\n\n" if table.about else "")])
     parameters = [
-        Row(
-            f"--param {parameter.name}=… ({parameter.type})",
-            parameter.says,
-            details=list_facts({"default": parameter.default}),
-        )
-        for parameter in table.parameters
+        Row(f"--param {param.name}=… ({param.type})", param.says, details=list_facts({"default": param.default}))
+        for param in table.parameters
     ]
     times = {stage.key: [make_remark(f"took {stage.summary}")] for stage in duration.stages if stage.duration}
     sections = Section("Parameters", parameters), Section("Stages", present_stages(table.stages, {}, times))
@@ -152,58 +148,58 @@ def run(
 @runbook.command()
 @click.argument("run_id", metavar="[RUN]", default="")
 @CONFIRM_OPTION
-@click.option("--as-it-is", is_flag=True, help="Resume even if the cluster is in a worse state than before.")
+@click.option(
+    "--as-it-is", "accept_state", is_flag=True, help="Resume even if the cluster is in a worse state than before."
+)
 @click.option(
     "--roll-back",
     "--unwind",
-    "unwind",
     is_flag=True,
     help="Roll back the completed stages, in reverse order, instead of resuming.",
 )
 @JSON_LINES_OPTION
 @with_common_options
-def resume(run_id: str, confirm: str | None, as_it_is: bool, unwind: bool, as_json: bool) -> None:
+def resume(run_id: str, confirm: str | None, accept_state: bool, roll_back: bool, as_json: bool) -> None:
     """Resume an interrupted runbook, also one from another console.
 
     Without RUN, list the interrupted runs.
     """
-    with closing(
-        Journal.open(get_settings().state_dir, get_settings().read_cluster_file().table.name, read_only=True)
-    ) as journal:
+    cluster = get_settings().read_cluster_file().table.name
+    with closing(Journal.open(get_settings().state_dir, cluster, read_only=True)) as journal:
         if not run_id:
             for item in list_runbook_runs(journal.read_open_records()):
                 if not item.is_finished:
                     echo(item.summary)
             return
-        progress: Progress = read_progress(journal, run_id)
+        progress = read_progress(journal, run_id)
 
     async def start(session: Session, operator: Operator) -> RunbookRun:
         resumed = await RunbookRun.resume(session, operator, run_id)
-        if unwind:
+        if roll_back:
             resumed.roll_back("the command line")
         return resumed
 
-    operator = TerminalOperator(progress.reason, confirm_plans=confirm is not None, accept_state=as_it_is)
-    book = _without_stages(progress.runbook) if unwind or progress.rolling_back else progress.runbook
+    operator = TerminalOperator(progress.reason, confirm_plans=confirm is not None, accept_state=accept_state)
+    book = _drop_stages(progress.runbook) if roll_back or progress.rolling_back else progress.runbook
     raise click.exceptions.Exit(_execute(book, confirm, operator, start, as_json))
 
 
 @runbook.command()
 @click.argument("run_id", metavar="RUN")
-@click.option("--no", "refuses", is_flag=True, help="Reject the request.")
+@click.option("--no", "reject", is_flag=True, help="Reject the request.")
 @with_common_options
-def approve(run_id: str, refuses: bool) -> None:
+def approve(run_id: str, reject: bool) -> None:
     """Approve a stage of another operator's runbook."""
 
     async def send_answer() -> Approval:
         async with open_session(get_settings().read_cluster_file(), read_only=get_settings().read_only) as session:
-            return await answer_approval(session, run_id, approve=not refuses)
+            return await answer_approval(session, run_id, approve=not reject)
 
     try:
         request = run_blocking(send_answer())
     except (Refused, Unclear) as error:
         raise UsageError(f"Cannot answer the request: {error}") from None
-    echo(f"{'rejected' if refuses else 'approved'} for {request.owner}: {clean(request.says, limit=1000)}")
+    echo(f"{'rejected' if reject else 'approved'} for {request.owner}: {clean(request.says, limit=1000)}")
 
 
 @runbook.command(name="schema")
@@ -235,7 +231,7 @@ def report_run(run_id: str, as_html: bool, folder: Path | None) -> None:
             echo(f"wrote {path}", err=True)
 
 
-def _without_stages(book: Runbook) -> Runbook:
+def _drop_stages(book: Runbook) -> Runbook:
     """A copy without stages, because a rollback asks none of their questions."""
     return Runbook(book.name, replace(book.table, stages=[]), book.path, book.text)
 

@@ -3,7 +3,6 @@
 import sys
 from collections.abc import Awaitable, Callable
 from functools import partial
-from typing import Any
 
 import click
 
@@ -72,13 +71,9 @@ class TerminalOperator:
         if self._confirm_plans:
             return Answer(choice=CONTINUE, confirmation=confirmation)
         print_plan(plan)
-        expected = name or "yes"
-        while (typed := await _ask_text(f"Type {expected} to confirm, `skip` or `stop`")) not in (
-            expected,
-            "skip",
-            "stop",
-        ):
-            pass
+        expected, typed = name or "yes", ""
+        while typed not in (expected, "skip", "stop"):
+            typed = await _ask_text(f"Type {expected} to confirm, `skip` or `stop`")
         if typed == "skip":
             return Answer(choice="skip", reason=await _ask_text("reason for skipping this stage"))
         return Answer(choice=CONTINUE, confirmation=confirmation) if typed == expected else Answer(choice="stop")
@@ -91,9 +86,8 @@ class TerminalOperator:
             return Answer(choice="stop")
         choices = {name: text for name, (choice, text) in PROBLEM_CHOICES.items() if choice in question.choices}
         choice, _ = PROBLEM_CHOICES[await ask_operator(partial(ask_choice, "choose", choices, "stop"))]
-        return Answer(
-            choice=choice, reason=await _ask_text("reason for skipping this stage") if choice == "skip" else ""
-        )
+        reason = await _ask_text("reason for skipping this stage") if choice == "skip" else ""
+        return Answer(choice=choice, reason=reason)
 
 
 async def _ask_text(prompt: str) -> str:
@@ -138,14 +132,13 @@ async def follow_runbook(
 
 def _print_progress(event: RunbookEvent, run: RunbookRun, as_json: bool) -> None:
     if as_json:
-        fields = {"runbook_run": run.progress.id, "kind": event.kind, "says": event.message}
+        fields: dict[str, object] = {"runbook_run": run.progress.id, "kind": event.kind, "says": event.message}
         fields["stage"] = event.task.key if event.task else ""
-        details: dict[str, Any] = {}
         if event.run_event:
-            details["event"] = event_to_json(event.run_event)
+            fields["event"] = event_to_json(event.run_event)
         if event.plan:
-            details["plan"] = plan_to_json(event.plan)
-        echo_json({**fields, **details})
+            fields["plan"] = plan_to_json(event.plan)
+        echo_json(fields)
     elif event.run_event:
         print_event(event.run_event)
     elif check := event.check:

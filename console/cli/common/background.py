@@ -32,10 +32,6 @@ class BackgroundLoop:
         self._thread = threading.Thread(target=self._loop.run_forever, name="background", daemon=True)
         self._thread.start()
 
-    def submit(self, work: Coroutine[Any, Any, T]) -> None:
-        """Start work without waiting for it."""
-        asyncio.run_coroutine_threadsafe(work, self._loop)
-
     def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Wait for the result of work, and ask its questions meanwhile. Raises KeyboardInterrupt if cancelled."""
         context = click.get_current_context(silent=True)

@@ -4,6 +4,7 @@ import os
 import sys
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -20,6 +21,9 @@ if TYPE_CHECKING:
 
 APP_NAME = "watchkeeper"
 Command = TypeVar("Command", bound=Callable[..., Any])
+PATH_TYPE = click.Path(path_type=Path)
+CLUSTER_HELP = "Cluster file, or its name (default: WATCHKEEPER_CLUSTER, or the only cluster file)."
+STATE_DIR_HELP = "Directory of the journal and the lab (default: WATCHKEEPER_STATE_DIR, or as `info` shows)."
 JSON_OPTION = click.option("--json", "as_json", is_flag=True, help="Print one JSON document.")
 JSON_LINES_OPTION = click.option("--json", "as_json", is_flag=True, help="Print one JSON object per line.")
 
@@ -133,26 +137,10 @@ class Settings:
 
 def with_common_options(command: Command) -> Command:
     """Add the options that every command has."""
-    for option in (
-        click.option(
-            "--state-dir",
-            "state_dir_option",
-            metavar="DIR",
-            type=click.Path(path_type=Path),
-            expose_value=False,
-            callback=_store_option,
-            help="Directory of the journal and the lab (default: WATCHKEEPER_STATE_DIR, or as `info` shows).",
-        ),
-        click.option(
-            "--cluster",
-            metavar="FILE|NAME",
-            expose_value=False,
-            callback=_store_option,
-            help="Cluster file, or its name (default: WATCHKEEPER_CLUSTER, or the only cluster file).",
-        ),
-    ):
-        command = option(command)
-    return command
+    option = partial(click.option, expose_value=False, callback=_store_option)
+    cluster = option("--cluster", metavar="FILE|NAME", help=CLUSTER_HELP)
+    state_dir = option("--state-dir", "state_dir_option", metavar="DIR", type=PATH_TYPE, help=STATE_DIR_HELP)
+    return cluster(state_dir(command))
 
 
 def get_settings() -> Settings:

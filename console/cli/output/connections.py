@@ -16,10 +16,8 @@ RESULT_STYLES = {RowStatus.OK: "up", RowStatus.FAILED: "down", RowStatus.SKIPPED
 
 async def print_connection_test(path: Path, *, as_json: bool) -> int:
     """Test every connection in the cluster file; returns the number of failures."""
-    failed = 0
-    async with aclosing(
-        run_connection_test(path, get_settings().plugins, get_settings().state_dir, check_journal)
-    ) as rows:
+    settings, failed = get_settings(), 0
+    async with aclosing(run_connection_test(path, settings.plugins, settings.state_dir, check_journal)) as rows:
         async for row in rows:
             if row.status is RowStatus.TRYING:
                 continue
@@ -35,9 +33,8 @@ async def print_connection_test(path: Path, *, as_json: bool) -> int:
 
 def print_connection(row: ConnectionRow) -> None:
     """Print one row of the connection test, and below it the fix if it failed."""
-    label = make_text(
-        f"{row.status.upper() if row.status is RowStatus.FAILED else row.status:<8}", RESULT_STYLES[row.status]
-    )
+    status = row.status.upper() if row.status is RowStatus.FAILED else row.status
+    label = make_text(f"{status:<8}", RESULT_STYLES[row.status])
     print_line(label.append_text(make_text(f"{row.subject:<14} {row.test:<10} {row.message}", "default")))
     if row.fix:
         print_line(make_text(f"        fix: {row.fix}"))

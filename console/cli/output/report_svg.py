@@ -2,7 +2,7 @@
 
 import io
 import tomllib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from functools import cache
 from html import escape
 from pathlib import Path
@@ -54,9 +54,8 @@ SVG_TEMPLATE = """\
 
 def render_html_report(report: RunReport) -> str:
     """The report as HTML, with all screenshots."""
-    return render_html(
-        report, [(figure, render_svg(figure, report, f"m{n}")) for n, figure in enumerate(report.figures, 1)]
-    )
+    drawings = [(figure, render_svg(figure, report, f"m{number}")) for number, figure in enumerate(report.figures, 1)]
+    return render_html(report, drawings)
 
 
 def write_screenshots(report: RunReport, folder: Path) -> Iterator[Path]:
@@ -97,42 +96,27 @@ def render_svg(figure: ReportFigure, report: RunReport, unique_id: str) -> str:
 
 def _render_tiers(state: ClusterState) -> Table:
     """The three tiers side by side, as on the dashboard."""
-    balancers = sorted(state.balancers)
-    pools = [[name, *(state.pools.get(name, {}).get(lb, "") for lb in balancers)] for name in state.servers]
     servers = _render_tier(
         f"APP SERVERS  {_format_count(state.servers, SERVING_STATE)} in service",
-        ["name", "state", *balancers],
-        ([_style((row[0], "strong")), _render_status(state.servers[row[0]]), *map(Text, row[1:])] for row in pools),
+        state.servers,
+        {lb: [Text(state.pools.get(name, {}).get(lb, "")) for name in state.servers] for lb in sorted(state.balancers)},
     )
-    balancer_tier = _render_tier(
-        f"BALANCERS  {_format_count(state.balancers, ANSWERING_STATE)} up",
-        ["name", "state"],
-        ([_style((name, "strong")), _render_status(status)] for name, status in state.balancers.items()),
-    )
+    balancers = _render_tier(f"BALANCERS  {_format_count(state.balancers, ANSWERING_STATE)} up", state.balancers, {})
     primary = f"Primary {state.primary}" if state.primary else "no Primary"
-    members = _render_tier(
-        f"REPLICA SET  {primary}{'' if state.term is None else f', term {state.term}'}",
-        ["name", "state", "lag"],
-        (
-            [
-                _style((name, "strong")),
-                _render_status(status),
-                Text(_format_lag(state.lag_s.get(name)), justify="right"),
-            ]
-            for name, status in state.members.items()
-        ),
-    )
+    term = "" if state.term is None else f", term {state.term}"
+    lags = [Text(_format_lag(state.lag_s.get(name)), justify="right") for name in state.members]
     tiers = Table.grid(padding=(0, 4))
-    tiers.add_row(*(Text(" ") if part is None else part for part in (servers, balancer_tier, members)))
+    tiers.add_row(servers, balancers, _render_tier(f"REPLICA SET  {primary}{term}", state.members, {"lag": lags}))
     return tiers
 
 
-def _render_tier(title: str, columns: Iterable[str], rows: Iterable[list[Text]]) -> Group:
+def _render_tier(title: str, statuses: Mapping[str, str], columns: Mapping[str, list[Text]]) -> Group:
+    """The name and state of each node, then the other columns."""
     table = Table(box=None)
-    for column in columns:
-        table.add_column(_style((column, "quiet")), no_wrap=True, overflow="ellipsis", max_width=28)
-    for row in rows:
-        table.add_row(*row)
+    for heading in ("name", "state", *columns):
+        table.add_column(_style((heading, "quiet")), no_wrap=True, overflow="ellipsis", max_width=28)
+    for index, (name, status) in enumerate(statuses.items()):
+        table.add_row(_style((name, "strong")), _render_status(status), *(cells[index] for cells in columns.values()))
     return Group(_style((f" {title}", "title")), table)
 
 

@@ -66,13 +66,10 @@ def print_service(snapshot: Snapshot) -> None:
 
 def print_tier(snapshot: Snapshot, tier: str, pattern: str = "") -> None:
     """Print the table of a tier; only matching rows if a pattern is given."""
+    servers = map(_format_server, snapshot.app_servers)
     members = map(_format_member, snapshot.replica_set.members)
     tables = {
-        "app": (
-            "application server",
-            ["health", "pools", "sessions", "ms", "seen"],
-            map(_format_server, snapshot.app_servers),
-        ),
+        "app": ("application server", ["health", "pools", "sessions", "ms", "seen"], servers),
         "balancer": ("balancer", ["health", "version", "up for", "seen"], map(_format_balancer, snapshot.balancers)),
         "replica_set": ("member", ["state", "health", "votes", "lag", "version", "seen"], members),
         "node": ("node", ["health", "roles", "domain", "load", "service", "seen"], map(_format_node, snapshot.nodes)),
@@ -117,10 +114,8 @@ def print_line(line: Text) -> None:
 
 
 def _format_server(server: AppServer) -> list[Text]:
-    pools = [
-        f"{balancer} {_format_entries(list(entries))}"
-        for balancer, entries in groupby(server.entries, lambda p: p.balancer)
-    ]
+    by_balancer = groupby(server.entries, lambda entry: entry.balancer)
+    pools = [f"{balancer} {_format_entries(list(entries))}" for balancer, entries in by_balancer]
     sessions, latency = format_number(server.sessions, "{}", "-"), format_number(server.latency_ms, "{:.0f}", "")
     return _list_cells(server, ", ".join(pools) or "in no pool", sessions, latency)
 
@@ -147,12 +142,7 @@ def _format_node(node: Node) -> list[Text]:
 def _list_cells(part: AppServer | Balancer | Member | Node, *values: str) -> list[Text]:
     """Name and health, then the values, then the age."""
     health = f"{part.health}: {part.reason}" if part.reason and part.health != "up" else str(part.health)
-    return [
-        make_text(part.name),
-        make_text(health, part.health),
-        *map(make_text, values),
-        make_text(format_age(part.age_s)),
-    ]
+    return [make_text(part.name), make_text(health, part.health), *map(make_text, (*values, format_age(part.age_s)))]
 
 
 def make_text(text: str, style: str = "") -> Text:
@@ -172,9 +162,7 @@ def print_rows(heading: str, columns: list[str], rows: Iterable[list[Text]], pat
 
 
 def _make_table(heading: str, columns: list[str], rows: Iterable[list[Text]]) -> Table:
-    table = Table(box=None, pad_edge=False, header_style="bold")
-    for column in (heading, *columns):
-        table.add_column(column)
+    table = Table(heading, *columns, box=None, pad_edge=False, header_style="bold")
     for row in rows:
         table.add_row(*row)
     return table

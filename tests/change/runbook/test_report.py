@@ -265,6 +265,12 @@ def test_a_screen_has_a_word_for_each_colour() -> None:
         assert said in words
 
 
+def test_each_figure_names_its_record() -> None:
+    report = found(one_run())
+    numbers = re.findall(r"UTC, record (\d+)</figcaption>", render_html_report(report))
+    assert numbers == [str(figure.record_seq) for figure in report.figures] != []
+
+
 def test_html_and_screens_load_nothing_and_have_no_scripts() -> None:
     page = render_html_report(found(one_run()))
     assert "default-src 'none'" in page
