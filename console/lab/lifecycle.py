@@ -1,5 +1,6 @@
 """Starts a lab, and stops it and deletes its files."""
 
+import os
 import shutil
 import signal
 import threading
@@ -39,8 +40,8 @@ def up(name: str, state_dir: Path, report: ProgressCallback, traffic: bool = Tru
         with _raise_on_signal():
             try:
                 _remove(home, keep=True)
-                record = LabRecord(choose_layout(name, home), *binaries)
-                start_lab(record, report=report, traffic=traffic, owned=owned)
+                record = LabRecord(choose_layout(name, home), *binaries, owner_pid=os.getpid() if owned else None)
+                start_lab(record, report=report, traffic=traffic)
                 return read_status(record)
             except BaseException:
                 _remove(home)

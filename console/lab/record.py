@@ -26,6 +26,7 @@ class LabRecord(msgspec.Struct):
     sizes: dict[str, Size] = {}
     processes: dict[str, LabProcess] = {}
     ready: bool = False  # its start finished
+    owner_pid: int | None = None  # the lab stops when this process ends
 
     def save(self) -> None:
         """Write the record atomically, readable by its owner only."""

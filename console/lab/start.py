@@ -14,7 +14,7 @@ from console.lab.size import get_initial_size
 STEP_TIMEOUT_S = 60.0  # for each step; all of them take about 6 s on two cores
 
 
-def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool, owned: bool) -> None:
+def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool) -> None:
     """Start every process of a lab, report the progress, and wait until it is healthy.
 
     Raises LabError if a process ended, or a step timed out.
@@ -24,7 +24,7 @@ def start_lab(record: LabRecord, *, report: ProgressCallback, traffic: bool, own
     record.sizes = {node.name: size for node in NODES if (size := get_initial_size(node))}
     record.save()
     files.write_all(layout, record.haproxy)
-    if owned:
+    if record.owner_pid:
         startup.spawn("guard", processes.make_python_argv("guard", layout.dir, *map(str, processes.identify_self())))
     for node in list_initial_nodes("member"):
         nodes.start_service(record, node)

@@ -34,6 +34,7 @@ class LabStatus(Immutable):
     cluster_file: Path
     urls: tuple[str, ...]
     nodes: tuple[NodeStatus, ...]
+    owner_pid: int | None
 
     def to_json(self) -> dict[str, object]:
         """Return what `watchkeeper lab status --json` prints."""
@@ -72,4 +73,5 @@ def read_status(record: LabRecord) -> LabStatus:
         port = layout.ports.list_for_role(node.role)[0]
         nodes.append(NodeStatus(node.name, node.role, layout.get_address(node), port, process.pid, state))
     urls = tuple(f"http://{address}:{port}" for _, address, port in layout.list_frontends())
-    return LabStatus(layout.name, layout.get_path(), layout.get_path("cluster.toml"), urls, tuple(nodes))
+    cluster_file = layout.get_path("cluster.toml")
+    return LabStatus(layout.name, layout.get_path(), cluster_file, urls, tuple(nodes), record.owner_pid)

@@ -10,6 +10,9 @@ from pathlib import Path
 import psutil
 import pytest
 
+from console import lab as labs
+from tests.conftest import RunningLab
+
 pytestmark = pytest.mark.live
 
 STARTED = "spare nodes are up"
@@ -71,3 +74,11 @@ def test_a_signal_that_ends_it_stops_the_lab_too(short_dir: Path, number: signal
     while (left := left_of(state_dir) or list(state_dir.iterdir())) and time.monotonic() < deadline_s:
         time.sleep(0.1)
     assert left == []
+
+
+def test_a_lab_that_was_already_running_keeps_running(lab: RunningLab) -> None:
+    before = labs.status(lab.name, lab.state_dir)
+    process = demo(lab.state_dir)
+    _, err = process.communicate()
+    assert process.returncode == 0, err
+    assert labs.status(lab.name, lab.state_dir) == before

@@ -19,7 +19,7 @@ from console.change.model.events import Event, Outcome
 from console.change.model.plan import Plan, describe_refusals
 from console.change.planning.registry import ACTIONS, find_action
 from console.cli.commands.status import ask_operator, open_session, run_blocking
-from console.cli.common.echo import echo, echo_json
+from console.cli.common.echo import echo, echo_json, ignore_output_errors
 from console.cli.common.settings import (
     JSON_LINES_OPTION,
     JSON_OPTION,
@@ -275,7 +275,7 @@ async def _watch_aftercare(session: Session, started: Run, as_json: bool, watch_
             if time.monotonic() >= deadline_s or started.stopped_by:
                 break
     aftercare = session.assess_last_change()
-    with contextlib.suppress(OSError):
+    with ignore_output_errors():
         if aftercare and as_json:
             echo_json(report_to_json(aftercare, started.id, datetime.now(UTC)))
         elif aftercare:
@@ -291,16 +291,16 @@ async def follow_run(started: Run, as_json: bool) -> int:
 
 
 async def _handle_event(event: Event, started: Run, as_json: bool) -> None:
-    with contextlib.suppress(OSError):  # a closed terminal must not end the run
+    with ignore_output_errors():
         if as_json:
             echo_json(event_to_json(event))
         else:
             print_event(event)
     if event.choices:
-        started.answer(await _choose(event, as_json))
+        started.answer(await choose_at_deadline(event, as_json))
 
 
-async def _choose(event: Event, as_json: bool) -> str:
+async def choose_at_deadline(event: Event, as_json: bool) -> str:
     """The operator's choice; without a terminal, roll back."""
     if as_json or not sys.stdin.isatty():
         return "undo"

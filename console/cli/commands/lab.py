@@ -1,6 +1,7 @@
 """The commands `lab`, a real cluster on this machine, and `demo`, the console on it."""
 
 import asyncio
+import os
 from contextlib import aclosing, suppress
 from functools import partial
 
@@ -103,7 +104,8 @@ for _fault, _help in FAULT_HELP.items():
 def demo(context: click.Context, plain: bool, keep_going: bool) -> None:
     """Start a lab and open the console on it.
 
-    When the console closes, the lab stops and its files are deleted. Without a terminal, the status is printed once.
+    When the console closes, the lab stops and its files are deleted, unless it was already running.
+    Without a terminal, the status is printed once.
     """
     state_dir, config_dir = get_settings().state_dir, get_settings().config_dir
     full_screen = not plain and can_show_tui()
@@ -123,7 +125,8 @@ def demo(context: click.Context, plain: bool, keep_going: bool) -> None:
             code = 0
             print_snapshot(run_blocking(_wait_until_ready(file)))
     finally:
-        cluster_lab.down("lab", state_dir)
+        if started.owner_pid == os.getpid():
+            cluster_lab.down("lab", state_dir)
     raise click.exceptions.Exit(code)
 
 

@@ -12,9 +12,9 @@ from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import BUNDLED_DIR
 from console.change.runbook.operator import CONTINUE, Answer, Choice, Operator, RunbookEvent, StageQuestion
-from console.cli.commands.change import ask_choice, stop_on_signals
+from console.cli.commands.change import ask_choice, choose_at_deadline, stop_on_signals
 from console.cli.commands.status import ask_operator
-from console.cli.common.echo import echo, echo_json
+from console.cli.common.echo import echo, echo_json, ignore_output_errors
 from console.cli.common.settings import UsageError
 from console.cli.output.plan_text import print_event, print_plan
 from console.cli.output.tables import print_facts
@@ -126,7 +126,10 @@ async def follow_runbook(
     run = await start(session, operator)
     with stop_on_signals(run.stop):
         async for event in run.execute():
-            _print_progress(event, run, as_json)
+            with ignore_output_errors():
+                _print_progress(event, run, as_json)
+            if event.run_event and event.run_event.choices and session.run:
+                session.run.answer(await choose_at_deadline(event.run_event, as_json))
     return run
 
 

@@ -1,8 +1,11 @@
 """Prints text; control characters, which could change the terminal or hide a part of the text, are made visible."""
 
 import json
+import os
 import re
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 
 import click
 import msgspec
@@ -26,6 +29,21 @@ def echo_encoded_json(document: str) -> None:
     """Print encoded JSON, with invisible characters as \\u escapes: its content stays the same."""
     sys.stdout.buffer.write(NON_ASCII_PATTERN.sub(_escape, document).encode() + b"\n")
     sys.stdout.buffer.flush()
+
+
+def discard_output() -> None:
+    """Replace a closed stdout, which would cause another error at exit."""
+    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+
+
+@contextmanager
+def ignore_output_errors() -> Iterator[None]:
+    """A closed terminal or pipe must not end a change."""
+    with suppress(OSError, SystemExit):  # rich exits at a closed pipe
+        try:
+            yield
+        except BrokenPipeError:
+            discard_output()
 
 
 def _escape(match: re.Match[str]) -> str:

@@ -3,12 +3,11 @@
 import errno
 import io
 import os
-import sys
 from collections.abc import Callable
 
 import click
 
-from console.cli.common.echo import echo
+from console.cli.common.echo import discard_output, echo
 from console.ports.system.error import OperatorError
 
 EXIT_INTERRUPTED = 130
@@ -31,7 +30,7 @@ def run_for_exit_code(command: Callable[[], int | None]) -> int:
     except (click.Abort, KeyboardInterrupt):
         return EXIT_INTERRUPTED
     except BrokenPipeError:
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # stdout is closed: avoid another error at exit
+        discard_output()
         return 0
     except Exception as crash:  # noqa: BLE001 - Python's own report may show secrets
         from traceback import format_exc

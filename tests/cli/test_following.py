@@ -1,0 +1,52 @@
+"""Following a change or a runbook: a closed output, and the question at a deadline."""
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.cli.conftest import Typing
+from tests.cli.console_process import NAME, ConsoleProcess
+
+RUNBOOK = ("runbook", "run", "drain", "app2", "--reason", "test", "--confirm", NAME)
+ACTION = ("run", "drain", "app2", "--reason", "test", "--yes")
+OPEN_SESSIONS = f"world({NAME!r}).set_sessions('app2', 2)"
+
+
+@pytest.mark.parametrize("args", [ACTION, RUNBOOK, (*RUNBOOK, "--json")], ids=["action", "runbook", "json"])
+def test_a_closed_pipe_does_not_end_the_run(tmp_path: Path, args: tuple[str, ...]) -> None:
+    console = ConsoleProcess(tmp_path)
+    with console.start(*args) as process:
+        assert process.stdout
+        assert process.stderr
+        process.stdout.close()
+        errors = process.stderr.read()
+    assert (process.returncode, errors) == (0, "")
+    assert [record.outcome for record in console.records() if record.kind == "plan.finished"] == ["done"]
+
+
+def test_a_runbook_without_a_terminal_rolls_a_drain_back_at_its_deadline(tmp_path: Path) -> None:
+    console = ConsoleProcess(tmp_path, before=OPEN_SESSIONS)
+    code, output = console.run(*RUNBOOK, "--param", "deadline=1", "--json")
+    assert code == 3, output
+    assert json.loads(output.splitlines()[-1])["kind"] == "stopped"
+    assert [record.outcome for record in console.records() if record.kind == "plan.finished"] == ["failed"]
+    assert console.sent[-1].endswith("ready")
+
+
+def test_a_runbook_at_a_terminal_asks_at_the_deadline_of_a_drain(typing: Typing) -> None:
+    program = f"""
+import sys
+from plugins.memory import world
+from console.cli import main
+{OPEN_SESSIONS}
+del sys.argv[1:4]  # python -m console
+main()
+"""
+    operator = typing(NAME, through=(sys.executable, "-c", program))
+    operator.read_until(f"{NAME}> ")
+    operator.type(" ".join((*RUNBOOK, "--param", "deadline=1")))
+    operator.read_until("choose (1 to 4) [wait]: ")
+    operator.type("end-sessions")
+    assert "finished: drain app2: done" in operator.read_until(f"{NAME}> ")
