@@ -11,6 +11,7 @@ import termios
 import threading
 import time
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 import pytest
 
@@ -155,3 +156,18 @@ def test_ctrl_c_works_if_the_parent_shell_ignores_it(typing: Typing) -> None:
     somebody.read_until("prompt-ignored> ")
     somebody.control("C")
     somebody.read_until("prompt-ignored> ")
+
+
+def test_ctrl_c_in_generated_code_does_not_change_the_exit_code(tmp_path: Path) -> None:
+    """Imports generate code, for example for each named tuple."""
+    (tmp_path / "program.py").write_text("""
+import signal
+from console.cli.common.signals import SignalHandler
+signals = SignalHandler()
+try:
+    signals.run_interruptible(lambda: exec("signal.raise_signal(signal.SIGINT)"))
+except KeyboardInterrupt:
+    signals.close()
+    raise SystemExit(7)
+""")
+    assert subprocess.run([sys.executable, "-m", "program"], cwd=tmp_path).returncode == 7

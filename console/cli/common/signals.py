@@ -20,6 +20,10 @@ class SignalExit(BaseException):
     """A signal ends the console; the number is its exit code."""
 
 
+class _Interrupt(KeyboardInterrupt):
+    """If KeyboardInterrupt itself is raised in `exec`, Python later exits by SIGINT, although it was caught."""
+
+
 class SignalHandler:
     """Handles signals only while the main thread is in `run_interruptible` or `run_with_handler`; elsewhere they wait.
 
@@ -114,7 +118,7 @@ class SignalHandler:
 
 
 def _raise_interrupt() -> None:
-    raise KeyboardInterrupt
+    raise _Interrupt
 
 
 def _disable_input_flush(terminal: int) -> list[Any]:
