@@ -1,6 +1,7 @@
 """Following a change or a runbook: a closed output, and the question at a deadline."""
 
 import json
+import signal
 import sys
 from pathlib import Path
 
@@ -26,13 +27,16 @@ def test_a_closed_pipe_does_not_end_the_run(tmp_path: Path, args: tuple[str, ...
     assert [record.outcome for record in console.records() if record.kind == "plan.finished"] == ["done"]
 
 
-def test_a_runbook_without_a_terminal_rolls_a_drain_back_at_its_deadline(tmp_path: Path) -> None:
-    console = ConsoleProcess(tmp_path, before=OPEN_SESSIONS)
-    code, output = console.run(*RUNBOOK, "--param", "deadline=1", "--json")
-    assert code == 3, output
-    assert json.loads(output.splitlines()[-1])["kind"] == "stopped"
-    assert [record.outcome for record in console.records() if record.kind == "plan.finished"] == ["failed"]
-    assert console.sent[-1].endswith("ready")
+def test_a_runbook_without_a_terminal_keeps_waiting_after_the_deadline_of_a_drain(tmp_path: Path) -> None:
+    end_sessions = f"import signal; signal.signal(signal.SIGUSR1, lambda *_: world({NAME!r}).set_sessions('app2', 0))"
+    console = ConsoleProcess(tmp_path, before=f"{OPEN_SESSIONS}\n{end_sessions}")
+    with console.start(*RUNBOOK, "--param", "deadline=1", "--json") as process:
+        assert process.stdout
+        for line in process.stdout:
+            if "end-sessions" in json.loads(line).get("event", {}).get("says", ""):
+                process.send_signal(signal.SIGUSR1)
+    assert process.returncode == 0
+    assert [record.outcome for record in console.records() if record.kind == "plan.finished"] == ["done"]
 
 
 def test_a_runbook_at_a_terminal_asks_at_the_deadline_of_a_drain(typing: Typing) -> None:
@@ -46,7 +50,9 @@ main()
 """
     operator = typing(NAME, through=(sys.executable, "-c", program))
     operator.read_until(f"{NAME}> ")
-    operator.type(" ".join((*RUNBOOK, "--param", "deadline=1")))
+    operator.type(" ".join((*RUNBOOK[:-2], "--param", "deadline=1")))
+    operator.read_until("Type yes to confirm")
+    operator.type("yes")
     operator.read_until("choose (1 to 4) [wait]: ")
     operator.type("end-sessions")
     assert "finished: drain app2: done" in operator.read_until(f"{NAME}> ")

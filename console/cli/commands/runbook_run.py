@@ -47,6 +47,11 @@ class TerminalOperator:
         """Answer every question with yes, and treat manual steps as done: for a rehearsal."""
         self._accept_state = accept_state
 
+    @property
+    def is_present(self) -> bool:
+        """A person answers. Otherwise a step keeps waiting after its deadline, which scripts rely on."""
+        return not self._confirm_plans and sys.stdin.isatty()
+
     async def answer(self, question: StageQuestion) -> Answer:
         """The answer from the options, or from the terminal."""
         if question.kind == "plan" and question.plan:
@@ -82,7 +87,7 @@ class TerminalOperator:
         if self._accept_state and CONTINUE in question.choices:
             self._accept_state = False  # it applies to the present state only, not to later problems
             return Answer(choice=CONTINUE)
-        if self._confirm_plans or not sys.stdin.isatty():
+        if not self.is_present:
             return Answer(choice="stop")
         choices = {name: text for name, (choice, text) in PROBLEM_CHOICES.items() if choice in question.choices}
         choice, _ = PROBLEM_CHOICES[await ask_operator(partial(ask_choice, "choose", choices, "stop"))]
@@ -119,7 +124,10 @@ def check_answerable(runbook: Runbook, file: ClusterFile, confirm: str | None) -
 
 
 async def follow_runbook(
-    session: Session, operator: Operator, start: Callable[[Session, Operator], Awaitable[RunbookRun]], as_json: bool
+    session: Session,
+    operator: TerminalOperator,
+    start: Callable[[Session, Operator], Awaitable[RunbookRun]],
+    as_json: bool,
 ) -> RunbookRun:
     """Run it until it ends or stops, and print its progress."""
     await session.refresh()
@@ -128,7 +136,7 @@ async def follow_runbook(
         async for event in run.execute():
             with ignore_output_errors():
                 _print_progress(event, run, as_json)
-            if event.run_event and event.run_event.choices and session.run:
+            if event.run_event and event.run_event.choices and session.run and operator.is_present and not as_json:
                 session.run.answer(await choose_at_deadline(event.run_event, as_json))
     return run
 
