@@ -179,13 +179,6 @@ LIMITS = [
     ("drain app2", "backends with", SERVER, "entries", {(): "failed"}),
     ("drain app2", "health of lb2", LB2, "age_s", AGES),
     ("drain app2", "health of lb2", LB2, "health", HEALTH),
-    (
-        "drain app2",
-        "health of app2",
-        partial(with_pools, SERVER(health=DOWN), "app2", admin=Admin.MAINT),
-        "sticky",
-        FORBIDDEN,
-    ),
     ("ready app2", "health of app2", SERVER, "age_s", AGES),
 ]
 
@@ -388,3 +381,13 @@ def test_at_most_five_nodes_with_the_same_address_are_named(neighbours: int, sho
     servers = tuple(replace(CALM.app_servers[0], name=f"app{number}") for number in range(neighbours + 1))
     note = make_plan(replace(CALM, app_servers=servers), "drain app1").notes[-1]
     assert (note.count("(app, web)"), bool(re.search(r"\b2 other nodes", note))) == (5, shortened)
+
+
+@pytest.mark.parametrize("sticky", [False, True])
+def test_a_drain_leaves_a_down_server_in_maintenance_if_sticky_clients_would_return(sticky: bool) -> None:
+    plan = make_plan(with_pools(SERVER(health=DOWN), "app2", admin=Admin.MAINT, sticky=sticky), "drain app2")
+    assert (not plan.steps, any("stays in maintenance" in note for note in plan.notes)) == (sticky, sticky)
+
+
+def test_no_forced_configuration_is_offered_while_a_primary_answers() -> None:
+    assert find_action("force-reconfigure").list_targets(with_lost(with_lost(CALM, "db2"), "db3")) == ()
