@@ -7,12 +7,12 @@ from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, w
 from console.cluster.diagnoses.progress import describe_sync_progress
 from console.cluster.diagnoses.replica_set import find_peers_seeing_up
 from console.cluster.diagnoses.steps import suggest_login_fix, suggest_start
-from console.cluster.events.kinds import SERVING_STATES
 from console.cluster.service.writes import measure_stall_s, needs_majority, refuses_connections
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
 from console.cluster.text import format_by_value, inflect, join_names
 
 SECTION = "Members"
+SERVING_STATES = (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
 _STATE_MEANINGS = {
     MemberState.RECOVERING: "it serves no reads and cannot be elected",
     MemberState.ROLLBACK: "it is rolling back writes that were not majority-committed",
