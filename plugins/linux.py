@@ -6,7 +6,18 @@ import shlex
 import msgspec
 from msgspec.structs import replace
 
-from console.api import MALFORMED, Context, Health, HostView, Immutable, RawDocument, Shell, ShellError, parse_digits
+from console.api import (
+    MALFORMED,
+    Context,
+    Health,
+    HostView,
+    Immutable,
+    RawDocument,
+    Shell,
+    ShellError,
+    describe_timeout,
+    parse_digits,
+)
 from plugins._shared.text import fetch_document
 
 BOOT_ID_FILE = "/proc/sys/kernel/random/boot_id"
@@ -77,7 +88,7 @@ class Linux:
             view = parse_host_view(node, completed.stdout)
             return replace(view, cpus_used=self._measure_cpus(node, parse_cpu_time(completed.stdout)))
         except TimeoutError:
-            reason = f"no answer within {self._deadline_s:g} s"
+            reason: str = describe_timeout(self._deadline_s)
         except ShellError as problem:
             reason = str(problem)
         except ValueError as problem:
@@ -110,7 +121,7 @@ class Linux:
         try:
             return (await fetch_document(title, fetch, (ShellError,)),)
         except TimeoutError:
-            return (RawDocument(title=title, problem=f"no answer within {self._deadline_s:g} s"),)
+            return (RawDocument(title=title, problem=describe_timeout(self._deadline_s)),)
 
 
 def parse_host_view(node: str, text: str) -> HostView:

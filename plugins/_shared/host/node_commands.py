@@ -5,7 +5,7 @@ import shlex
 import time
 from collections.abc import Sequence
 
-from console.api import Completed, Context, Permission, Refused, Shell, ShellError, Unclear
+from console.api import Completed, Context, Permission, Refused, Shell, ShellError, Unclear, describe_timeout
 from plugins._shared.host import sudo
 from plugins._shared.host.output import get_message
 from plugins._shared.host.sudo import SUDO_PREFIX, SudoCommand, with_sudo
@@ -51,7 +51,7 @@ class CommandRunner:
         try:
             return await self._run(argv)
         except TimeoutError:
-            raise ReadError(f"no answer within {self._deadline_s:g} s") from None
+            raise ReadError(describe_timeout(self._deadline_s)) from None
         except ShellError as problem:
             raise ReadError(str(problem)) from None
 
