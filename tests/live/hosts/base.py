@@ -19,7 +19,7 @@ PACKAGES = (
     *("systemd", "systemd-sysv", "dbus", "openssh-server", "sudo", "iproute2", "nftables", "procps"),
     *("haproxy", "nginx-light", "python3", "libcurl4", "ca-certificates"),
 )
-LIBRARIES = ("pymongo", "msgspec", "psutil", "h11")
+LIBRARIES = ("pymongo", "msgspec", "psutil", "h11", "click", "platformdirs")
 MASKED = (
     *("apt-daily.timer", "apt-daily-upgrade.timer", "dpkg-db-backup.timer", "e2scrub_all.timer", "fstrim.timer"),
     *("e2scrub_reap.service", "getty@.service", "console-getty.service", "systemd-timesyncd.service"),

@@ -19,7 +19,7 @@ async def test_every_host_is_reached_through_the_jump_host(console: Console) -> 
     assert {balancer["name"]: balancer["health"] for balancer in document["balancers"]} == {"lb1": "up", "lb2": "up"}
     expected = sorted(host.name for host in (*APPS, HAPROXY, NGINX, *MEMBERS, SPARE))
     assert sorted(node["name"] for node in document["nodes"] if node["health"] == "up") == expected
-    assert document["tolerates"] == {"app_servers": 1, "members": 1}
+    assert document["tolerates"] == {"app_servers": 1, "members": 1, "balancers": 1}
 
 
 async def test_only_the_bastions_sshd_can_be_reached_directly(hosts: Lab) -> None:
