@@ -305,7 +305,7 @@ def test_a_plain_text_of_an_older_plugin_gets_its_fix(why: str, does: str) -> No
 
 
 def test_the_code_selects_the_fix_whatever_the_text_says() -> None:
-    assert "DNS" in CheckFailed(Reason("certificate-closed.example ist unbekannt", ReasonCode.UNRESOLVED_NAME)).fix
+    assert "DNS" in CheckFailed(Reason("certificate-closed.example fehlt", ReasonCode.UNRESOLVED_NAME)).fix
     assert CheckFailed(Reason("redirect to /closed"), default_fix="read the log").fix == "read the log"
 
 

@@ -4,6 +4,7 @@ import asyncio
 import errno
 import sqlite3
 from collections.abc import Iterator, Sequence
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -188,7 +189,7 @@ async def test_a_tail_that_was_cut_with_its_anchor_is_found_by_the_copy(journal:
     copy = Copy()
     write(journal, 3)
     await JournalCopier(journal, {"far": copy}).sync("far")
-    with sqlite3.connect(journal.path) as connection:
+    with closing(sqlite3.connect(journal.path)) as connection, connection:
         connection.execute("DELETE FROM record WHERE seq = 3")
     (tmp_path / "journal.anchor").unlink()
     verdict = await verify_copies(journal.path, verify_chain(journal.path), {"far": copy})
