@@ -18,6 +18,7 @@ PYTHON = "3.11"
 PACKAGES = (
     *("systemd", "systemd-sysv", "dbus", "openssh-server", "sudo", "iproute2", "nftables", "procps"),
     *("haproxy", "nginx-light", "python3", "libcurl4", "ca-certificates"),
+    *("keepalived", "cron", "openssl", "xfsprogs", "e2fsprogs", "fdisk", "cloud-guest-utils"),
 )
 LIBRARIES = ("pymongo", "msgspec", "psutil", "h11", "click", "platformdirs")
 MASKED = (
