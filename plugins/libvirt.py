@@ -161,7 +161,7 @@ class LibvirtSize:
         commands = [SudoCommand(self._virsh.make_argv(verb)) for verb in ("dominfo", "vcpucount", "dommemstat")]
         if use is api.Use.ADMINISTRATOR:
             size = make_example_size((await self.look()).size)
-            commands += [SudoCommand.with_any_numbers(argv) for argv in self._make_argvs(size)]
+            commands += [SudoCommand.with_number_wildcards(argv) for argv in self._make_argvs(size)]
         return await self._virsh.commands.list_permissions(commands)
 
     def _make_argvs(self, size: api.Size) -> list[list[str]]:

@@ -11,7 +11,7 @@ from pathlib import Path
 from console.change.model.action import Action
 from console.change.planning.registry import ACTIONS
 from console.change.runbook import schema
-from console.cluster.diagnoses.finding import DECLARATIONS
+from console.cluster.diagnoses.finding import FINDING_TYPES
 from console.ports.protocols.declaration import CAPABILITIES
 from console.tui.key_table import format_default_keys
 from tests.api_reference import describe_api
@@ -25,10 +25,10 @@ def list_findings() -> str:
     """A table for each section, from the declarations in the code."""
     sections: dict[str, list[str]] = {}
     import_module("console.cluster.diagnoses")
-    for declared in sorted(DECLARATIONS.values(), key=lambda declared: (min(declared.ranks.values()), declared.code)):
+    for declared in sorted(FINDING_TYPES.values(), key=lambda declared: (min(declared.ranks.values()), declared.code)):
         meaning = " ".join((declared.detect.__doc__ or "").split())
         row = f"| `{declared.code}` | {', '.join(declared.ranks)} | {meaning} | {declared.advice} |\n"
-        sections.setdefault(import_module(declared.detect.__module__).SECTION, []).append(row)
+        sections.setdefault(import_module(declared.detect.__module__).MANUAL_SECTION, []).append(row)
     head = "| code | severity | meaning | what to do |\n|---|---|---|---|\n"
     return "\n".join(f"## {title}\n\n{head}{''.join(rows)}" for title, rows in sorted(sections.items()))
 

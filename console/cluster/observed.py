@@ -73,7 +73,7 @@ class LatestObservations:
         return self._by_kind[kind]
 
 
-class AgedHealth(Immutable, kw_only=True):
+class HealthWithAge(Immutable, kw_only=True):
     """An observed health, which is UNKNOWN if the observation is stale."""
 
     health: Health
@@ -102,14 +102,14 @@ def is_unanswered(view: View) -> bool:
 
 def judge_health(
     observed: Observed[View] | None, health: Health, reason: str, now_s: float, stale_after_s: float
-) -> AgedHealth:
+) -> HealthWithAge:
     """The health that was seen while it is fresh; UNKNOWN with the reason when it is old or was never seen."""
     if observed is None:
-        return AgedHealth(health=Health.UNKNOWN, reason=NOT_READ_YET, age_s=None)
+        return HealthWithAge(health=Health.UNKNOWN, reason=NOT_READ_YET, age_s=None)
     age_s = observed.age_s(now_s)
     if observed.is_stale(now_s, stale_after_s):
-        return AgedHealth(health=Health.UNKNOWN, reason=f"last seen {age_s:.0f} s ago", age_s=age_s)
-    return AgedHealth(health=health, reason=reason, age_s=age_s)
+        return HealthWithAge(health=Health.UNKNOWN, reason=f"last seen {age_s:.0f} s ago", age_s=age_s)
+    return HealthWithAge(health=health, reason=reason, age_s=age_s)
 
 
 def node_at(layout: Layout, address: str, role: str) -> NodeLine | None:

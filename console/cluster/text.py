@@ -59,7 +59,7 @@ def pluralize(number: int, singular: str, plural: str = "") -> str:
     return f"{number} {inflect(number, singular, plural or f'{singular}s')}"
 
 
-def format_is_are(number: int) -> str:
+def choose_is_or_are(number: int) -> str:
     """`1 is`, `2 are`."""
     return pluralize(number, "is", "are")
 
@@ -75,7 +75,7 @@ def join_names(names: Iterable[str], conjunction: str = "and") -> str:
     return f"{', '.join(first)} {conjunction} {last}" if first else last
 
 
-def format_by_value(values: Mapping[str, object]) -> str:
+def format_grouped_by_value(values: Mapping[str, object]) -> str:
     """Names by value: `db1 and db2 7, db3 8`."""
     groups: dict[str, list[str]] = {}
     for name, value in values.items():

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from console.lab import replica_set
 from console.lab.error import LabError
-from console.lab.ledger import GAP_RESET_FILE, LEDGER_FILE, STATS_FILE, WriteGaps, read_writes
+from console.lab.ledger import LEDGER_FILE, STATS_FILE, WRITE_GAP_RESET_FILE, WriteGaps, read_writes
 from console.lab.record import load_record, write_private
 
 MAX_LOST_IDS = 10
@@ -25,7 +25,7 @@ def read_traffic_report(name: str, state_dir: Path) -> dict[str, object]:
             f"Lab {name!r} was started without traffic. Restart it with `watchkeeper lab down` and `watchkeeper lab up`"
         ) from None
     writes = list(read_writes(layout.get_path(LEDGER_FILE)))
-    reset = layout.get_path(GAP_RESET_FILE)
+    reset = layout.get_path(WRITE_GAP_RESET_FILE)
     since_s = float(reset.read_text()) if reset.exists() else None
     gaps = WriteGaps(since_s)
     for write in writes:
@@ -46,4 +46,4 @@ def read_traffic_report(name: str, state_dir: Path) -> dict[str, object]:
 def reset_write_gaps(name: str, state_dir: Path) -> None:
     """Restart the measurement of write gaps. Raises LabError if there is no such lab."""
     layout = load_record(name, state_dir).layout
-    write_private(layout.get_path(GAP_RESET_FILE), f"{time.monotonic():.6f}".encode())
+    write_private(layout.get_path(WRITE_GAP_RESET_FILE), f"{time.monotonic():.6f}".encode())

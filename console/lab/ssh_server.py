@@ -7,9 +7,9 @@ from contextlib import suppress
 
 from console.lab.layout import NODES, Layout, Node
 from console.lab.record import write_private
-from console.ports.system.imports import import_quietly
+from console.ports.system.imports import import_without_warnings
 
-with import_quietly():
+with import_without_warnings():
     import asyncssh
 
 CHUNK_BYTES = 65536

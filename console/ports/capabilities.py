@@ -11,7 +11,7 @@ from console.ports.protocols import BalancerPort, Persists, SetsAdmin
 from console.ports.protocols.declaration import CAPABILITIES, UNSUPPORTED_REASON
 
 
-def with_refusals(port: BalancerPort, view: BalancerView) -> BalancerView:
+def mark_unsupported_backends(port: BalancerPort, view: BalancerView) -> BalancerView:
     """The view, in which every backend refuses what its plugin does not support."""
     reported = {backend.name: backend for backend in view.pools}
     names = dict.fromkeys((*view.backends, *reported, *(server.backend for server in view.servers)))

@@ -38,7 +38,7 @@ def list_missing_methods(provider: type, port: str) -> tuple[str, ...]:
     return tuple(name for name in list_missing_names(provider, PROTOCOL_BY_PORT[port]) if name != "close")
 
 
-def with_result_check(instance: Any, port: str, plugin: str) -> Any:
+def add_result_type_check(instance: Any, port: str, plugin: str) -> Any:
     """The same plugin, whose `look` raises ResultTypeError instead of returning a value of the wrong type."""
     expected = _get_result_type(port)
     if expected is not None:

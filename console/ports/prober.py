@@ -9,7 +9,7 @@ from console.cluster.service.meter import has_too_many_failures
 from console.cluster.snapshot import Probe, ProbeFailure, Result, Traffic
 from console.ports.protocols import ProbePort, ProbeReply
 
-REQUESTS_WITHOUT_COUNTERS = 4
+PROBES_PER_ROUND = 4
 """Requests of a round if nothing else would show that one server of several fails."""
 RETRIES_ON_ERROR, RETRIES_ON_TIMEOUT = 8, 2
 """Further requests after a server error, and when an answer is missing or slow."""
@@ -28,7 +28,7 @@ class Prober:
 
     async def measure(self, *, counted: bool) -> Probe:
         """Make one round, and judge it; `counted`: the load balancers count failed answers themselves."""
-        replies = await self._make_round(1 if counted else REQUESTS_WITHOUT_COUNTERS)
+        replies = await self._make_round(1 if counted else PROBES_PER_ROUND)
         self._sent += len(replies)
         successes = [reply for reply in replies if not reply.failure]
         # A complete failure that begins or ends says more than the round before it.

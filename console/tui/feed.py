@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from console.tui.reversals import ReversalStack
 
 MAX_EVENTS = 500
-TICK_DUE_FRACTION = 0.95
+MIN_INTERVAL_FRACTION = 0.95
 """A snapshot is due after this part of the interval, because timers are not exact."""
 
 
@@ -85,7 +85,7 @@ class Feed:
         if aftercare.verdict is not ChangeVerdict.WORSE:
             return ""
         # A change that has put something into service has made nothing worse.
-        repaired = aftercare.reversal is not None and find_action(aftercare.reversal.action).effect.takes_out
+        repaired = aftercare.reversal is not None and find_action(aftercare.reversal.action).effect.takes_out_of_service
         unhealthy = self.verdict is not None and self.verdict.condition is not Condition.HEALTHY
         return "" if repaired or unhealthy else aftercare.summary
 
@@ -155,7 +155,7 @@ class Feed:
     def refresh_if_due(self) -> None:
         """Refresh, unless a snapshot was published within the current interval."""
         elapsed_s = get_time() - self._published_s
-        if self._session is not None and elapsed_s >= TICK_DUE_FRACTION * self._session.watch.metrics_interval_s:
+        if self._session is not None and elapsed_s >= MIN_INTERVAL_FRACTION * self._session.watch.metrics_interval_s:
             self.refresh()
 
     def record_activity(self) -> None:

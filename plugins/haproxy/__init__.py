@@ -21,7 +21,7 @@ from .raw import fetch_documents
 from .runtime import NoAnswerError, NotSentError, RuntimeApi
 from .servers import parse_pool_members
 from .sockets import make_socket_permission
-from .traffic import read_facts
+from .traffic import read_balancer_facts
 from .workers import read_old_workers
 
 CONFIG_POLL_INTERVAL_S = 30.0
@@ -92,10 +92,12 @@ class HAProxy(ServerCommands):
                 process_id=process.process_id,
                 writable=writable,
                 writable_reason="" if writable is not False else READ_ONLY_REASON,
-                facts=read_facts(rows, managed, self._config, process.free_connections),
+                facts=read_balancer_facts(rows, managed, self._config, process.free_connections),
                 endpoint=self._settings.socket,
                 backends=tuple(name for name in managed if name in present),
-                pools=tuple(self._persistence.with_lines(self._pools[name]) for name in managed if name in present),
+                pools=tuple(
+                    self._persistence.add_config_lines(self._pools[name]) for name in managed if name in present
+                ),
                 servers=tuple(server for server in servers if server.backend in managed),
             )
         except NotSentError as problem:

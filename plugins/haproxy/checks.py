@@ -163,7 +163,7 @@ def _parse_expect_rules(rules: tuple[CheckRule, ...]) -> tuple[tuple[int | str, 
             text = values[0] if values else ""
         else:
             extras.append(f"expects `{'! ' * negated}{' '.join((kind, *values))}`")
-    return tuple(to_ranges(codes if expected else DEFAULT_OK_STATUSES)), text, tuple(extras)
+    return tuple(to_status_ranges(codes if expected else DEFAULT_OK_STATUSES)), text, tuple(extras)
 
 
 def _parse_statuses(kind: str, values: str) -> set[int] | None:
@@ -185,7 +185,7 @@ def _parse_statuses(kind: str, values: str) -> set[int] | None:
     return codes
 
 
-def to_ranges(codes: Iterable[int]) -> Iterator[int | str]:
+def to_status_ranges(codes: Iterable[int]) -> Iterator[int | str]:
     """Single codes, and ranges such as `200-399` for more than two in a row."""
     remaining = sorted(codes)
     while remaining:

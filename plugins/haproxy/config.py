@@ -57,7 +57,7 @@ def parse_backends(lines: Iterable[Line]) -> dict[str, BackendFacts]:
                 frontends[name] = section
     reads_body = {name: check.reads_body() for name, check in healthchecks.items()}
     routes = {name: frozenset(key for key, proxy in frontends.items() if proxy.can_route_to(name)) for name in backends}
-    return {name: backend.to_facts(reads_body, routes[name]) for name, backend in backends.items()}
+    return {name: backend.to_backend_facts(reads_body, routes[name]) for name, backend in backends.items()}
 
 
 def _read(path: Path) -> str:

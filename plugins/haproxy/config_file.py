@@ -132,7 +132,7 @@ class ConfigPersistence:
         except TimeoutError:
             self._refusal = f"the check whether haproxy.cfg is writable did not finish within {deadline_s:g} s"
 
-    def with_lines(self, backend: Backend) -> Backend:
+    def add_config_lines(self, backend: Backend) -> Backend:
         """The backend with its configuration lines, or the reason why they cannot be changed."""
         lines = self._lines.get(backend.name)
         if lines is None:

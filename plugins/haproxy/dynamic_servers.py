@@ -11,7 +11,13 @@ from msgspec.structs import replace
 from console.api import Backend, join_names
 from plugins.haproxy.answers import SERVER_TYPE, Row
 from plugins.haproxy.facts import BackendFacts
-from plugins.haproxy.options import RuntimeOptions, parse_version, select_shared, supports_cookie, to_runtime_options
+from plugins.haproxy.options import (
+    RuntimeOptions,
+    parse_version,
+    select_shared_options,
+    supports_cookie,
+    to_runtime_options,
+)
 
 DEFAULT_CHECK = ("check", "inter", "2s", "fall", "3", "rise", "2")
 """The health check of a server if haproxy.cfg does not define one."""
@@ -88,9 +94,9 @@ def _make_line_options(template: str, words: Sequence[str]) -> tuple[str, ...]:
     tracked = next((value for word, value in pairwise(words) if word == "track"), "")
     backend, _, server = tracked.rpartition("/")
     if not tracked:
-        return select_shared(words)
+        return select_shared_options(words)
     check = ("track", f"{backend}/{{server}}") if backend and server == template else ("check",)
-    return (*check, *select_shared(words))
+    return (*check, *select_shared_options(words))
 
 
 def _list_notes(

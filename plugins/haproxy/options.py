@@ -83,7 +83,7 @@ def parse_options(words: Iterable[str]) -> dict[str, str]:
     return options
 
 
-def select_shared(words: Iterable[str]) -> tuple[str, ...]:
+def select_shared_options(words: Iterable[str]) -> tuple[str, ...]:
     """The parameters to copy to the configuration line of another server in the same backend."""
     return tuple(word for option in _group_options(words, {}) for word in option)
 

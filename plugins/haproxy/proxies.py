@@ -42,7 +42,7 @@ class Proxy(msgspec.Struct):
         used = any(name == backend or "%[" in name for name in self.used_backends)
         return used or self._get_setting("default_backend") == backend
 
-    def to_facts(self, healthchecks: Mapping[str, bool | None], frontends: frozenset[str]) -> BackendFacts:
+    def to_backend_facts(self, healthchecks: Mapping[str, bool | None], frontends: frozenset[str]) -> BackendFacts:
         """All settings, including inherited ones."""
         words = tuple(word for section in reversed(self._list_bases()) for word in section.default_server)
         inherited = len(words) - len(self.default_server)

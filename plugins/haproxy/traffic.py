@@ -41,7 +41,7 @@ def read_counters(row: Row) -> Counters:
     return {"requests": add(*RESPONSE_COLUMNS) + unanswered, "errors": errors, "arrivals": arrivals}
 
 
-def read_facts(
+def read_balancer_facts(
     rows: Sequence[Row], managed: Collection[str], config: Mapping[str, BackendFacts], free_connections: int | None
 ) -> BalancerFacts:
     """The managed backends, and the frontends that lead to them. Raises ParseError."""
@@ -73,7 +73,7 @@ def _read_frontend(row: Row, free_connections: int | None, *, shared: bool) -> B
     return BalancerRoute(
         name=row["pxname"],
         closed=row["status"] in CLOSED_STATUSES,
-        counts_answers=_counts_answers(row),
+        has_response_counters=_counts_answers(row),
         sessions=sessions,
         limit=limit,
         **counters,
@@ -83,7 +83,7 @@ def _read_frontend(row: Row, free_connections: int | None, *, shared: bool) -> B
 def _read_backend(row: Row) -> BalancerRoute:
     return BalancerRoute(
         name=row["pxname"],
-        counts_answers=_counts_answers(row),
+        has_response_counters=_counts_answers(row),
         sessions=get_int(row, "scur"),
         queue=get_int(row, "qcur") or 0,
         **read_counters(row),

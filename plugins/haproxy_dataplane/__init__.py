@@ -11,7 +11,7 @@ from plugins._shared.http.api import ApiClient, ApiSettings, describe_error
 from plugins._shared.http.settings import RequestError
 from plugins.haproxy.runtime import check_address, check_name
 
-from .model import Document, Section, make_backend, make_facts, make_pool_member, make_server_body
+from .model import Document, Section, make_backend, make_balancer_facts, make_pool_member, make_server_body
 
 BASE_PATH = ("services", "haproxy")
 WAIT_TIMEOUT_S = 20.0
@@ -56,7 +56,7 @@ class DataPlane:
                 process_id=int(info["pid"]),
                 writable=True,  # every user of this API may also write
                 backends=tuple(present),
-                facts=make_facts(proxies, present, info),
+                facts=make_balancer_facts(proxies, present, info),
                 pools=tuple(make_backend(name, section) for name, section in sections.items()),
                 servers=tuple(
                     make_pool_member(self._name, backend, name, section)

@@ -8,7 +8,7 @@ from plugins.haproxy.answers import BACKEND_TYPE, FRONTEND_TYPE, SERVER_TYPE, Ro
 from plugins.haproxy.dynamic_servers import DYNAMIC_ALGORITHMS, HASH_ALGORITHMS
 from plugins.haproxy.runtime import split_options
 from plugins.haproxy.servers import parse_health
-from plugins.haproxy.traffic import read_counters, read_facts
+from plugins.haproxy.traffic import read_balancer_facts, read_counters
 
 Document = Mapping[str, Any]
 """An object of the API."""
@@ -99,7 +99,7 @@ def make_pool_member(balancer: str, backend: str, name: str, section: Section) -
     )
 
 
-def make_facts(proxies: list[Document], managed: list[str], info: Document) -> BalancerFacts:
+def make_balancer_facts(proxies: list[Document], managed: list[str], info: Document) -> BalancerFacts:
     """Frontends and backends, from the statistics."""
     types = {"frontend": FRONTEND_TYPE, "backend": BACKEND_TYPE, "server": SERVER_TYPE}
     rows = [
@@ -108,7 +108,7 @@ def make_facts(proxies: list[Document], managed: list[str], info: Document) -> B
         if proxy["type"] in types
     ]
     limit, used = _get_int(info, "max_conn"), _get_int(info, "curr_conns")
-    return read_facts(rows, managed, {}, max(0, limit - used) if limit and used is not None else None)
+    return read_balancer_facts(rows, managed, {}, max(0, limit - used) if limit and used is not None else None)
 
 
 def _convert_stats(kind: str, proxy: str, stats: Document) -> Row:

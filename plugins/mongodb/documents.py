@@ -127,7 +127,7 @@ def compute_oplog_window_s(first: Document | None, last: Document | None) -> flo
     return float(last["ts"].time - first["ts"].time)
 
 
-def estimate_full_window_s(window_s: float | None, stats: Document, status: Document) -> float | None:
+def estimate_full_oplog_window_s(window_s: float | None, stats: Document, status: Document) -> float | None:
     """The expected window of a full oplog in seconds: at the write rate so far, but at least the configured minimum."""
     used, limit = stats.get("size"), stats.get("maxSize")
     if window_s is None or used is None or not limit:
@@ -137,7 +137,7 @@ def estimate_full_window_s(window_s: float | None, stats: Document, status: Docu
     return max(retained_s, max(1.0, window_s) * max(1.0, float(limit) / float(used)))  # entries have whole seconds
 
 
-def compute_clock_ahead_s(hello: Document, at: datetime) -> float | None:
+def compute_clock_skew_s(hello: Document, at: datetime) -> float | None:
     """How many seconds the server's clock is ahead of `at`, the middle of the request by the local clock."""
     server_at = _to_utc(hello.get("localTime"))
     return (server_at - at).total_seconds() if server_at else None

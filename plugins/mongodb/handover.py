@@ -33,7 +33,7 @@ MAX_ATTEMPTS = 4
 RETRY_DELAY_S = 1.2
 """Seconds to wait for a member without progress: it may be in its one-second pause."""
 POLL_INTERVAL_S = 0.03
-SOURCE_SETTLE_S = 0.1
+SYNC_SOURCE_DELAY_S = 0.1
 """Seconds until a new source is final: a member reports it some ms before it may reject it as not ahead."""
 CATCH_UP_WAIT_S = 0.15
 """Seconds within which a member that replicates has applied the Primary's last write."""
@@ -169,7 +169,7 @@ async def _read_write_majority(primary: Client) -> int:
 async def _list_unready(primary: Client, followers: Sequence[Follower]) -> list[Follower]:
     """Members that did not report their source twice, or have not applied the Primary's last write in time."""
     before = await asyncio.gather(*(follower.read_status() for follower in followers))
-    await asyncio.sleep(SOURCE_SETTLE_S)
+    await asyncio.sleep(SYNC_SOURCE_DELAY_S)
     last_write = _get_applied_optime(await primary.admin.command("replSetGetStatus"))
     await asyncio.sleep(CATCH_UP_WAIT_S)
     after = await asyncio.gather(*(follower.read_status() for follower in followers))

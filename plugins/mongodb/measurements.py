@@ -10,7 +10,7 @@ from console.api import Connections, MemberState, Rollback
 
 from .client import Client
 from .configuration import Document
-from .documents import compute_oplog_window_s, estimate_full_window_s, is_writable, parse_write_concern
+from .documents import compute_oplog_window_s, estimate_full_oplog_window_s, is_writable, parse_write_concern
 from .log import find_last_rollback
 from .peers import parse_peers
 from .scheduler import URGENT_INTERVAL_S, Measurement, Results
@@ -82,7 +82,7 @@ async def read_server_status(client: Client, results: Results) -> None:
 def _are_limits_urgent(results: Results) -> bool:
     connections, expiry = results.member.connections, results.member.certificate_expires_at
     expires = expiry is not None and expiry - datetime.now(UTC) < timedelta(minutes=2)
-    return is_writable(results.hello) or expires or (connections is not None and connections.nearly_used)
+    return is_writable(results.hello) or expires or (connections is not None and connections.is_near_limit)
 
 
 @measurement("connections and certificate", max_age_s=1.0, is_urgent=_are_limits_urgent)
@@ -140,7 +140,7 @@ async def read_commit_point(client: Client, results: Results) -> None:
         wait_s = wait_s if wait_s >= normal_s or unproved else 0.0
         moved_at = results.previous.get("point moved", term_start)
         advances = not wait_s or (not unproved and now - moved_at < MAX_COMMIT_STALL)
-        results.replica_set = replace(results.replica_set, commit_wait_s=wait_s, commit_advances=advances)
+        results.replica_set = replace(results.replica_set, commit_wait_s=wait_s, is_commit_point_advancing=advances)
 
 
 @measurement("index builds", max_age_s=1.0, is_urgent=lambda results: bool(results.member.index_builds))
@@ -185,7 +185,9 @@ async def read_oplog(client: Client, results: Results) -> None:
     last = await local["oplog.rs"].find_one({}, {"ts": 1}, sort=[("$natural", NEWEST_FIRST)])
     window_s, full_s = compute_oplog_window_s(first, last), results.member.oplog_full_s
     try:
-        full_s = estimate_full_window_s(window_s, await local.command("collStats", "oplog.rs"), results.server_status)
+        full_s = estimate_full_oplog_window_s(
+            window_s, await local.command("collStats", "oplog.rs"), results.server_status
+        )
     finally:
         results.update(oplog_window_s=window_s, oplog_full_s=full_s)
 

@@ -12,9 +12,9 @@ from pymongo.errors import PyMongoError
 
 from console.api import (
     MALFORMED,
+    AdaptiveInterval,
     Health,
     MemberView,
-    Pace,
     Reason,
     ReasonCode,
     WriteProbe,
@@ -67,7 +67,7 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         """Including this one."""
         self._publish = publish
         self._calls = ShieldedCalls()
-        self._pace = Pace(interval_s, interval_s * BACKOFF_FACTOR)
+        self._pace = AdaptiveInterval(interval_s, interval_s * BACKOFF_FACTOR)
         self._wake = asyncio.Event()
         """Set by a pushed change, and by `stop`."""
         self._closing = False
@@ -158,10 +158,12 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         """The view of a member that cannot be read, with what keeps other clients out as well."""
         connections, since_s = self._scheduler.results.member.connections, self._closing_since_s
         # The limit closes no open connection, so it does not explain the loss of a member that was far from it.
-        may_be_full = connections is None or connections.nearly_used
+        may_be_full = connections is None or connections.is_near_limit
         closing_s = time.monotonic() - since_s if since_s is not None and may_be_full else None
         expired = classify(view.itself.reason).code is ReasonCode.CERTIFICATE_EXPIRED
-        return replace(view, itself=replace(view.itself, certificate_expired=expired, rejecting_for_s=closing_s))
+        return replace(
+            view, itself=replace(view.itself, certificate_expired=expired, rejecting_clients_for_s=closing_s)
+        )
 
     def started(self, event: monitoring.ServerHeartbeatStartedEvent) -> None:
         """A new heartbeat carries no information."""

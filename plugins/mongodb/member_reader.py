@@ -9,7 +9,7 @@ from pymongo.monitoring import ServerHeartbeatListener
 
 from .client import STREAMING_OPTIONS, Client, Login, Options, make_read_client
 from .configuration import Document
-from .documents import compute_clock_ahead_s, get_config_version, get_process_id
+from .documents import compute_clock_skew_s, get_config_version, get_process_id
 from .errors import AUTHENTICATION_FAILED, INVALID_CONFIG, NOT_YET_INITIALIZED, UNAUTHORIZED
 
 
@@ -68,7 +68,7 @@ class MemberReader:
             self._login_error = error if error.code == AUTHENTICATION_FAILED else None
         elapsed_s = time.monotonic() - start_s
         self._hello, self._ping_ms = hello, 1000 * elapsed_s
-        self.clock_ahead_s = compute_clock_ahead_s(hello, at + timedelta(seconds=elapsed_s / 2))
+        self.clock_ahead_s = compute_clock_skew_s(hello, at + timedelta(seconds=elapsed_s / 2))
         return hello
 
     async def _switch_database(self, refused: Client) -> bool:

@@ -14,7 +14,7 @@ from console import api
 
 from .client import Client, ShieldedCalls
 from .configuration import Document
-from .documents import compute_clock_ahead_s, get_process_id
+from .documents import compute_clock_skew_s, get_process_id
 from .errors import CALL_ERRORS, classify_connection_error, describe_command_error, is_connection_error
 from .member import MemberWatch
 from .member_reader import read_version
@@ -135,7 +135,7 @@ class SpareReader:
 
     def _compute_skew_s(self, hello: Document, at: datetime) -> float | None:
         """Clock difference to the Primary in seconds; to the local clock if there is no Primary."""
-        ahead_s = compute_clock_ahead_s(hello, at)
+        ahead_s = compute_clock_skew_s(hello, at)
         primary = next((watch for watch in self._watches.values() if watch.view.itself.writable), None)
         base_s = primary.clock_ahead_s if primary else 0.0
         return None if ahead_s is None or base_s is None else ahead_s - base_s

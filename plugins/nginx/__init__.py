@@ -15,7 +15,7 @@ from plugins._shared.host.processes import ProcessListError
 from plugins.nginx.stop_detection import explain_missing_master
 
 from . import edits, pools
-from .configuration import Configuration, DiskConfig, LineEditor, LineSelector, describe_unloaded
+from .configuration import Configuration, DiskConfig, LineEditor, LineSelector, describe_unloaded_files
 from .discovery import ConfigReader
 from .edits import check_name, check_weight, format_server_line
 from .process import NginxProcesses, NotRunningError, UnreadableError, read_old_workers
@@ -94,7 +94,9 @@ class Nginx:
         if admin is api.Admin.DRAIN:
             await self.look()
         self._require_support(backend, admin)
-        await self._edit(backend, self._make_selector(server), lambda text, line: edits.with_admin(text, line, admin))
+        await self._edit(
+            backend, self._make_selector(server), lambda text, line: edits.with_admin_state(text, line, admin)
+        )
 
     def admin_command(self, backend: str, server: str, admin: api.Admin) -> str:
         self._require_support(backend, admin)
@@ -161,8 +163,8 @@ class Nginx:
         upstreams = [config.upstreams[name] for name in managed if name in config.upstreams]
         affected = [file for upstream in upstreams for file in upstream.files if file in unloaded]
         if affected:
-            raise UnreadableError(describe_unloaded(list(dict.fromkeys(affected))))
-        refusal = describe_unloaded(unloaded) if unloaded else await self._check_writable(upstreams)
+            raise UnreadableError(describe_unloaded_files(list(dict.fromkeys(affected))))
+        refusal = describe_unloaded_files(unloaded) if unloaded else await self._check_writable(upstreams)
         missing = [name for name in managed if name not in config.upstreams]
         version = self._version[1]
         self._drain_refusals = {upstream.name: pools.check_drain(upstream, version) for upstream in upstreams}
@@ -191,7 +193,7 @@ class Nginx:
         return self._refusal
 
     def _name_servers(self, upstream: Upstream) -> dict[str, ServerLine]:
-        return pools.name_servers(self._nodes, {line.address: line for line in upstream.servers})
+        return pools.assign_server_names(self._nodes, {line.address: line for line in upstream.servers})
 
     def _make_selector(self, server: str) -> LineSelector:
         check_name(server)

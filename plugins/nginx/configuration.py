@@ -169,7 +169,7 @@ class Configuration:
             except (UnreadableError, NotRunningError, api.ShellError) as problem:
                 raise api.Refused(f"{self._host}: {problem}; nothing was changed") from None
             if unloaded := self.list_unloaded_files(process, config):
-                raise api.Refused(f"{self._host}: {describe_unloaded(unloaded)}; nothing was changed")
+                raise api.Refused(f"{self._host}: {describe_unloaded_files(unloaded)}; nothing was changed")
             file = self._make_file(select(await self._find_upstream(config.files, name)).file)
             before = await file.read()
             after = change(before, select(await self._find_upstream({**config.files, file.path: before}, name)))
@@ -237,7 +237,7 @@ class Configuration:
         return await self._shell.run(argv, timeout_s=CHECK_TIMEOUT_S)
 
 
-def describe_unloaded(files: Sequence[str]) -> str:
+def describe_unloaded_files(files: Sequence[str]) -> str:
     """What to do about files that were changed and not loaded."""
     fix = "run `nginx -s reload`, or restore the file and reload"
     return api.Reason(f"nginx has not loaded the changes in {', '.join(files)}", fix=fix, separator=": ")

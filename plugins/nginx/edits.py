@@ -44,7 +44,7 @@ def check_weight(weight: int) -> int:
     return weight
 
 
-def with_admin(text: str, line: ServerLine, admin: Admin) -> str:
+def with_admin_state(text: str, line: ServerLine, admin: Admin) -> str:
     """The text with the server in another administrative state."""
     target, current = ADMIN_PARAMETERS[admin], [word for word in line.words[2:] if word[0] in STATE_PARAMETERS]
     if [word for word, _, _ in current] == ([target] if target else []):

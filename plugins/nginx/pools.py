@@ -21,7 +21,7 @@ ROUTE_NOTE = "A new server gets no `route=`: set a unique one before `sticky rou
 Server = TypeVar("Server")
 
 
-def name_servers(nodes: tuple[NodeLine, ...], by_address: Mapping[str, Server]) -> dict[str, Server]:
+def assign_server_names(nodes: tuple[NodeLine, ...], by_address: Mapping[str, Server]) -> dict[str, Server]:
     """The servers of one upstream by name; the name is the address unless exactly one node matches."""
     layout = Layout(cluster="", nodes=nodes)
     names = {address: node.name if (node := node_at(layout, address, "app")) else address for address in by_address}
@@ -31,9 +31,9 @@ def name_servers(nodes: tuple[NodeLine, ...], by_address: Mapping[str, Server]) 
 
 def check_new_server(nodes: tuple[NodeLine, ...], upstream: str, used: Collection[str], name: str, address: str) -> str:
     """Why a server cannot be added to an upstream that has the addresses `used`; empty: it can."""
-    if address in used or name in name_servers(nodes, dict.fromkeys(used)):
+    if address in used or name in assign_server_names(nodes, dict.fromkeys(used)):
         return f"{name} is already in upstream {upstream}"
-    if name not in name_servers(nodes, dict.fromkeys([*used, address])):
+    if name not in assign_server_names(nodes, dict.fromkeys([*used, address])):
         return f"the cluster file has another address for {name} than {address}"
     return ""
 

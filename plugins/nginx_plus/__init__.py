@@ -11,7 +11,7 @@ from console import api
 from plugins._shared.http.api import ApiClient, ApiResponse, ApiSettings, describe_error
 from plugins._shared.http.settings import RequestError
 from plugins.nginx.edits import check_name, check_weight, format_server_line
-from plugins.nginx.pools import ROUTE_NOTE, check_new_server, name_servers, without_route
+from plugins.nginx.pools import ROUTE_NOTE, assign_server_names, check_new_server, without_route
 
 from .peers import Peer, make_pool_member
 
@@ -197,7 +197,7 @@ class NginxPlus:
         return self._refusal
 
     def _name_servers(self, peers: list[Peer]) -> dict[str, Peer]:
-        return name_servers(self._nodes, {peer.address: peer for peer in peers})
+        return assign_server_names(self._nodes, {peer.address: peer for peer in peers})
 
     def _make_backend(self, name: str, peers: list[Peer]) -> api.Backend:
         template = next((peer.options for peer in peers if not peer.config.get("backup")), "")

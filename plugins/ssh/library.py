@@ -2,9 +2,9 @@
 
 from collections.abc import Iterable
 
-from console.api import import_quietly
+from console.api import import_without_warnings
 
-with import_quietly():
+with import_without_warnings():
     import asyncssh
     from asyncssh.encryption import get_encryption_algs
     from asyncssh.kex import get_kex_algs

@@ -52,7 +52,7 @@ async def test_effect_and_reverse_are_as_declared(tmp_path: Path, action: str, e
         reverse = find_reversal(plan, session.snapshot)
         assert (reverse and str(reverse)) == example.reverse
         assert effect.stops_service == any(step.op == ControlService(target, "stop") for step in plan.steps)
-        assert effect.takes_out != is_in_service(await complete(session, plan), target)
+        assert effect.takes_out_of_service != is_in_service(await complete(session, plan), target)
         assert session.journal
         records = [record for record in session.journal.read_records() if record.plan_hash == plan.hash]
         assert {record.body["event.effect"] for record in records} == {effect}

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from console.change.journal import JournalError
 from console.change.journal.anchor import ANCHOR_FILE as ANCHOR
-from console.change.journal.anchor import Anchor
+from console.change.journal.anchor import HashChainAnchor
 from console.change.model.plan import PlanError
 from console.change.planning.plan_storage import PlanDecodeError
 from console.change.runbook.error import RunbookError
@@ -321,7 +321,7 @@ PARSERS: tuple[Parser, ...] = (
     Parser(
         name="journal anchors",
         inputs=texts([(samples.JOURNAL.parent / ANCHOR).read_text("ascii")]),
-        parse=in_file(lambda path: Anchor.read(path.parent), ANCHOR),
+        parse=in_file(lambda path: HashChainAnchor.read(path.parent), ANCHOR),
         slow=True,
     ),
     Parser(name="amounts of memory", inputs=texts(["8GiB", "1.5 MB", "512"]), parse=ByteSize, refuses=(ValueError,)),

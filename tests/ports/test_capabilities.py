@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from console.cluster.snapshot import Backend, Health
 from console.cluster.views import BalancerView
-from console.ports.capabilities import UNSUPPORTED_REASON, with_refusals
+from console.ports.capabilities import UNSUPPORTED_REASON, mark_unsupported_backends
 from console.ports.plugins import Context
 from plugins.memory import MemoryBalancer
 from plugins.memory.views import make_balancer_view
@@ -22,7 +22,7 @@ class OnlyLooks:
 
 
 def test_an_unsupported_action_is_refused_with_a_message() -> None:
-    app, web = with_refusals(OnlyLooks(), VIEW).pools
+    app, web = mark_unsupported_backends(OnlyLooks(), VIEW).pools
     assert (app.name, app.refuses_drain, app.refuses_servers, app.refuses_ending) == (
         "app",
         UNSUPPORTED_REASON,
@@ -36,7 +36,7 @@ def test_an_unsupported_action_is_refused_with_a_message() -> None:
 def test_a_backend_known_only_from_its_servers_is_included() -> None:
     place = MemoryBalancer(MemoryBalancer.Settings(world="capabilities"), Context(name="lb1"))
     view = make_balancer_view(place.world, "lb1")
-    told = with_refusals(OnlyLooks(), replace(view, backends=(), pools=()))
+    told = mark_unsupported_backends(OnlyLooks(), replace(view, backends=(), pools=()))
     assert [(pool.name, pool.refuses_servers) for pool in told.pools] == [
         ("app", UNSUPPORTED_REASON),
         ("web", UNSUPPORTED_REASON),
@@ -45,7 +45,7 @@ def test_a_backend_known_only_from_its_servers_is_included() -> None:
 
 def test_supported_actions_come_from_the_plugin() -> None:
     able = MemoryBalancer(MemoryBalancer.Settings(world="capabilities"), Context(name="lb1"))
-    app, web = with_refusals(able, VIEW).pools
+    app, web = mark_unsupported_backends(able, VIEW).pools
     assert app == VIEW.pools[0]
     assert web == Backend(name="web")
 
@@ -53,5 +53,7 @@ def test_supported_actions_come_from_the_plugin() -> None:
 def test_a_reason_counts_in_either_field() -> None:
     able = MemoryBalancer(MemoryBalancer.Settings(world="capabilities"), Context(name="lb1"))
     view = replace(VIEW, pools=(*VIEW.pools, Backend(name="web", unsupported={"weights": "static-rr"})))
-    reasons = [(pool.unsupported["weights"], pool.refuses_weights) for pool in with_refusals(able, view).pools]
+    reasons = [
+        (pool.unsupported["weights"], pool.refuses_weights) for pool in mark_unsupported_backends(able, view).pools
+    ]
     assert reasons == [("static-rr", "static-rr")] * 2

@@ -6,7 +6,7 @@ import pytest
 
 from console.cluster.snapshot import ServiceState
 from console.cluster.views import ServiceView
-from console.ports.interface import ResultTypeError, with_result_check
+from console.ports.interface import ResultTypeError, add_result_type_check
 
 VIEW = ServiceView(node="app1", state=ServiceState.RUNNING)
 
@@ -32,10 +32,10 @@ class Blocking:
 
 
 async def test_a_value_of_the_right_type_is_returned() -> None:
-    assert await with_result_check(Returns(VIEW), "service", "own").look() is VIEW
-    assert await with_result_check(Slotted(), "service", "own").look() is VIEW
+    assert await add_result_type_check(Returns(VIEW), "service", "own").look() is VIEW
+    assert await add_result_type_check(Slotted(), "service", "own").look() is VIEW
     for several in ((), []):
-        assert await with_result_check(Returns(several), "replica_set", "own").look() is several
+        assert await add_result_type_check(Returns(several), "replica_set", "own").look() is several
 
 
 @pytest.mark.parametrize(
@@ -50,9 +50,9 @@ async def test_a_value_of_the_right_type_is_returned() -> None:
 )
 async def test_any_other_value_is_an_error(port: str, value: object, says: str) -> None:
     with pytest.raises(ResultTypeError, match=f"plugin 'own': `look` {says}"):
-        await with_result_check(Returns(value), port, "own").look()
+        await add_result_type_check(Returns(value), port, "own").look()
 
 
 async def test_a_blocking_look_is_an_error() -> None:
     with pytest.raises(ResultTypeError, match="plugin 'own': `look` must be declared with `async def`"):
-        await with_result_check(Blocking(), "service", "own").look()
+        await add_result_type_check(Blocking(), "service", "own").look()

@@ -14,7 +14,7 @@ from console.change.planning.registry import find_action
 from console.cluster.snapshot.activity import Activity
 from console.ports.protocols import Holder, Refused, Unclear
 
-NO_LEASE_LIMITS = "Without it you can only change app servers and load balancers, or repair the replica set"
+NO_LEASE_EXPLANATION = "Without it you can only change app servers and load balancers, or repair the replica set"
 NO_LEASE_HINT = "To continue without it, make sure that no other change is running, give --without-lease and type"
 
 
@@ -104,7 +104,7 @@ class ClusterLock:
         if run.plan.refusals:  # without a Primary there is no lease: show the cause
             problem = f"{describe_refusals(run.plan.refusals)}; {problem}"
         if find_action(run.plan.action).needs_lease:
-            raise RunRefused(join_sentences(problem, NO_LEASE_LIMITS))
+            raise RunRefused(join_sentences(problem, NO_LEASE_EXPLANATION))
         if not run.confirmation.without_lease:
             option = f"`--confirm {shlex.quote(journal.cluster)}`"
             raise RunRefused(join_sentences(problem, f"{NO_LEASE_HINT} {journal.cluster} ({option})"))

@@ -47,7 +47,7 @@ async def execute_run(run: Run, mode: RunMode, cluster: LiveCluster) -> tuple[Ou
     except (RunRefused, PlanError) as refusal:
         outcome, message = Outcome.REFUSED, str(refusal)
     except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001 - a bug must not leave a run without an end
-        changed = started and (runner.has_sent or mode is not RunMode.START)
+        changed = started and (runner.has_sent_operation or mode is not RunMode.START)
         outcome, message = _classify_error(error, started, changed)
     try:
         return await _record_end(run, cluster, outcome, message)

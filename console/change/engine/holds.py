@@ -17,7 +17,7 @@ async def record_holds(run: Run, cluster: LiveCluster, lock: ClusterLock, *, rol
     If the set cannot store them, the plan is not rolled back: the journal has them.
     """
     ready = run.plan.hold is not None and run.plan.hold.admin is Admin.READY
-    if run.plan.effect.puts_back and ready and not rolled_back:
+    if run.plan.effect.returns_to_service and ready and not rolled_back:
         cluster.watch.forget_lost_state(run.plan.target)  # a drain that was lost in a reload is no longer wanted
     store = None if lock.without_lease else cluster.lease_store
     message = await _record_hold(run, cluster, lock, store, rolled_back)

@@ -13,7 +13,7 @@ from console.change.engine.reconcile import (
     StepState,
     find_resume_step,
     find_rollback_blocker,
-    is_settled,
+    is_last_operation_settled,
     observe_steps,
 )
 from console.change.engine.run import Run, RunRefused
@@ -58,7 +58,7 @@ async def reconcile_run(cluster: LiveCluster, run: str) -> tuple[StepObservation
     snapshot = await cluster.watch.refresh(background=False, nodes=(plan.target,))
     plan = adapt_stored_plan(plan, snapshot, cluster.plugins)
     observations = observe_steps(plan, state.started_steps, snapshot, time.monotonic() - began_s)
-    while not is_settled(plan, observations) and time.monotonic() - began_s < SETTLE_TIMEOUT_S:
+    while not is_last_operation_settled(plan, observations) and time.monotonic() - began_s < SETTLE_TIMEOUT_S:
         await asyncio.sleep(POLL_INTERVAL_S)
         observations = observe_steps(plan, state.started_steps, cluster.watch.snapshot(), time.monotonic() - began_s)
     for step in observations:

@@ -49,25 +49,25 @@ def find_resume_step(plan: Plan, observations: Sequence[StepObservation]) -> int
     The proof of an earlier change may have been invalidated by a later one. A wait changes nothing and is repeated.
     """
     applied = [seen.step for seen in observations if seen.state is StepState.APPLIED]
-    return max((number for number in applied if not is_wait(plan.steps[number - 1])), default=0) + 1
+    return max((number for number in applied if not is_wait_step(plan.steps[number - 1])), default=0) + 1
 
 
 def find_rollback_blocker(plan: Plan, observations: Sequence[StepObservation]) -> str:
     """Why the run cannot be rolled back; empty when it can."""
     for seen in observations:
         step = plan.steps[seen.step - 1]
-        if step.undo is None and not is_wait(step) and seen.state is not StepState.NOT_APPLIED:
+        if step.undo is None and not is_wait_step(step) and seen.state is not StepState.NOT_APPLIED:
             return f"step {seen.step} is {seen.state} and cannot be rolled back: {step.undo_note}"
     return ""
 
 
-def is_settled(plan: Plan, observations: Sequence[StepObservation]) -> bool:
+def is_last_operation_settled(plan: Plan, observations: Sequence[StepObservation]) -> bool:
     """Whether the last operation has taken effect or has none, so that checking again shows nothing new."""
-    if not observations or is_wait(plan.steps[observations[-1].step - 1]):
+    if not observations or is_wait_step(plan.steps[observations[-1].step - 1]):
         return True
     return observations[-1].state is StepState.APPLIED or observations[-1].unchanged
 
 
-def is_wait(step: Step) -> bool:
+def is_wait_step(step: Step) -> bool:
     """Whether the step changes nothing and only waits for its proof."""
     return isinstance(step.op, Wait)

@@ -31,7 +31,7 @@ class Sender:
     """Sends the operations of one run, and writes each to the journal."""
 
     def __init__(self, run: Run, cluster: LiveCluster, lock: ClusterLock) -> None:
-        self.has_sent = False
+        self.has_sent_operation = False
         self._run = run
         self._cluster = cluster
         self._lock = lock
@@ -56,7 +56,7 @@ class Sender:
         if time.monotonic() - checked_s > LOCK_RECHECK_AFTER_S:
             await self._lock.check_held(step)
         await run.emit(event, step, description)
-        self.has_sent = True
+        self.has_sent_operation = True
         answer = await self._apply(op, max(OPERATION_TIMEOUT_S, timeout_s))
         await cluster.record(run, "step.result", step=step, detail={"answer": answer.message})
         return answer

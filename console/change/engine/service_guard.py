@@ -12,7 +12,7 @@ from console.cluster.snapshot import Result, Service, Snapshot
 from console.ports.watch.polling import Poller
 
 POLL_INTERVAL_S = 0.25
-COUNTER_DELAY_S = 1.5
+ERROR_REPORTING_DELAY_S = 1.5
 """After this time, the counters of the load balancers show the effect of an operation."""
 FAULT_CONFIRMATION_S = 5.0
 """The longest wait for first signs of a fault to be confirmed."""
@@ -71,7 +71,7 @@ class ServiceGuard:
             await asyncio.sleep(POLL_INTERVAL_S)
 
     def _must_wait(self, snapshot: Snapshot, began_s: float) -> bool:
-        delay_s = COUNTER_DELAY_S if snapshot.load.requests_per_s else 0.0
+        delay_s = ERROR_REPORTING_DELAY_S if snapshot.load.requests_per_s else 0.0
         needed_s = FAULT_CONFIRMATION_S if snapshot.service.pending else delay_s
         return bool(self._compare(snapshot)) or time.monotonic() - began_s < needed_s
 

@@ -29,7 +29,7 @@ from console.cluster.snapshot import Admin, Snapshot
 
 POLL_INTERVAL_S = 0.1
 """Interval between two evaluations of a proof."""
-SETTLE_AFTER_REFUSAL_S = 1.0
+WAIT_AFTER_REFUSAL_S = 1.0
 """Age that data must exceed after a refused rollback: an earlier poll may still show the state before it."""
 CHECK_CLUSTER_HINT = "Check the cluster before any other change"
 
@@ -53,8 +53,8 @@ class StepRunner:
         """Follows the service that this run has started, until the run stops it."""
 
     @property
-    def has_sent(self) -> bool:
-        return self._sender.has_sent
+    def has_sent_operation(self) -> bool:
+        return self._sender.has_sent_operation
 
     async def run(self, first: int) -> tuple[Outcome, str]:
         """Run this step and all after it; after a failure, roll back to the first step of the plan."""
@@ -153,10 +153,10 @@ class StepRunner:
 
     async def _holds_anyway(self, proof: Proof, began_s: float) -> bool:
         """After a refusal: the replica set may have elected by itself the Primary that this step was for."""
-        reader = ProofReader(proof, self._cluster, began_s, SETTLE_AFTER_REFUSAL_S)
+        reader = ProofReader(proof, self._cluster, began_s, WAIT_AFTER_REFUSAL_S)
         while True:
             holds = (await reader.evaluate()).holds
-            if holds or time.monotonic() - began_s > SETTLE_AFTER_REFUSAL_S:
+            if holds or time.monotonic() - began_s > WAIT_AFTER_REFUSAL_S:
                 return holds
             await asyncio.sleep(POLL_INTERVAL_S)
 
@@ -261,7 +261,7 @@ class StepRunner:
             if answer.refused and not result.holds:
                 result = replace(result, message=f"{answer.message}; {result.message}")
             elapsed_s = time.monotonic() - began_s
-            refused = answer.refused and not result.no_data and elapsed_s > SETTLE_AFTER_REFUSAL_S
+            refused = answer.refused and not result.no_data and elapsed_s > WAIT_AFTER_REFUSAL_S
             if result.holds or refused or elapsed_s > step.timeout_s:
                 break
             await asyncio.sleep(POLL_INTERVAL_S)

@@ -13,7 +13,7 @@ SYSLOG_SOCKET = Path("/dev/log")
 SYSLOG_TIMEOUT_S = 0.5
 
 
-class Anchor(Immutable):
+class HashChainAnchor(Immutable):
     """Newest record of a journal at one time."""
 
     journal_id: str
@@ -21,7 +21,7 @@ class Anchor(Immutable):
     hash: str
 
     @classmethod
-    def read(cls, folder: Path) -> "Anchor | None":
+    def read(cls, folder: Path) -> "HashChainAnchor | None":
         """The anchor in a state directory; None if there is none or it cannot be read."""
         try:
             journal_id, seq, digest = read_limited(folder / ANCHOR_FILE, MAX_FILE_BYTES).decode("ascii").split()

@@ -9,7 +9,7 @@ from console.change.journal.unfinished import END_KINDS, RUNNER_RECORD_KINDS, li
 
 FINAL_RUNBOOK_OUTCOMES = ("done", "unwound")
 """A runbook with such an outcome cannot be resumed."""
-OPENING_KINDS = ("plan.confirmed", "runbook.began")
+RUN_START_KINDS = ("plan.confirmed", "runbook.began")
 
 
 class OpenRuns:
@@ -33,7 +33,7 @@ class OpenRuns:
         group, run = self._select_group(record), _read_id(record)
         if record.corruption or not run:
             return
-        if run in group or record.kind in OPENING_KINDS:
+        if run in group or record.kind in RUN_START_KINDS:
             group.setdefault(run, []).append(record)
         elif _reopens(record):
             history = (earlier for earlier in find_run_records(self._path, run) if earlier.seq < record.seq)

@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from console.change.journal.anchor import ANCHOR_FILE, Anchor, write_syslog
+from console.change.journal.anchor import ANCHOR_FILE, HashChainAnchor, write_syslog
 from console.change.journal.body import encode_body, redact_secrets, to_json_value
 from console.change.journal.checkpoint import read_open_records
 from console.change.journal.database import (
@@ -54,7 +54,7 @@ RESULT_KINDS = (
     *("plan.finished", "plan.abandoned", "session.lost"),
 )
 """Results, which may use the reserve if the disk is full; an intent is refused instead."""
-TIMEOUT_SLICES = 5
+WAITS_PER_TIMEOUT = 5
 """The timeout is waited for in slices, so that a suspension of this process uses up only one."""
 
 
@@ -112,8 +112,8 @@ class Journal:
         except RuntimeError:
             raise JournalError(f"Journal {self.path} is closed") from None
         future.add_done_callback(lambda done: done.cancelled() or done.exception())  # the caller may be gone
-        for _ in range(TIMEOUT_SLICES):
-            await asyncio.wait([future], timeout=WRITE_TIMEOUT_S / TIMEOUT_SLICES)
+        for _ in range(WAITS_PER_TIMEOUT):
+            await asyncio.wait([future], timeout=WRITE_TIMEOUT_S / WAITS_PER_TIMEOUT)
             if future.done():
                 return future.result()
         timed_out.set()
@@ -220,7 +220,7 @@ class Journal:
                 with suppress(sqlite3.Error):
                     connection.execute("ROLLBACK")
                 raise
-            anchor = Anchor(self.journal_id, record.seq, record.hash)
+            anchor = HashChainAnchor(self.journal_id, record.seq, record.hash)
             with suppress(OSError, sqlite3.Error):  # the record is on disk; an old anchor is valid
                 anchor.write(self._folder, lambda seq: prev if seq == record.seq - 1 else self._read_hash(seq))
         if record.kind == "plan.finished":

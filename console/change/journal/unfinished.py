@@ -112,7 +112,7 @@ def _supersedes(later: RecordedRun, run: RecordedRun) -> bool:
     """Whether a later change has completed what a stopped run has left, so that it needs no attention."""
     same = (later.cluster, later.target) == (run.cluster, run.target)
     completed = later.outcome == "done" and later.intent_kind != "step.undo"
-    restores = later.effect.puts_back or later.effect is Effect.RESTART
+    restores = later.effect.returns_to_service or later.effect is Effect.RESTART
     return same and completed and (later.action == run.action or restores)
 
 

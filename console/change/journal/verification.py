@@ -6,7 +6,7 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from console.change.journal.anchor import Anchor
+from console.change.journal.anchor import HashChainAnchor
 from console.change.journal.checkpoint import CHECKPOINT_FILE, read_checkpoint
 from console.change.journal.database import iter_rows, read_last_seq, read_rows
 from console.change.journal.open_runs import OpenRuns
@@ -48,7 +48,7 @@ class VerificationResult(Immutable):
 
 def verify_chain(path: Path) -> VerificationResult:
     """Check every record against the chain, and the head against the anchor. Never raises."""
-    anchor = Anchor.read(path.parent)  # first, because another console may append records in the meantime
+    anchor = HashChainAnchor.read(path.parent)  # first, because another console may append records in the meantime
     try:
         result = _verify_records(path)
         if not result.record_count and anchor is None:
@@ -145,7 +145,7 @@ def _describe_gap(first: int, next_seq: int) -> str:
     return f"{subject} missing: the record after {first - 1 or 'the start'} is {next_seq}"
 
 
-def _check_anchor(path: Path, anchor: Anchor | None) -> Iterator[Problem]:
+def _check_anchor(path: Path, anchor: HashChainAnchor | None) -> Iterator[Problem]:
     if anchor is None:
         yield Problem(0, "no-anchor", "no readable anchor file: deleted newest records cannot be detected")
         return

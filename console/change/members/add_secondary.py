@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from console.change.members import configuration as members
 from console.change.members.candidate import check_candidate, estimate_sync_s
 from console.change.members.configuration_proofs import HasConfiguration, MemberSynced
-from console.change.model.action import Action, Parameter, Value, make_deadline_parameters, reverse_with
+from console.change.model.action import Action, Parameter, Value, make_deadline_parameters, make_reversal_finder
 from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
 from console.cluster.analysis.simulation import with_member_added
 from console.cluster.analysis.whatif import Impact, assess_impact
@@ -154,7 +154,7 @@ ACTION = Action(
     tier="replica_set",
     effect=Effect.ADD,
     draft_plan=make_plan,
-    find_reversal=reverse_with("remove-member"),
+    find_reversal=make_reversal_finder("remove-member"),
     capabilities=(Reconfigures,),
     parameters=PARAMETERS,
     list_targets=lambda snapshot: tuple(spare.name for spare in snapshot.spare_members),

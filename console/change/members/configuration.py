@@ -24,7 +24,7 @@ RECONFIGURE_TIMEOUT_S = 30.0
 HEALTHY_STATES = (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
 
 
-def list_names(snapshot: Snapshot) -> tuple[str, ...]:
+def list_member_names(snapshot: Snapshot) -> tuple[str, ...]:
     """The members of the configuration."""
     return tuple(member.name for member in snapshot.replica_set.members if member.configured)
 
@@ -32,14 +32,14 @@ def list_names(snapshot: Snapshot) -> tuple[str, ...]:
 def list_secondaries(snapshot: Snapshot) -> tuple[str, ...]:
     """Every member that is not the Primary."""
     primary = snapshot.replica_set.primary
-    return tuple(name for name in list_names(snapshot) if primary is None or name != primary.name)
+    return tuple(name for name in list_member_names(snapshot) if primary is None or name != primary.name)
 
 
 def find_member(snapshot: Snapshot, name: str) -> Member:
     """The configured member with this name or address. Raises PlanError with the closest name."""
     member = snapshot.member(name)
     if member is None or not member.configured:
-        raise PlanError.from_unknown_name("member", name, list_names(snapshot))
+        raise PlanError.from_unknown_name("member", name, list_member_names(snapshot))
     return member
 
 
@@ -117,7 +117,7 @@ def check_write_concern(replica_set: ReplicaSet, *after: MemberConfigs, forced: 
     return (Check(name="implicit default write concern", ok=False, value=value, limit="unchanged", fix=fix),)
 
 
-def check_writes_without(member: Member, after: ReplicaSet) -> tuple[Check, ...]:
+def check_writes_without_member(member: Member, after: ReplicaSet) -> tuple[Check, ...]:
     """A failed check if the other members have a majority, but cannot meet the default write concern.
 
     It is only a warning if the member acknowledges nothing now, so that it can be repaired or replaced.

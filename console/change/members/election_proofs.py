@@ -9,7 +9,7 @@ from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.base.immutable import Immutable
 from console.cluster.merging.elections import describe_primary_gap
 from console.cluster.snapshot import MemberState, Snapshot
-from console.cluster.text import format_is_are, join_names, pluralize
+from console.cluster.text import choose_is_or_are, join_names, pluralize
 
 
 class CanHandOver(Immutable, Proof, tag="CanHandOver"):
@@ -33,7 +33,7 @@ class CanHandOver(Immutable, Proof, tag="CanHandOver"):
         current = list_up_to_date(snapshot.replica_set)
         if len(current) < needed:
             subject = pluralize(len(current), "member has", "members have")
-            return ProofResult(False, f"{subject} the newest writes, {format_is_are(needed)} needed")
+            return ProofResult(False, f"{subject} the newest writes, {choose_is_or_are(needed)} needed")
         return ProofResult(True, self.description)
 
 

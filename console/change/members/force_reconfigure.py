@@ -14,7 +14,7 @@ from console.cluster.analysis.simulation import with_member_removed
 from console.cluster.analysis.whatif import Grade, Impact, assess_impact
 from console.cluster.base.freshness import MAX_AGE_S, describe_age, is_fresh
 from console.cluster.configuration import MemberConfigs
-from console.cluster.diagnoses.replica_set import find_peers_seeing_up
+from console.cluster.diagnoses.replica_set import find_peers_that_reach_member
 from console.cluster.snapshot import Health, Member, MemberState, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import join_names
@@ -81,7 +81,7 @@ def _check_lost_members(snapshot: Snapshot, lost: list[Member]) -> tuple[Check, 
     writable = [m.name for m in replica_set.members if m.writable]
     # A member without recent data does not count as lost: it might answer.
     outdated = [m.name for m in lost if not is_fresh(m.age_s)]
-    reached_by = {m.name: join_names(peers) for m in lost if (peers := find_peers_seeing_up(snapshot, m))}
+    reached_by = {m.name: join_names(peers) for m in lost if (peers := find_peers_that_reach_member(snapshot, m))}
     return (
         Check(
             name="votes that answer",

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from console.change.members import configuration as members
 from console.change.members.configuration_proofs import StaysSecondary
 from console.change.members.operations import Freeze
-from console.change.model.action import Action, Parameter, Value, reverse_with
+from console.change.model.action import Action, Parameter, Value, make_reversal_finder
 from console.change.model.plan import Plan, Step
 from console.cluster.analysis.simulation import with_priority
 from console.cluster.analysis.whatif import assess_impact
@@ -73,7 +73,7 @@ FREEZE_ACTION = Action(
     tier="replica_set",
     effect=Effect.FREEZE,
     draft_plan=plan_freeze,
-    find_reversal=reverse_with("unfreeze"),
+    find_reversal=make_reversal_finder("unfreeze"),
     capabilities=(Freezes,),
     parameters=PARAMETERS,
     list_targets=members.list_secondaries,

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from console.change.members import configuration as members
 from console.change.members.configuration_proofs import MemberRemoved
-from console.change.model.action import Action, Value, reverse_with
+from console.change.model.action import Action, Value, make_reversal_finder
 from console.change.model.plan import Check, Plan
 from console.cluster.analysis.candidates import can_take_over, list_electable
 from console.cluster.analysis.redundancy import measure_redundancy
@@ -68,7 +68,7 @@ def _check_remaining(after: Snapshot, member: Member, primary: Member | None) ->
             value=str(remaining.data_voters_up),
             limit=f"at least {remaining.write_majority}",
         ),
-        *members.check_writes_without(member, after.replica_set),
+        *members.check_writes_without_member(member, after.replica_set),
         *members.check_election(after.replica_set),
         Check(
             name="other members that can become Primary",
@@ -85,7 +85,7 @@ ACTION = Action(
     tier="replica_set",
     effect=Effect.REMOVE,
     draft_plan=make_plan,
-    find_reversal=reverse_with("add-secondary"),
+    find_reversal=make_reversal_finder("add-secondary"),
     capabilities=(Reconfigures,),
     list_targets=members.list_secondaries,
     is_destructive=True,

@@ -106,5 +106,5 @@ ACTION = Action(
     capabilities=(Reconfigures,),
     parameters=PARAMETERS,
     read_settings=read_settings,
-    list_targets=members.list_names,
+    list_targets=members.list_member_names,
 )

@@ -81,7 +81,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         fingerprint=make_fingerprint(replica_set),
         notes=_list_notes(replica_set, successors, parameters),
     )
-    return step_down_to.with_successor(plan, snapshot, chosen, candidates, ready_soon) if chosen else plan
+    return step_down_to.add_handover_steps(plan, snapshot, chosen, candidates, ready_soon) if chosen else plan
 
 
 def _make_step(primary: Member, parameters: Mapping[str, Value], sources: tuple[tuple[str, str], ...]) -> Step:

@@ -33,7 +33,9 @@ def sort_candidates(candidates: list[Candidate], chosen: str) -> list[Candidate]
     return sorted(candidates, key=lambda candidate: candidate.member != chosen)
 
 
-def with_successor(plan: Plan, snapshot: Snapshot, chosen: str, candidates: list[Candidate], soon: list[str]) -> Plan:
+def add_handover_steps(
+    plan: Plan, snapshot: Snapshot, chosen: str, candidates: list[Candidate], soon: list[str]
+) -> Plan:
     """The step-down plan, extended so that the chosen member becomes Primary and all priorities are restored."""
     replica_set = snapshot.replica_set
     primary, successor = replica_set.primary, members.find_member(snapshot, chosen)

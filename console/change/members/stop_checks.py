@@ -13,7 +13,7 @@ from console.cluster.snapshot import Member, Snapshot
 from console.cluster.text import join_names, pluralize
 
 
-def check_absence(snapshot: Snapshot, member: Member, absence_s: float) -> list[Check]:
+def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) -> list[Check]:
     """The other members are up, can accept writes without it, and keep enough oplog for it to catch up."""
     voters, behind = list_other_voters(snapshot, member.name), list_unready_voters(snapshot, member.name)
     after, later = measure_redundancy(with_member_down(snapshot, member.name)), without_transient_lag(snapshot)
@@ -58,7 +58,7 @@ def check_data_safety(snapshot: Snapshot, name: str) -> tuple[Check, ...]:
     known = with_member_down(snapshot, name).replica_set
     return (
         *members.check_backup_lock(member),
-        *(members.check_writes_without(member, recent) or members.check_writes_without(member, known)),
+        *(members.check_writes_without_member(member, recent) or members.check_writes_without_member(member, known)),
         *_check_index_builds(snapshot, member),
     )
 

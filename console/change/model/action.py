@@ -121,7 +121,7 @@ class Reversal(Immutable, kw_only=True):
         return " ".join((self.action, self.target, *(f"--{name} {value}" for name, value in self.parameters)))
 
 
-def reverse_with(action: str) -> Callable[[Plan, Snapshot], Reversal]:
+def make_reversal_finder(action: str) -> Callable[[Plan, Snapshot], Reversal]:
     """For `Action.find_reversal`: this action on the same target."""
     return lambda plan, before: Reversal(action=action, target=plan.target)
 

@@ -7,7 +7,7 @@ from console.change.model.action import Value
 from console.change.model.plan import Check, Plan
 from console.change.nodes.service import NodeRoles, find_roles, plan_step_down
 from console.change.pools.checks import check_backends, check_capacity
-from console.change.pools.down_balancers import find_skipped
+from console.change.pools.down_balancers import find_skipped_balancers
 from console.cluster.base.freshness import describe_age, is_fresh
 from console.cluster.snapshot import Admin, Health, Node, ServiceState, Snapshot
 from console.cluster.text import join_names
@@ -16,7 +16,7 @@ from console.cluster.text import join_names
 def check_stop(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Value]) -> tuple[Check, ...]:
     """The service can be stopped and started, and the cluster can do without the node meanwhile."""
     absence_checks = (
-        stop_checks.check_absence(snapshot, roles.member, float(parameters["absence"])) if roles.member else ()
+        stop_checks.check_member_can_stop(snapshot, roles.member, float(parameters["absence"])) if roles.member else ()
     )
     data_checks = stop_checks.check_data_safety(snapshot, roles.node.name)
     return (
@@ -55,7 +55,7 @@ def _check_roles(snapshot: Snapshot, roles: NodeRoles) -> tuple[Check, ...]:
 
 def _check_unread_balancers(snapshot: Snapshot, name: str) -> Iterator[Check]:
     """A server in no known backend may still get traffic from a load balancer that cannot be read."""
-    skipped = find_skipped(snapshot)
+    skipped = find_skipped_balancers(snapshot)
     if never_read := [balancer.name for balancer in snapshot.balancers if balancer.age_s is None]:
         value = f"unknown, never read from {join_names(never_read)}"
         yield Check(name=f"{name} in the backends", ok=False, value=value, limit="known")

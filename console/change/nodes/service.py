@@ -127,7 +127,7 @@ def _make_start_step(roles: NodeRoles, between: tuple[Step, ...]) -> Step:
     step = Step(
         description=f"start the service of {name}",
         op=ControlService(name, "start"),
-        proof=make_in_service_proof(roles),
+        proof=make_availability_proof(roles),
         undo=ControlService(name, "stop"),
         stops_rollback=True,
         undo_proof=HasServiceState(name, ServiceState.STOPPED),
@@ -165,7 +165,7 @@ def make_fingerprint(snapshot: Snapshot, roles: NodeRoles) -> tuple[tuple[str, s
     return tuple(state)
 
 
-def make_in_service_proof(roles: NodeRoles) -> Proof:
+def make_availability_proof(roles: NodeRoles) -> Proof:
     """The proof that the node is in service again; for a spare member, that its service is running."""
     if roles.member:
         return MemberCaughtUp(roles.node.name)
@@ -192,7 +192,7 @@ def _make_stop_step(roles: NodeRoles) -> Step:
         proof=HasServiceState(name, ServiceState.STOPPED),
         undo=ControlService(name, "start"),
         stops_rollback=True,
-        undo_proof=make_in_service_proof(roles),
+        undo_proof=make_availability_proof(roles),
         timeout_s=max(MIN_STOP_TIMEOUT_S, roles.node.stop_timeout_s or 0.0),
     )
 

@@ -53,7 +53,7 @@ def find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
 def _warn_of_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
     """Add the other nodes with the target's address that keep serving: a warning if they do so in other backends."""
     server = snapshot.app_server(plan.target)
-    if server is None or not (plan.effect.takes_out or plan.effect.is_temporary):
+    if server is None or not (plan.effect.takes_out_of_service or plan.effect.is_temporary):
         return plan
     serving = {
         other.name: backends

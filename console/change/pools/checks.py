@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from console.change.model.plan import Check
-from console.change.pools.down_balancers import find_skipped
+from console.change.pools.down_balancers import find_skipped_balancers
 from console.cluster.analysis.serving import BackendKey, ServerEntry, group_by_backend, is_serving, list_standby_backups
 from console.cluster.base.freshness import MAX_AGE_S, describe_age, get_reason, is_fresh
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, PoolMember, Snapshot
@@ -22,7 +22,7 @@ def check_backends(snapshot: Snapshot, server: AppServer) -> tuple[Check, ...]:
 
 def check_balancers(snapshot: Snapshot) -> Iterator[Check]:
     """Every load balancer is up, was seen recently, and accepts changes; one that is proved down is a warning."""
-    skipped = find_skipped(snapshot)
+    skipped = find_skipped_balancers(snapshot)
     for balancer in snapshot.balancers:
         name, health = balancer.name, check_health(balancer)
         if name in skipped:

@@ -22,7 +22,7 @@ from console.ports.protocols import Refused
 Planner = Callable[[Snapshot, str, Mapping[str, Value]], Plan]
 
 
-def find_skipped(snapshot: Snapshot) -> tuple[str, ...]:
+def find_skipped_balancers(snapshot: Snapshot) -> tuple[str, ...]:
     """The load balancers that were just seen down; none unless another one is up."""
     recent = [balancer for balancer in snapshot.balancers if is_fresh(balancer.age_s)]
     if not any(balancer.health is Health.UP for balancer in recent):
@@ -32,7 +32,7 @@ def find_skipped(snapshot: Snapshot) -> tuple[str, ...]:
 
 def drop_skipped_pools(snapshot: Snapshot) -> Snapshot:
     """The snapshot without the last known entries of skipped load balancers."""
-    skipped = find_skipped(snapshot)
+    skipped = find_skipped_balancers(snapshot)
     if not skipped:
         return snapshot
     return change_entries(snapshot, lambda location, entry: None if location.balancer in skipped else entry)
@@ -52,7 +52,7 @@ def skip_down_balancers(planner: Planner) -> Planner:
 def adapt_stored_plan(plan: Plan, snapshot: Snapshot, plugins: PluginInstances) -> Plan:
     """The plan of an interrupted run without the load balancers that have gone down since it was made."""
     used = set(_list_balancers(plan.steps))
-    skipped = tuple(name for name in find_skipped(snapshot) if name in used)
+    skipped = tuple(name for name in find_skipped_balancers(snapshot) if name in used)
     if not skipped:
         return plan
     steps = tuple(_adapt_step(step, skipped, plugins) for step in plan.steps)

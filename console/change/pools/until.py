@@ -4,27 +4,27 @@ from console.change.model.action import Parameter
 from console.change.model.plan import PlanError
 from console.cluster.base.duration import Duration, format_duration
 
-OPEN_ENDED = "open"
+NO_END_TIME = "open"
 MAX_DURATION_S = 90 * 86400
 
 PARAMETER = Parameter(
     name="until",
     value_type=str,
-    default=OPEN_ENDED,
+    default=NO_END_TIME,
     description="How long the server will be out of service, such as 30min, 2h or 1d; shown to other operators",
 )
 
 
 def parse_seconds(text: str) -> float | None:
     """`2h30m` in seconds; None for `open`. Raises PlanError."""
-    if text.strip().lower() == OPEN_ENDED:
+    if text.strip().lower() == NO_END_TIME:
         return None
     try:
         duration = Duration(text)
     except ValueError:
         duration = Duration(0)
     if not 0 < duration <= MAX_DURATION_S:
-        problem = f"expected a duration of at most 90d such as 30min, 2h or 1d, or {OPEN_ENDED}, got '{text}'"
+        problem = f"expected a duration of at most 90d such as 30min, 2h or 1d, or {NO_END_TIME}, got '{text}'"
         raise PlanError(problem, parameter="until")
     return float(duration)
 

@@ -62,7 +62,10 @@ def _iter_lasting_changes(changes: Iterable[PastChange], snapshot: Snapshot, sto
         unfinished = change.outcome in ("interrupted", "unknown") or change.run in stopped
         if unfinished and change.operator == identify_operator():
             yield f"{change.subject} of {since} is not finished ({change.outcome})"
-        state, ends_state = change.effect.lasting_state, change.effect.puts_back or change.effect is Effect.UNFREEZE
+        state, ends_state = (
+            change.effect.lasting_state,
+            change.effect.returns_to_service or change.effect is Effect.UNFREEZE,
+        )
         if change.outcome != "done" or not (state or ends_state) or change.target in seen:
             continue
         seen.add(change.target)
@@ -89,5 +92,5 @@ def _find_expiry(change: PastChange, hold: Hold | None, snapshot: Snapshot) -> d
     if change.effect is not Effect.FREEZE:
         return hold.until if hold else None
     member = snapshot.member(change.target)
-    ends = (bar.until for bar in snapshot.election_bars if member and bar.address == member.address)
+    ends = (bar.until for bar in snapshot.election_freezes if member and bar.address == member.address)
     return next((until for until in ends if until > snapshot.at), None)

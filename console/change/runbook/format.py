@@ -46,7 +46,7 @@ PLACEHOLDER = re.compile(r"{([a-z_-]*)}")
 MAX_FILE_BYTES = 32 * 1024
 """Limit of a journal record: a runbook that was cut could not be resumed."""
 TARGET_PARAMETER = "target"
-EACH_ONLY_NAMES = {("parameter", TARGET_PARAMETER), *(("condition", name) for name in TARGET_CONDITIONS)}
+LOOP_ONLY_NAMES = {("parameter", TARGET_PARAMETER), *(("condition", name) for name in TARGET_CONDITIONS)}
 """What exists only in the stages of an `each`."""
 
 
@@ -335,7 +335,7 @@ def _check_action(stage: StageTable, path: str) -> None:
 def _check_known(path: str, name: str, names: Collection[str], kind: str) -> None:
     if name in names:
         return
-    if (kind, name) in EACH_ONLY_NAMES and path.startswith("$.stages"):
+    if (kind, name) in LOOP_ONLY_NAMES and path.startswith("$.stages"):
         fix = "write [[stages.stages]] above this stage if it is one of them"
         raise InvalidValueError(path, f"the {kind} '{name}' exists only in the stages of an `each`; {fix}")
     hint = suggest_name(name, names).rstrip() or f"there are: {', '.join(sorted(names)) or 'none'}"

@@ -6,7 +6,7 @@ Names, reasons and other external texts are escaped, so that they cannot become 
 import re
 from collections.abc import Iterable, Iterator
 
-from console.change.runbook.measurements import format_gap
+from console.change.runbook.measurements import format_primary_gap
 from console.change.runbook.report_model import ChangeReport, ReportLine, RunReport, StageReport
 from console.cluster.base.times import format_time
 
@@ -47,7 +47,7 @@ def describe_writes(report: RunReport) -> str:
     longest_s = report.max_primary_gap_s
     if longest_s is None:
         return f"{changes}; time without a Primary not measured for each"
-    return f"{changes}; no Primary for {'up to ' if count > 1 else ''}{format_gap(longest_s)}"
+    return f"{changes}; no Primary for {'up to ' if count > 1 else ''}{format_primary_gap(longest_s)}"
 
 
 def describe_effects(stage: StageReport) -> Iterator[str]:

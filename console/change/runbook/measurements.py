@@ -30,7 +30,7 @@ class ClusterState(msgspec.Struct, kw_only=True):
     balancers: dict[str, str] = msgspec.field(default_factory=dict)
     primary: str = ""
     term: int | None = None
-    gap_s: float | None = None
+    primary_gap_s: float | None = msgspec.field(default=None, name="gap_s")
     pools: dict[str, dict[str, str]] = msgspec.field(default_factory=dict)
     lag_s: dict[str, float | None] = msgspec.field(default_factory=dict)
     counters: dict[str, BalancerCounters] | None = None
@@ -66,7 +66,7 @@ class PrimaryChange(Immutable, kw_only=True):
     @property
     def summary(self) -> str:
         change = f"Primary is {self.new_primary or 'none'} in term {self.term}, was {self.old_primary or 'none'}"
-        return f"{change}; no Primary for {'an unknown time' if self.gap_s is None else format_gap(self.gap_s)}"
+        return f"{change}; no Primary for {'an unknown time' if self.gap_s is None else format_primary_gap(self.gap_s)}"
 
 
 class RequestCounter(msgspec.Struct):
@@ -129,7 +129,9 @@ def find_primary_change(before: ClusterState | None, after: ClusterState | None)
     """The newest change of the Primary between two states; None if there was none."""
     if before is None or after is None or before.term is None or after.term is None or after.term <= before.term:
         return None
-    return PrimaryChange(old_primary=before.primary, new_primary=after.primary, term=after.term, gap_s=after.gap_s)
+    return PrimaryChange(
+        old_primary=before.primary, new_primary=after.primary, term=after.term, gap_s=after.primary_gap_s
+    )
 
 
 def _clean(value: Any) -> Any:
@@ -140,6 +142,6 @@ def _clean(value: Any) -> Any:
     return value
 
 
-def format_gap(seconds: float) -> str:
+def format_primary_gap(seconds: float) -> str:
     """A time without a Primary, as text."""
     return f"{seconds * 1000:.0f} ms" if seconds < 10 else f"{seconds:.0f} s"

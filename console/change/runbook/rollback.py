@@ -51,7 +51,7 @@ def list_rollbacks(progress: Progress, records: Sequence[Record]) -> Iterator[Pe
             continue  # it never started, or was rolled back or closed
         if run.outcome == "done":
             # A rollback restores the state before the first change of each aspect.
-            aspect = f"{find_action(run.action).tier} {run.effect.aspect or run.action}"
+            aspect = f"{find_action(run.action).tier} {run.effect.changed_property or run.action}"
             first.setdefault((target, aspect), (key, run.action, ""))
         else:
             first[target, f"run {id}"] = (key, run.action, id)

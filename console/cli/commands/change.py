@@ -28,7 +28,7 @@ from console.cli.common.settings import (
     get_settings,
     with_common_options,
 )
-from console.cli.output.plan_text import print_aftercare, print_event, print_plan
+from console.cli.output.plan_text import print_event, print_plan, print_post_change_report
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
 from console.cluster.text import clean
@@ -279,7 +279,7 @@ async def _watch_aftercare(session: Session, started: Run, as_json: bool, watch_
         if aftercare and as_json:
             echo_json(report_to_json(aftercare, started.id, datetime.now(UTC)))
         elif aftercare:
-            print_aftercare(aftercare)
+            print_post_change_report(aftercare)
 
 
 async def follow_run(started: Run, as_json: bool) -> int:

@@ -21,7 +21,7 @@ from console.cli.commands.timeline import format_incident
 from console.cli.commands.topology import print_topology
 from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError
-from console.cli.output.plan_text import print_aftercare
+from console.cli.output.plan_text import print_post_change_report
 from console.cli.output.tables import print_facts, print_findings, print_sections, print_tier
 from console.cluster.base.duration import format_span
 from console.cluster.base.immutable import Immutable
@@ -151,7 +151,7 @@ def _reverse(context: PromptContext, args: list[str]) -> list[str] | None:
     result = context.session.assess_last_change()
     if result is None:
         raise UsageError("No completed change in this console")
-    print_aftercare(result)
+    print_post_change_report(result)
     should_run = result.reversal and (context.interactive or args)
     return ["run", *shlex.split(str(result.reversal)), *args] if should_run else None
 

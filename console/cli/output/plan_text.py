@@ -24,7 +24,7 @@ def print_event(event: Event) -> None:
     print_line(make_text(f"{format_clock(event.at)}  {event.kind:<8} {step}{event.message}", style))
 
 
-def print_aftercare(aftercare: PostChangeReport) -> None:
+def print_post_change_report(aftercare: PostChangeReport) -> None:
     """Print the comparison of before and after a change, and how to reverse the change if it made things worse."""
     style = {ChangeVerdict.WORSE: "down", ChangeVerdict.SAME: "up", ChangeVerdict.UNKNOWN: "unknown"}[aftercare.verdict]
     print_line(make_text(aftercare.summary, style))

@@ -25,7 +25,7 @@ def suggest_spare_action(action: str, names: Iterable[str]) -> str:
     return next((f"{action} {name}" for name in names), "")
 
 
-def suggest_checking(names: Iterable[str]) -> str:
+def suggest_investigation(names: Iterable[str]) -> str:
     """Nothing is recommended for a node that may be up."""
     return f"Check {join_names(names)} first: the state is unknown."
 
@@ -35,6 +35,6 @@ def suggest_resize(node: Node) -> str:
     return f"resize {node.name}" if node.size is not None else ""
 
 
-def spell_count(number: int, noun: str) -> str:
+def format_count_as_word(number: int, noun: str) -> str:
     """`one member`, `2 members`."""
     return f"one {noun}" if number == 1 else f"{number} {noun}s"

@@ -95,7 +95,11 @@ def _list_serving_nodes(snapshot: Snapshot) -> list[Node]:
 def _measure_servers(snapshot: Snapshot, now: Redundancy, after: Redundancy) -> Iterator[Headroom]:
     parts: list[AppServer | Balancer] = [*snapshot.app_servers, *snapshot.balancers]
     yield _make_row("application servers in service", now.servers_up, after.servers_up, after.servers_up > 0, parts)
-    rate, later, seen = now.peak_load.requests_per_s, after.peak_load.requests_per_s, snapshot.load.server_peak_per_s
+    rate, later, seen = (
+        now.peak_load.requests_per_s,
+        after.peak_load.requests_per_s,
+        snapshot.load.max_server_requests_per_s,
+    )
     if rate is not None:
         # More than any server has carried so far may still work: it is unknown until it happens.
         yield Headroom(

@@ -6,8 +6,8 @@ from console.cluster.advice.advice import (
     SCALE_OUT_REASON,
     WRITE_SCALING_NOTE,
     Advice,
-    spell_count,
-    suggest_checking,
+    format_count_as_word,
+    suggest_investigation,
     suggest_spare_action,
 )
 from console.cluster.analysis.candidates import LAG_LIMIT_S
@@ -32,10 +32,10 @@ def advise_on_members(snapshot: Snapshot) -> Iterator[Advice]:
     if down := [m.name for m in missing if m.name not in unknown]:
         yield Advice(name, f"Bring {join_names(down)} back before you add anything.", reasons=(reason,))
     if unknown:
-        yield Advice(name, suggest_checking(unknown), reasons=(reason,))
+        yield Advice(name, suggest_investigation(unknown), reasons=(reason,))
     action = suggest_spare_action("add-secondary", (spare.name for spare in snapshot.spare_members))
     if total < MIN_MEMBERS:
-        message = f"Add {spell_count(MIN_MEMBERS - total, 'data-bearing member')} in other failure domains."
+        message = f"Add {format_count_as_word(MIN_MEMBERS - total, 'data-bearing member')} in other failure domains."
         reason = f"{MIN_MEMBERS} are needed to tolerate the loss of one, the set has {total}"
         yield Advice(name, message, reasons=(reason, SCALE_OUT_REASON), action=action)
     elif votes % 2 == 0:

@@ -2,7 +2,13 @@
 
 from collections.abc import Iterator
 
-from console.cluster.advice.advice import SCALE_OUT_REASON, Advice, spell_count, suggest_checking, suggest_spare_action
+from console.cluster.advice.advice import (
+    SCALE_OUT_REASON,
+    Advice,
+    format_count_as_word,
+    suggest_investigation,
+    suggest_spare_action,
+)
 from console.cluster.advice.headroom import MAX_USAGE, count_needed_servers, estimate_cpu_use, list_unmeasured_nodes
 from console.cluster.analysis.redundancy import count_serving
 from console.cluster.diagnoses.requirements import MIN_BALANCERS, MIN_SERVERS
@@ -36,7 +42,9 @@ def advise_on_servers(snapshot: Snapshot) -> Iterator[Advice]:
 def advise_on_balancers(snapshot: Snapshot) -> Iterator[Advice]:
     if (total := len(snapshot.balancers)) < MIN_BALANCERS:
         reason = f"{MIN_BALANCERS} are needed to tolerate the loss of one, the cluster has {total}"
-        yield Advice("balancers", f"Add {spell_count(MIN_BALANCERS - total, 'load balancer')}.", reasons=(reason,))
+        yield Advice(
+            "balancers", f"Add {format_count_as_word(MIN_BALANCERS - total, 'load balancer')}.", reasons=(reason,)
+        )
 
 
 def advise_on_unknown_cpu(snapshot: Snapshot) -> Iterator[Advice]:
@@ -61,7 +69,7 @@ def _advise_on_idle_servers(snapshot: Snapshot, total: int) -> Iterator[Advice]:
     if down := [s.name for s in idle if s.name not in unknown]:
         yield Advice(ADVICE_SUBJECT, f"Bring {join_names(down)} back into service.", reasons=reasons)
     if unknown:
-        yield Advice(ADVICE_SUBJECT, suggest_checking(unknown), reasons=reasons)
+        yield Advice(ADVICE_SUBJECT, suggest_investigation(unknown), reasons=reasons)
 
 
 def _advise_on_cpu(snapshot: Snapshot) -> Iterator[Advice]:
@@ -78,7 +86,7 @@ def _advise_on_cpu(snapshot: Snapshot) -> Iterator[Advice]:
 def _advise_adding(snapshot: Snapshot, number: int, alternative: str, *reasons: str) -> Advice:
     return Advice(
         subject=ADVICE_SUBJECT,
-        message=f"Add {spell_count(number, 'application server')}{alternative}.",
+        message=f"Add {format_count_as_word(number, 'application server')}{alternative}.",
         reasons=(*reasons, SCALE_OUT_REASON),
         action=suggest_spare_action("add-server", (spare.name for spare in snapshot.spare_servers)),
     )

@@ -2,7 +2,7 @@
 
 from msgspec.structs import replace
 
-from console.cluster.analysis.reachability import list_cut_off_peers, list_write_receivers, reaches_voters
+from console.cluster.analysis.reachability import can_reach_voters, list_cut_off_peers, list_write_receivers
 from console.cluster.base.freshness import MAX_AGE_S, describe_age, is_fresh
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
@@ -63,13 +63,13 @@ def predict_successor(snapshot: Snapshot) -> str | None:
 
 def list_electable(replica_set: ReplicaSet) -> list[Member]:
     """The members that have caught up and can ask for enough votes."""
-    return [member for member in replica_set.members if can_take_over(member) and reaches_voters(replica_set, member)]
+    return [member for member in replica_set.members if can_take_over(member) and can_reach_voters(replica_set, member)]
 
 
 def predict_primary(replica_set: ReplicaSet) -> Member | None:
     """The Primary if it reaches the voters; otherwise the worst case: the candidate with the fewest followers."""
     primary = replica_set.primary
-    if primary and reaches_voters(replica_set, primary):
+    if primary and can_reach_voters(replica_set, primary):
         return primary
     electable = list_electable(replica_set)
     return min(electable, key=lambda m: (len(list_write_receivers(replica_set, m)), rank_for_election(m)), default=None)
@@ -152,7 +152,7 @@ def _make_candidate(member: Member, snapshot: Snapshot) -> Candidate:
 
 def _check_election_bar(member: Member, snapshot: Snapshot) -> list[Criterion]:
     """A known freeze or step-down period that keeps it from being elected."""
-    bar = next((bar for bar in snapshot.election_bars if bar.address == member.address), None)
+    bar = next((bar for bar in snapshot.election_freezes if bar.address == member.address), None)
     if bar is None:
         return []
     left_s = (bar.until - snapshot.at).total_seconds()

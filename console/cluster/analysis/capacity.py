@@ -35,7 +35,7 @@ def estimate_peak_load(snapshot: Snapshot) -> PeakLoad:
         return PeakLoad()
     busiest = max(shares, key=lambda name: shares[name])
     share = shares[busiest]
-    peak, server_peak = load.peak_requests_per_s, load.server_peak_per_s
+    peak, server_peak = load.peak_requests_per_s, load.max_server_requests_per_s
     limits = {server.name: sum_session_limits(server) for server in snapshot.app_servers}
     sessions = load.peak_sessions if load.window_s else None
     usages = [

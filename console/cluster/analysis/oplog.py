@@ -28,7 +28,7 @@ def find_min_window_s(members: Iterable[Member]) -> float | None:
     return min(known) if known and len(known) == len(windows) else None
 
 
-def compute_required_s(window_s: float | None, needed_s: float) -> float:
+def compute_required_window_s(window_s: float | None, needed_s: float) -> float:
     """The window to require: the needed time with its safety factor or, once that is met, MIN_WINDOW_S."""
     margin_s = SAFETY_FACTOR * needed_s
     return MIN_WINDOW_S if window_s is not None and margin_s <= window_s < MIN_WINDOW_S else margin_s

@@ -41,12 +41,12 @@ def describe_broken_links(replica_set: ReplicaSet) -> dict[tuple[str, str], str]
 
 def describe_split(replica_set: ReplicaSet) -> str:
     """The broken links, if no member can be elected with them; otherwise empty."""
-    if any(member.electable and reaches_voters(replica_set, member) for member in replica_set.members):
+    if any(member.electable and can_reach_voters(replica_set, member) for member in replica_set.members):
         return ""
     return "; ".join(describe_broken_links(replica_set).values())
 
 
-def reaches_voters(replica_set: ReplicaSet, candidate: Member) -> bool:
+def can_reach_voters(replica_set: ReplicaSet, candidate: Member) -> bool:
     """No broken link keeps this member from getting a majority of the votes."""
     broken = find_broken_links(replica_set)
     if not broken:

@@ -62,7 +62,7 @@ def with_server_removed(snapshot: Snapshot, name: str) -> Snapshot:
 def with_member_down(snapshot: Snapshot, name: str) -> Snapshot:
     """That member is down, and the others have held an election."""
     lost = snapshot.member(name)
-    remaining = predict_set_without(snapshot.replica_set, {lost.name} if lost else set())
+    remaining = predict_set_without_member(snapshot.replica_set, {lost.name} if lost else set())
     return _update_tolerance(replace(snapshot, replica_set=remaining))
 
 
@@ -85,7 +85,7 @@ def with_node_stopped(snapshot: Snapshot, name: str) -> Snapshot:
     return with_member_down(replace(snapshot, nodes=tuple(nodes), app_servers=tuple(servers)), name)
 
 
-def predict_set_without(replica_set: ReplicaSet, names: Set[str]) -> ReplicaSet:
+def predict_set_without_member(replica_set: ReplicaSet, names: Set[str]) -> ReplicaSet:
     """The replica set when these members are down and the others have held an election."""
     members = tuple(_make_down(m) if m.name in names else m for m in replica_set.members)
     return simulate_election(replace(replica_set, members=members))

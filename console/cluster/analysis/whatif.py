@@ -12,11 +12,11 @@ from console.cluster.analysis.capacity import PeakLoad
 from console.cluster.analysis.reachability import describe_broken_links
 from console.cluster.analysis.redundancy import Redundancy, count_serving, measure_quorum, measure_redundancy
 from console.cluster.analysis.serving import group_by_backend, is_serving
-from console.cluster.analysis.simulation import predict_set_without, with_server_in_maint
+from console.cluster.analysis.simulation import predict_set_without_member, with_server_in_maint
 from console.cluster.base.duration import format_duration, format_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import AppServer, Balancer, Member, ReplicaSet, Snapshot
-from console.cluster.text import format_is_are, inflect, join_names, pluralize
+from console.cluster.text import choose_is_or_are, inflect, join_names, pluralize
 
 MIN_PEAK_WINDOW_S = 60.0
 """A peak seen over less time than this is marked with `only`."""
@@ -72,7 +72,7 @@ def assess_impact(before: Snapshot, after: Snapshot, tier: str = "", absence_s: 
 def check_oplog_window(snapshot: Snapshot, name: str, absence_s: float) -> Criterion:
     """Whether the others' oplogs are long enough: for this absence of a member, and in general."""
     window_s = _find_others_window_s(snapshot, name)
-    required_s = oplog.compute_required_s(window_s, absence_s)
+    required_s = oplog.compute_required_window_s(window_s, absence_s)
     return Criterion(
         name="oplog window",
         ok=window_s is not None and window_s >= required_s,
@@ -106,7 +106,7 @@ def _with_worst_loss(snapshot: Snapshot, tiers: tuple[str, ...]) -> Snapshot:
         snapshot = with_server_in_maint(snapshot, _find_heaviest_server(snapshot))
     if "replica_set" in tiers:
         replica_set = snapshot.replica_set
-        losses = [predict_set_without(replica_set, {member.name}) for member in replica_set.members if member.up]
+        losses = [predict_set_without_member(replica_set, {member.name}) for member in replica_set.members if member.up]
         snapshot = replace(snapshot, replica_set=min(losses, key=_rank_by_quorum, default=replica_set))
     return snapshot
 
@@ -152,7 +152,7 @@ def _survives_domain_loss(snapshot: Snapshot, tier: str, domain: str) -> bool:
     if tier == "app":
         return count_serving(snapshot, without=domain) > 0
     members = {m.name for m in snapshot.replica_set.members if m.domain == domain}
-    return measure_quorum(predict_set_without(snapshot.replica_set, members)).can_write
+    return measure_quorum(predict_set_without_member(snapshot.replica_set, members)).can_write
 
 
 def _describe_servers(after: Redundancy) -> str:
@@ -168,7 +168,7 @@ def _describe_servers(after: Redundancy) -> str:
 
 
 def _describe_members(after: Redundancy) -> str:
-    votes, needed = pluralize(after.votes_up, "vote"), f"{format_is_are(after.majority)} needed"
+    votes, needed = pluralize(after.votes_up, "vote"), f"{choose_is_or_are(after.majority)} needed"
     if after.votes_up < after.majority:
         return f"{votes} would be up and {needed}: writes stop"
     if not after.electable:
@@ -176,7 +176,7 @@ def _describe_members(after: Redundancy) -> str:
     if after.data_voters_up < after.write_majority:
         return (
             f"{pluralize(after.data_voters_up, 'member')} could acknowledge a majority write and "
-            f"{format_is_are(after.write_majority)} needed: majority writes wait"
+            f"{choose_is_or_are(after.write_majority)} needed: majority writes wait"
         )
     if not after.concern_met:
         return f"{after.concern_description}: writes wait"
@@ -193,7 +193,11 @@ def _describe_peak(after: Snapshot, then: PeakLoad, further: PeakLoad) -> Iterat
         return
     window = format_span(load.window_s) + (" only" if load.window_s < MIN_PEAK_WINDOW_S else "")
     more = "" if further.requests_per_s is None else f", {further.requests_per_s:.0f} after one more loss"
-    seen = f"; highest load seen on one server: {load.server_peak_per_s:.0f}" if load.server_peak_per_s else ""
+    seen = (
+        f"; highest load seen on one server: {load.max_server_requests_per_s:.0f}"
+        if load.max_server_requests_per_s
+        else ""
+    )
     peak = f"at the peak of {load.peak_requests_per_s:.0f} requests/s (watched for {window})"
     yield f"{peak} one server would get {then.requests_per_s:.0f}{more}{seen}"
     if then.limit_usage is None:

@@ -14,7 +14,7 @@ from console.cluster.analysis.reachability import list_write_receivers
 from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import MemberConfigs
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet
-from console.cluster.text import format_is_are, parse_digits, pluralize
+from console.cluster.text import choose_is_or_are, parse_digits, pluralize
 from console.cluster.views import MemberConfig
 
 SET_DEFAULT_COMMAND = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
@@ -27,7 +27,7 @@ IMPLICIT_DEFAULT_MIN_VERSION = 5
 """The first major version that derives it from the configuration."""
 
 
-class Margin(Immutable, kw_only=True):
+class WriteConcernMargin(Immutable, kw_only=True):
     """How far some members exceed the default write concern."""
 
     spare_members: int
@@ -35,7 +35,7 @@ class Margin(Immutable, kw_only=True):
     description: str
 
 
-def measure_margin(replica_set: ReplicaSet, copies: Sequence[Member]) -> Margin | None:
+def measure_margin(replica_set: ReplicaSet, copies: Sequence[Member]) -> WriteConcernMargin | None:
     """The margin if these members acknowledge; None for a custom mode whose definition is unknown."""
     concern = replica_set.write_concern
     if concern and concern.mode:
@@ -48,7 +48,9 @@ def measure_margin(replica_set: ReplicaSet, copies: Sequence[Member]) -> Margin 
         return None
     else:
         available, needed = len(copies), max(1, int(w))
-    return Margin(spare_members=available - needed, description=_describe(w, pluralize(needed, "member"), available))
+    return WriteConcernMargin(
+        spare_members=available - needed, description=_describe(w, pluralize(needed, "member"), available)
+    )
 
 
 def count_write_majority(replica_set: ReplicaSet) -> int:
@@ -105,16 +107,16 @@ def _defaults_to_one(members: Iterable[Member | MemberConfig]) -> bool:
     return with_data < len(voters) and with_data <= len(voters) // 2 + 1
 
 
-def _measure_tag(mode: str, tag: str, needed: int, copies: Sequence[Member]) -> Margin:
+def _measure_tag(mode: str, tag: str, needed: int, copies: Sequence[Member]) -> WriteConcernMargin:
     """The worst losses are those of the values with the fewest members."""
     sizes = sorted(Counter(value for member in copies for name, value in member.tags if name == tag).values())
     fatal_losses = sum(sizes[: max(0, len(sizes) - needed + 1)])
     requirement = f"{pluralize(needed, 'value')} of the tag {tag}"
-    return Margin(spare_members=fatal_losses - 1, description=_describe(mode, requirement, len(sizes)))
+    return WriteConcernMargin(spare_members=fatal_losses - 1, description=_describe(mode, requirement, len(sizes)))
 
 
 def _describe(w: int | str, requirement: str, available: int) -> str:
-    return f"the default write concern (w: {w}) needs {requirement}, and {format_is_are(available)} available"
+    return f"the default write concern (w: {w}) needs {requirement}, and {choose_is_or_are(available)} available"
 
 
 def _assume_working(member: Member) -> Member:

@@ -2,8 +2,8 @@
 
 from msgspec.structs import replace
 
-from console.cluster.diagnoses.finding import DECLARATIONS, DEFAULT_NEXT_STEP, NextStep
-from console.cluster.diagnoses.steps import suggest_action, suggest_starting_any
+from console.cluster.diagnoses.finding import DEFAULT_NEXT_STEP, FINDING_TYPES, NextStep
+from console.cluster.diagnoses.steps import suggest_action, suggest_starting_any_node
 from console.cluster.snapshot import Finding, Snapshot
 
 
@@ -20,9 +20,9 @@ def _choose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     if finding.fix:
         action, _, target = finding.fix.partition(" ")
         # A server that was stopped cannot be made ready before it is started.
-        start_step = suggest_starting_any(snapshot, (target,)) if action == "ready" else None
+        start_step = suggest_starting_any_node(snapshot, (target,)) if action == "ready" else None
         return start_step or suggest_action(action, target)
-    declared = DECLARATIONS.get(finding.code)
+    declared = FINDING_TYPES.get(finding.code)
     for choose in declared.preferred_steps if declared else ():
         if step := choose(finding, snapshot):
             return step

@@ -8,11 +8,11 @@ from msgspec.structs import replace
 
 from console.cluster.analysis.redundancy import Quorum, count_serving, measure_quorum
 from console.cluster.analysis.serving import is_serving
-from console.cluster.analysis.simulation import predict_set_without
+from console.cluster.analysis.simulation import predict_set_without_member
 from console.cluster.base.immutable import Immutable
 from console.cluster.diagnoses.app import list_conflicting_entries
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, PeerView, Result, Snapshot
-from console.cluster.text import format_by_value, join_names, pluralize
+from console.cluster.text import format_grouped_by_value, join_names, pluralize
 
 PartT = TypeVar("PartT", Balancer, AppServer, Member)
 LOSS_OUTCOME_TEXTS = {
@@ -86,7 +86,7 @@ def describe_server_conflicts(snapshot: Snapshot, server: AppServer) -> str:
     for backend in sorted({entry.backend for entry in server.entries}):
         admins: dict[str, object] = {p.balancer: p.admin for p in server.entries if p.known and p.backend == backend}
         if len(set(admins.values())) > 1:
-            conflicts.append(f"in {backend}: {format_by_value(admins)}")
+            conflicts.append(f"in {backend}: {format_grouped_by_value(admins)}")
     if server.database_health is Health.DOWN and snapshot.replica_set.primary is not None:
         conflicts.append("it reports that its database fails, but the replica set has a Primary")
     if server.health is Health.DOWN and server.database_health is Health.UP and not differing:
@@ -125,7 +125,7 @@ def _assess_domain(
         return replace(domain, summary="no failure domain configured")
     left, now = count_serving(snapshot, without=name), count_serving(snapshot)
     before = measure_quorum(snapshot.replica_set)
-    after = measure_quorum(predict_set_without(snapshot.replica_set, set(members)))
+    after = measure_quorum(predict_set_without_member(snapshot.replica_set, set(members)))
     failing = snapshot.service.requests.result is Result.NO
     service = left > 0 if now and not failing else None
     writes = after.can_write if before.can_write else None

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from console.cluster.analysis.serving import group_by_state
 from console.cluster.diagnoses import app
-from console.cluster.diagnoses.finding import DECLARATIONS, Scope, run_diagnoses, sort_findings
+from console.cluster.diagnoses.finding import FINDING_TYPES, Scope, run_diagnoses, sort_findings
 from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import AppServer, Finding, Snapshot
 
@@ -21,7 +21,7 @@ def diagnose(snapshot: Snapshot) -> tuple[Finding, ...]:
     if suspects := _list_suspect_servers(snapshot):
         findings += run_diagnoses(Scope.SERVER, replace(snapshot, app_servers=suspects))
     if is_console_impaired(snapshot):
-        findings = [finding for finding in findings if not DECLARATIONS[finding.code].from_timeouts]
+        findings = [finding for finding in findings if not FINDING_TYPES[finding.code].is_based_on_timeouts]
     return sort_findings(findings)
 
 

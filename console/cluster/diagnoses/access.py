@@ -6,7 +6,7 @@ from console.cluster.diagnoses.finding import Rank, diagnosis, info, warning
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.text import join_names
 
-SECTION = "Replica set"
+MANUAL_SECTION = "Replica set"
 
 
 @diagnosis(

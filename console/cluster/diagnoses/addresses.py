@@ -8,7 +8,7 @@ from console.cluster.service.requests import is_probe_blocked, list_failing_addr
 from console.cluster.snapshot import Finding, ProbeFailure, Result, Snapshot
 from console.cluster.snapshot.service import CERT_WARNING_PERIOD
 
-SECTION = "Requests"
+MANUAL_SECTION = "Requests"
 RENEW_CERT_STEP = "renew the certificate, and reload the load balancers"
 
 
@@ -29,7 +29,10 @@ def detect_failing_address(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 @diagnosis(
-    "probe-blocked", warning=Rank.CONSOLE + 5, step="check the network from here to {subject}", from_timeouts=True
+    "probe-blocked",
+    warning=Rank.CONSOLE + 5,
+    step="check the network from here to {subject}",
+    is_based_on_timeouts=True,
 )
 def detect_blocked_probe(snapshot: Snapshot) -> Iterator[Finding]:
     """A probe gets no answer, but the load balancers count answers to clients at its address."""

@@ -16,9 +16,9 @@ from console.cluster.diagnoses.pools import join_backends
 from console.cluster.diagnoses.steps import suggest_health_path_fix, suggest_restoring_server, suggest_start
 from console.cluster.service.visibility import is_silent
 from console.cluster.snapshot import Admin, AppServer, Finding, Health, PoolMember, Snapshot
-from console.cluster.text import format_by_value, inflect, join_names, pluralize
+from console.cluster.text import format_grouped_by_value, inflect, join_names, pluralize
 
-SECTION = "Application servers and pools"
+MANUAL_SECTION = "Application servers and pools"
 
 
 @diagnosis(
@@ -46,7 +46,7 @@ def detect_server_down(snapshot: Snapshot) -> Iterator[Finding]:
     preferred_steps=(suggest_start,),
     advice="check `[health]` in the cluster file, and the network",
     scope=Scope.SERVER,
-    from_timeouts=True,
+    is_based_on_timeouts=True,
 )
 def detect_server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """Its own health check gives no answer."""
@@ -59,7 +59,7 @@ def detect_server_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     "all-servers-unknown",
     critical=Rank.OUTAGE + 69,
     step="check the network to the application servers",
-    from_timeouts=True,
+    is_based_on_timeouts=True,
 )
 def detect_all_servers_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """No application server answers the health check of this console."""
@@ -105,7 +105,7 @@ def detect_admin_state_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
         for backend in sorted({entry.backend for entry in server.known_entries}):
             admins = {entry.balancer: entry.admin for entry in server.known_entries if entry.backend == backend}
             if len(set(admins.values())) > 1:
-                states = format_by_value(admins)
+                states = format_grouped_by_value(admins)
                 text = f"The state of {server.name} in {backend} differs between load balancers: {states}."
                 taken_out = Admin.MAINT if Admin.MAINT in admins.values() else Admin.DRAIN
                 yield warning(server.name, text, f"{taken_out} {server.name}")
@@ -195,7 +195,7 @@ def _may_be_served(entries: Sequence[ServerEntry]) -> bool:
     step="repair another server before you change {subject}",
     preferred_steps=(suggest_restoring_server,),
     advice="bring another one back before you change this one",
-    from_timeouts=True,
+    is_based_on_timeouts=True,
 )
 def detect_last_serving_server(snapshot: Snapshot) -> Iterator[Finding]:
     """Only one regular server of a backend is in service."""

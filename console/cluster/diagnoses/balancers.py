@@ -8,7 +8,7 @@ from console.cluster.diagnoses.steps import suggest_start
 from console.cluster.service.requests import has_failing_address
 from console.cluster.snapshot import Finding, Health, Snapshot
 
-SECTION = "Load balancers"
+MANUAL_SECTION = "Load balancers"
 
 
 @diagnosis(
@@ -35,7 +35,7 @@ def detect_balancer_down(snapshot: Snapshot) -> Iterator[Finding]:
     step="test the connection to {subject}",
     preferred_steps=(suggest_start,),
     advice="`watchkeeper config test`",
-    from_timeouts=True,
+    is_based_on_timeouts=True,
 )
 def detect_balancer_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """It does not answer this console; it may still serve clients. Critical if no other one answers."""

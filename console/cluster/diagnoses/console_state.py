@@ -10,7 +10,7 @@ from console.cluster.service.visibility import is_console_cut_off, is_console_im
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, Snapshot
 from console.cluster.text import join_names
 
-SECTION = "This console"
+MANUAL_SECTION = "This console"
 
 
 @diagnosis("console-suspended", warning=Rank.OUTAGE, step="wait until the cluster has been read again")
@@ -29,7 +29,7 @@ def detect_console_starved(snapshot: Snapshot) -> Iterator[Finding]:
         yield warning(snapshot.cluster, message)
 
 
-@diagnosis("console-cut-off", critical=Rank.OUTAGE, step="check the network of this machine", from_timeouts=True)
+@diagnosis("console-cut-off", critical=Rank.OUTAGE, step="check the network of this machine", is_based_on_timeouts=True)
 def detect_console_cut_off(snapshot: Snapshot) -> Iterator[Finding]:
     """No load balancer, application server or member answers."""
     if is_console_cut_off(snapshot):

@@ -61,7 +61,7 @@ class NextStep(Immutable, kw_only=True):
 StepChooser = Callable[[Finding, Snapshot], NextStep | None]
 
 
-class Declaration(Immutable, kw_only=True):
+class FindingType(Immutable, kw_only=True):
     """Everything about one kind of finding; see `diagnosis`."""
 
     code: str
@@ -70,11 +70,11 @@ class Declaration(Immutable, kw_only=True):
     preferred_steps: tuple[StepChooser, ...]
     advice: str
     scope: Scope
-    from_timeouts: bool
+    is_based_on_timeouts: bool
     detect: Callable[..., Iterator[Finding]]
 
 
-DECLARATIONS: dict[str, Declaration] = {}
+FINDING_TYPES: dict[str, FindingType] = {}
 """By code; complete once `console.cluster.diagnoses` has been imported."""
 
 
@@ -88,13 +88,13 @@ def diagnosis(
     preferred_steps: tuple[StepChooser, ...] = (),
     advice: str = "",
     scope: Scope = Scope.CLUSTER,
-    from_timeouts: bool = False,
+    is_based_on_timeouts: bool = False,
 ) -> Callable[[Callable[Arguments, Iterator[Finding]]], Callable[Arguments, Iterator[Finding]]]:
     """Declare a finding at the function that detects it, with a rank for each severity that it can have.
 
     The next step is the finding's own action, else the first of `preferred_steps` that applies, else `step`.
-    The manual shows the function's docstring and `advice` (default: `step`) under the `SECTION` of its module.
-    `from_timeouts`: missing answers alone can cause it, so it is left out while this console is starved or suspended.
+    The manual shows the function's docstring and `advice` (default: `step`) in its module's `MANUAL_SECTION`.
+    `is_based_on_timeouts`: missing answers can cause it, so it is left out while this console is starved or suspended.
     """
     ranks = {Severity.CRITICAL: critical, Severity.WARNING: warning, Severity.INFO: info}
 
@@ -104,16 +104,16 @@ def diagnosis(
             for finding in function(*args, **kwargs):
                 yield replace(finding, code=code)
 
-        if code in DECLARATIONS:
+        if code in FINDING_TYPES:
             raise ValueError(f"the finding {code} is declared twice")
-        DECLARATIONS[code] = Declaration(
+        FINDING_TYPES[code] = FindingType(
             code=code,
             ranks={severity: rank for severity, rank in ranks.items() if rank is not None},
             step=step,
             preferred_steps=preferred_steps,
             advice=advice or step.replace("{subject}", "it"),
             scope=scope,
-            from_timeouts=from_timeouts,
+            is_based_on_timeouts=is_based_on_timeouts,
             detect=detect,
         )
         return detect
@@ -123,7 +123,7 @@ def diagnosis(
 
 def run_diagnoses(scope: Scope, snapshot: Snapshot) -> list[Finding]:
     """The findings of all diagnoses with this scope, unsorted."""
-    detectors = (declared.detect for declared in DECLARATIONS.values() if declared.scope is scope)
+    detectors = (declared.detect for declared in FINDING_TYPES.values() if declared.scope is scope)
     return [finding for detect in detectors for finding in detect(snapshot)]
 
 
@@ -156,7 +156,7 @@ def affects_verdict(finding: Finding) -> bool:
 
 def _get_rank(finding: Finding) -> int:
     """Without a declared rank, a finding is the last of those that change the verdict."""
-    ranks = DECLARATIONS[finding.code].ranks if finding.code in DECLARATIONS else {}
+    ranks = FINDING_TYPES[finding.code].ranks if finding.code in FINDING_TYPES else {}
     return ranks.get(finding.severity, Rank.RISK - 1)
 
 

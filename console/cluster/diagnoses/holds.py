@@ -7,7 +7,7 @@ from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, w
 from console.cluster.diagnoses.pools import join_backends
 from console.cluster.snapshot import Admin, Finding, Snapshot
 
-SECTION = "Operators"
+MANUAL_SECTION = "Operators"
 
 
 @diagnosis(

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from console.cluster.diagnoses.finding import Rank, diagnosis, warning
 from console.cluster.snapshot import Finding, MemberState, Snapshot
 
-SECTION = "Nodes"
+MANUAL_SECTION = "Nodes"
 
 
 @diagnosis(

@@ -8,7 +8,7 @@ from console.cluster.service.writes import may_be_primary, refuses_connections
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.service import CERT_WARNING_PERIOD
 
-SECTION = "Members"
+MANUAL_SECTION = "Members"
 CONNECTION_LIMIT_FIX = (
     "Restart the client that holds too many (`ss -tn` on the host lists them), or raise `net.maxIncomingConnections` "
     "and the limit of open files, and restart mongod."
@@ -47,7 +47,7 @@ def detect_connections_used_up(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_connections_near_limit(snapshot: Snapshot) -> Iterator[Finding]:
     """80 % of its connection limit is used."""
     for member in snapshot.replica_set.members:
-        if (connections := member.connections) and connections.nearly_used and not connections.used_up:
+        if (connections := member.connections) and connections.is_near_limit and not connections.is_exhausted:
             used = f"{member.name} uses {connections.used} of {connections.limit} connections"
             yield warning(member.name, f"{used}: at the limit, new clients fail. {CONNECTION_LIMIT_FIX}")
 

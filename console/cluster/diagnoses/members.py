@@ -5,13 +5,13 @@ from collections.abc import Iterator
 from console.cluster.analysis.candidates import HEARTBEAT_LIMIT_S, LAG_LIMIT_S, get_heartbeat_age_s
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.diagnoses.progress import describe_sync_progress
-from console.cluster.diagnoses.replica_set import find_peers_seeing_up
+from console.cluster.diagnoses.replica_set import find_peers_that_reach_member
 from console.cluster.diagnoses.steps import suggest_login_fix, suggest_start
 from console.cluster.service.writes import measure_stall_s, needs_majority, refuses_connections
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
-from console.cluster.text import format_by_value, inflect, join_names
+from console.cluster.text import format_grouped_by_value, inflect, join_names
 
-SECTION = "Members"
+MANUAL_SECTION = "Members"
 SERVING_STATES = (MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
 _STATE_MEANINGS = {
     MemberState.RECOVERING: "it serves no reads and cannot be elected",
@@ -41,7 +41,7 @@ def detect_member_down(snapshot: Snapshot) -> Iterator[Finding]:
     blocked = measure_stall_s(replica_set) and needs_majority(replica_set)
     for member in _list_diagnosable(snapshot):
         outside = snapshot.replica_set.known and not member.configured
-        if member.health is Health.DOWN and not outside and not find_peers_seeing_up(snapshot, member):
+        if member.health is Health.DOWN and not outside and not find_peers_that_reach_member(snapshot, member):
             message = f"{member.name} is down{_format_reason(member)}{_format_peer_views(member)}."
             if blocked and (waiting := [m.name for m in replica_set.members if m.sync_source == member.address]):
                 effect = f"Writes wait: it is still the sync source of {join_names(waiting)}."
@@ -55,16 +55,16 @@ def detect_member_down(snapshot: Snapshot) -> Iterator[Finding]:
     warning=Rank.REDUNDANCY + 40,
     step="check the network from here to {subject}",
     advice="check the network and firewall from here",
-    from_timeouts=True,
+    is_based_on_timeouts=True,
 )
 def detect_unreachable_member(snapshot: Snapshot) -> Iterator[Finding]:
     """This machine cannot reach it; other members can."""
     for member in _list_diagnosable(snapshot):
         if member.certificate_expired or refuses_connections(snapshot.replica_set, member):
             continue  # the network is not the cause
-        if member.health is not Health.UP and (seen := find_peers_seeing_up(snapshot, member)):
+        if member.health is not Health.UP and (seen := find_peers_that_reach_member(snapshot, member)):
             verb = inflect(len(seen), "sees", "see")
-            peer_views = format_by_value({name: f"still {verb} it as {state}" for name, state in seen.items()})
+            peer_views = format_grouped_by_value({name: f"still {verb} it as {state}" for name, state in seen.items()})
             yield warning(member.name, f"{member.name} is unreachable from here{_format_reason(member)}; {peer_views}.")
 
 
@@ -74,13 +74,13 @@ def detect_unreachable_member(snapshot: Snapshot) -> Iterator[Finding]:
     step="check the host of {subject}",
     preferred_steps=(suggest_login_fix, suggest_start),
     advice="check the host",
-    from_timeouts=True,
+    is_based_on_timeouts=True,
 )
 def detect_member_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """Neither this machine nor the members get an answer."""
     for member in _list_diagnosable(snapshot):
         unexplained = member.health is Health.UNKNOWN and not member.certificate_expired
-        if unexplained and not find_peers_seeing_up(snapshot, member):
+        if unexplained and not find_peers_that_reach_member(snapshot, member):
             yield warning(member.name, f"The state of {member.name} is unknown{_format_reason(member)}.")
 
 
@@ -149,13 +149,13 @@ def detect_lagging_member(snapshot: Snapshot) -> Iterator[Finding]:
     warning=Rank.REDUNDANCY + 50,
     step="check the host of {subject}",
     advice="check the host; it may hang",
-    from_timeouts=True,
+    is_based_on_timeouts=True,
 )
 def detect_missing_heartbeats(snapshot: Snapshot) -> Iterator[Finding]:
     """Other members report it as healthy, but its last heartbeat is more than 4 s old."""
     for member in _list_diagnosable(snapshot):
         age_s = get_heartbeat_age_s(member)
-        if age_s is not None and age_s > HEARTBEAT_LIMIT_S and find_peers_seeing_up(snapshot, member):
+        if age_s is not None and age_s > HEARTBEAT_LIMIT_S and find_peers_that_reach_member(snapshot, member):
             text = (
                 f"{member.name} may have stopped answering: its last heartbeat is {age_s:.1f} s old (limit "
                 f"{HEARTBEAT_LIMIT_S:g} s), although the other members still report it as healthy."
@@ -178,4 +178,4 @@ def _format_reason(member: Member) -> str:
 def _format_peer_views(member: Member) -> str:
     verb = inflect(len(member.seen_by), "sees", "see")
     states = {name: f"{verb} it as {view.state}" for name, view in member.seen_by}
-    return f"; {format_by_value(states)}" if states else ""
+    return f"; {format_grouped_by_value(states)}" if states else ""

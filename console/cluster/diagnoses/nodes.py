@@ -9,7 +9,7 @@ from console.cluster.diagnoses.steps import suggest_resize
 from console.cluster.sizing import GIB, MIB, compute_default_cache, get_effective_size
 from console.cluster.snapshot import Finding, Health, Member, Node, Snapshot
 
-SECTION = "Nodes"
+MANUAL_SECTION = "Nodes"
 DISK_LIMIT_PERCENT = 90
 
 
@@ -18,7 +18,7 @@ DISK_LIMIT_PERCENT = 90
     info=Rank.NOTICE + 100,
     step="test SSH to {subject}",
     advice="`watchkeeper hosts`",
-    from_timeouts=True,
+    is_based_on_timeouts=True,
 )
 def detect_host_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """This console cannot read the host; its services may work."""

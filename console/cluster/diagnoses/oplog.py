@@ -5,10 +5,10 @@ from collections.abc import Iterator
 from console.cluster.analysis.oplog import MIN_WINDOW_S, get_window_s
 from console.cluster.base.duration import format_span
 from console.cluster.diagnoses.finding import Rank, diagnosis, info, warning
-from console.cluster.diagnoses.replica_set import list_answering
+from console.cluster.diagnoses.replica_set import list_reachable_members
 from console.cluster.snapshot import Finding, Snapshot
 
-SECTION = "Replica set"
+MANUAL_SECTION = "Replica set"
 RECOMMENDED_WINDOW_S = 86_400.0
 
 
@@ -25,7 +25,11 @@ def detect_short_oplog_window(snapshot: Snapshot) -> Iterator[Finding]:
 
     A warning below 1 hour, info below 24 hours.
     """
-    known = [(window, m.name) for m in list_answering(snapshot.replica_set) if (window := get_window_s(m)) is not None]
+    known = [
+        (window, m.name)
+        for m in list_reachable_members(snapshot.replica_set)
+        if (window := get_window_s(m)) is not None
+    ]
     window_s, name = min(known, default=(RECOMMENDED_WINDOW_S, ""))
     if window_s >= RECOMMENDED_WINDOW_S:
         return

@@ -4,9 +4,9 @@ from collections.abc import Iterable, Iterator
 
 from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, info, warning
 from console.cluster.snapshot import Admin, Finding, Health, PoolMember, Snapshot
-from console.cluster.text import format_by_value, join_names
+from console.cluster.text import format_grouped_by_value, join_names
 
-SECTION = "Application servers and pools"
+MANUAL_SECTION = "Application servers and pools"
 
 
 @diagnosis(
@@ -52,7 +52,7 @@ def detect_weight_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
         for backend in sorted({entry.backend for entry in server.known_entries}):
             weights = {entry.balancer: entry.weight for entry in server.known_entries if entry.backend == backend}
             if len(set(weights.values())) > 1:
-                values = format_by_value(weights)
+                values = format_grouped_by_value(weights)
                 text = f"The weight of {server.name} in {backend} differs between load balancers: {values}."
                 yield warning(server.name, text, f"set-weight {server.name}")
 

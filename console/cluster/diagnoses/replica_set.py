@@ -10,9 +10,9 @@ from console.cluster.analysis.redundancy import Quorum, measure_quorum
 from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, info, warning
 from console.cluster.diagnoses.steps import suggest_login_fix, suggest_majority_recovery, suggest_starting_voter
 from console.cluster.snapshot import Finding, Health, Member, ReplicaSet, Snapshot
-from console.cluster.text import format_by_value, format_is_are, join_names, pluralize
+from console.cluster.text import choose_is_or_are, format_grouped_by_value, join_names, pluralize
 
-SECTION = "Replica set"
+MANUAL_SECTION = "Replica set"
 VOTE_TIME_S = 2.0
 """How long an election takes after its timeout."""
 
@@ -50,7 +50,7 @@ def detect_no_primary(snapshot: Snapshot) -> Iterator[Finding]:
     step="check the network to the members",
     preferred_steps=(suggest_login_fix, suggest_majority_recovery),
     advice="check the network between this machine and the members; for a new set, run `rs.initiate()` on one member",
-    from_timeouts=True,
+    is_based_on_timeouts=True,
 )
 def detect_primary_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     """No Primary was found, and too few voting members answer to be sure; a warning if a member reports one."""
@@ -59,7 +59,7 @@ def detect_primary_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     all_read = replica_set.known or all(member.age_s is not None for member in replica_set.members)
     if replica_set.members and all_read and replica_set.has_primary is None:
         text = f"The Primary is unknown: {explain_unknown_primary(replica_set)}."
-        elsewhere = any(member.believes_primary for member in list_answering(replica_set))
+        elsewhere = any(member.believes_primary for member in list_reachable_members(replica_set))
         yield (warning if elsewhere else critical)(snapshot.replica_set.title, text)
 
 
@@ -71,7 +71,7 @@ def detect_primary_unknown(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_two_primaries(snapshot: Snapshot) -> Iterator[Finding]:
     """Two members accept writes; the one with the higher term is the current Primary."""
-    writable = [m for m in list_answering(snapshot.replica_set) if m.writable]
+    writable = [m for m in list_reachable_members(snapshot.replica_set) if m.writable]
     primary = snapshot.replica_set.primary
     if primary and len(writable) > 1:
         names = join_names(f"{m.name} (term {m.term})" for m in writable)
@@ -86,7 +86,7 @@ def detect_two_primaries(snapshot: Snapshot) -> Iterator[Finding]:
     step="check the network to the members",
     preferred_steps=(suggest_login_fix, suggest_majority_recovery),
     advice="start the missing members. If they are permanently lost: runbook `recover-majority`",
-    from_timeouts=True,
+    is_based_on_timeouts=True,
 )
 def detect_lost_quorum(snapshot: Snapshot) -> Iterator[Finding]:
     """Fewer votes are up than an election needs: writes stop, or have stopped.
@@ -94,12 +94,16 @@ def detect_lost_quorum(snapshot: Snapshot) -> Iterator[Finding]:
     A warning if the members themselves see a majority.
     """
     replica_set = snapshot.replica_set
-    if not list_answering(replica_set) or not replica_set.votes or replica_set.voters_up >= replica_set.majority:
+    if (
+        not list_reachable_members(replica_set)
+        or not replica_set.votes
+        or replica_set.voters_up >= replica_set.majority
+    ):
         return
-    seen = sum(m.voting and (m.up or bool(find_peers_seeing_up(snapshot, m))) for m in replica_set.members)
+    seen = sum(m.voting and (m.up or bool(find_peers_that_reach_member(snapshot, m))) for m in replica_set.members)
     if seen >= replica_set.majority:
         from_here = f"{replica_set.voters_up} of {replica_set.votes} votes can be reached from here"
-        needed = f"{format_is_are(replica_set.majority)} needed"
+        needed = f"{choose_is_or_are(replica_set.majority)} needed"
         yield warning(replica_set.title, f"Only {from_here} and {needed}, but the members themselves see {seen} up.")
     else:
         yield critical(replica_set.title, f"{_describe_lost_majority(replica_set)}. {_describe_votes(replica_set)}.")
@@ -123,7 +127,7 @@ def _suggest_regaining_margin(_: Finding, snapshot: Snapshot) -> NextStep | None
     step="repair the lost member before you change another one",
     preferred_steps=(suggest_starting_voter, _suggest_link_repair, _suggest_regaining_margin),
     advice="bring a member back before you change anything",
-    from_timeouts=True,
+    is_based_on_timeouts=True,
 )
 def detect_no_spare_vote(snapshot: Snapshot) -> Iterator[Finding]:
     """One more failure stops writes."""
@@ -144,9 +148,11 @@ def detect_no_spare_vote(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_term_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Members are in different election terms."""
-    terms = {m.name: m.term for m in list_answering(snapshot.replica_set) if m.term is not None}
+    terms = {m.name: m.term for m in list_reachable_members(snapshot.replica_set) if m.term is not None}
     if len(set(terms.values())) > 1:
-        yield warning(snapshot.replica_set.title, f"Members are in different election terms: {format_by_value(terms)}.")
+        yield warning(
+            snapshot.replica_set.title, f"Members are in different election terms: {format_grouped_by_value(terms)}."
+        )
 
 
 @diagnosis(
@@ -157,10 +163,10 @@ def detect_term_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_config_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Members have different versions of the configuration."""
-    answering = list_answering(snapshot.replica_set)
+    answering = list_reachable_members(snapshot.replica_set)
     versions = {m.name: m.config_version for m in answering if m.configured and m.config_version is not None}
     if len(set(versions.values())) > 1:
-        text = f"Members have different versions of the configuration: {format_by_value(versions)}."
+        text = f"Members have different versions of the configuration: {format_grouped_by_value(versions)}."
         yield warning(snapshot.replica_set.title, text)
 
 
@@ -172,28 +178,30 @@ def detect_config_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
 )
 def detect_primary_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Members see different Primaries."""
-    primaries = {m.name: m.believes_primary for m in list_answering(snapshot.replica_set) if m.believes_primary}
+    primaries = {m.name: m.believes_primary for m in list_reachable_members(snapshot.replica_set) if m.believes_primary}
     if len(set(primaries.values())) > 1:
         reports = {name: f"reported {snapshot.get_member_name(address)}" for name, address in primaries.items()}
-        text = f"Members disagree on which member is Primary: {format_by_value(reports)}."
+        text = f"Members disagree on which member is Primary: {format_grouped_by_value(reports)}."
         yield warning(snapshot.replica_set.title, text)
 
 
 @diagnosis("versions-differ", info=Rank.NOTICE + 50, step="finish the upgrade")
 def detect_version_mismatch(snapshot: Snapshot) -> Iterator[Finding]:
     """Members run different versions."""
-    versions = {m.name: m.version for m in list_answering(snapshot.replica_set) if m.version}
+    versions = {m.name: m.version for m in list_reachable_members(snapshot.replica_set) if m.version}
     if len(set(versions.values())) > 1:
-        yield info(snapshot.replica_set.title, f"Members run different MongoDB versions: {format_by_value(versions)}.")
+        yield info(
+            snapshot.replica_set.title, f"Members run different MongoDB versions: {format_grouped_by_value(versions)}."
+        )
 
 
-def find_peers_seeing_up(snapshot: Snapshot, member: Member) -> dict[str, str]:
+def find_peers_that_reach_member(snapshot: Snapshot, member: Member) -> dict[str, str]:
     """The state that each answering peer sees, by name, where it sees this member up."""
-    peers = {m.name for m in list_answering(snapshot.replica_set)}
+    peers = {m.name for m in list_reachable_members(snapshot.replica_set)}
     return {name: view.state for name, view in member.seen_by if name in peers and view.health is Health.UP}
 
 
-def list_answering(replica_set: ReplicaSet) -> list[Member]:
+def list_reachable_members(replica_set: ReplicaSet) -> list[Member]:
     """The members that answer; none before the configuration has been read, when nothing can be compared."""
     return [member for member in replica_set.members if member.health is Health.UP and replica_set.known]
 
@@ -218,7 +226,7 @@ def _describe_locked_votes(replica_set: ReplicaSet) -> str:
 
 
 def _describe_votes(replica_set: ReplicaSet) -> str:
-    return f"{describe_votes_up(replica_set)}, {format_is_are(replica_set.majority)} needed"
+    return f"{describe_votes_up(replica_set)}, {choose_is_or_are(replica_set.majority)} needed"
 
 
 def _describe_bottleneck(quorum: Quorum) -> str:
@@ -228,7 +236,7 @@ def _describe_bottleneck(quorum: Quorum) -> str:
         return f"{quorum.votes_up} votes are up and {quorum.majority} are needed"
     if quorum.data_voters_up <= quorum.write_majority:
         members = pluralize(quorum.data_voters_up, "member")
-        return f"{members} can acknowledge a majority write and {format_is_are(quorum.write_majority)} needed"
+        return f"{members} can acknowledge a majority write and {choose_is_or_are(quorum.write_majority)} needed"
     if quorum.concern_margin == 0:
         return quorum.concern_description
     return "no other member can become Primary" if quorum.electable < 2 else "not all members can reach each other"

@@ -17,7 +17,7 @@ from console.cluster.snapshot import Admin, Balancer, Fault, Finding, Health, Po
 from console.cluster.snapshot.service import NEARLY_FULL_SHARE
 from console.cluster.text import inflect, join_names, pluralize
 
-SECTION = "Requests"
+MANUAL_SECTION = "Requests"
 RAISE_LIMIT_FIX = "Raise the limit of connections (`maxconn` of the frontend and in `global`), or find who holds them."
 
 

@@ -15,9 +15,9 @@ from console.cluster.diagnoses.finding import (
 from console.cluster.diagnoses.pools import join_backends
 from console.cluster.diagnoses.steps import suggest_adding_member, suggest_adding_server
 from console.cluster.snapshot import Finding, Health, ReplicaSet, Snapshot
-from console.cluster.text import format_is_are, inflect, join_names, pluralize
+from console.cluster.text import choose_is_or_are, inflect, join_names, pluralize
 
-SECTION = "Requirements"
+MANUAL_SECTION = "Requirements"
 MIN_SERVERS = 2
 MIN_BALANCERS = 2
 MIN_MEMBERS = 3
@@ -142,7 +142,7 @@ def detect_critical_domain(snapshot: Snapshot) -> Iterator[Finding]:
         left = replica_set.votes - len(names)
         text = (
             f"If {domain} fails ({join_names(names)}), {left} of {replica_set.votes} votes "
-            f"{inflect(left, 'is', 'are')} left and {format_is_are(replica_set.majority)} needed: writes would stop."
+            f"{inflect(left, 'is', 'are')} left and {choose_is_or_are(replica_set.majority)} needed: writes would stop."
         )
         yield warning(domain, text)
 

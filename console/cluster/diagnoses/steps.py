@@ -26,12 +26,12 @@ def suggest_action(action: str, target: str) -> NextStep:
 
 def suggest_start(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Start the service of the subject, if it is stopped."""
-    return suggest_starting_any(snapshot, (finding.subject,))
+    return suggest_starting_any_node(snapshot, (finding.subject,))
 
 
 def suggest_starting_voter(_: Finding, snapshot: Snapshot) -> NextStep | None:
     """Start a stopped member that has a vote."""
-    return suggest_starting_any(snapshot, _list_lost_voters(snapshot))
+    return suggest_starting_any_node(snapshot, _list_lost_voters(snapshot))
 
 
 def suggest_majority_recovery(finding: Finding, snapshot: Snapshot) -> NextStep | None:
@@ -67,7 +67,7 @@ def _suggest_ready_or_start(servers: list[AppServer], snapshot: Snapshot) -> Nex
     out = [server.name for server in servers if server.health is Health.UP and Admin.READY not in server.admin_states]
     if out:
         return suggest_action("ready", out[0])
-    return suggest_starting_any(snapshot, (server.name for server in servers if server.health is not Health.UP))
+    return suggest_starting_any_node(snapshot, (server.name for server in servers if server.health is not Health.UP))
 
 
 def suggest_resize(finding: Finding, snapshot: Snapshot) -> NextStep | None:
@@ -84,7 +84,7 @@ def suggest_adding_member(_: Finding, snapshot: Snapshot) -> NextStep | None:
     return next((suggest_action("add-secondary", spare.name) for spare in snapshot.spare_members), None)
 
 
-def suggest_starting_any(snapshot: Snapshot, names: Iterable[str]) -> NextStep | None:
+def suggest_starting_any_node(snapshot: Snapshot, names: Iterable[str]) -> NextStep | None:
     """Start the first of these nodes whose service is stopped; wait if the service of a failing one is still unread."""
     unread = []
     for name in names:

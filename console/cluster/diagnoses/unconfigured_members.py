@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, info, warning
 from console.cluster.snapshot import Finding, Health, Severity, Snapshot
 
-SECTION = "Members"
+MANUAL_SECTION = "Members"
 
 
 def _suggest_deleting_node(finding: Finding, _: Snapshot) -> NextStep | None:

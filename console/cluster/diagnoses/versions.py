@@ -6,7 +6,7 @@ from console.cluster.diagnoses.finding import Rank, diagnosis, warning
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.text import inflect, join_names, parse_digits
 
-SECTION = "Replica set"
+MANUAL_SECTION = "Replica set"
 FIRST_SERIES_WITH_CONFIRM = (7, 0)
 """From this series on, setFeatureCompatibilityVersion needs `confirm`; older ones refuse it."""
 

@@ -11,7 +11,7 @@ from console.cluster.service.writes import measure_stall_s, needs_majority
 from console.cluster.snapshot import Finding, Health, Rollback, Snapshot
 from console.cluster.text import join_names, pluralize
 
-SECTION = "Replica set"
+MANUAL_SECTION = "Replica set"
 ROLLBACK_WARNING_PERIOD, ROLLBACK_INFO_PERIOD = timedelta(hours=1), timedelta(days=7)
 
 
@@ -83,7 +83,7 @@ def _list_causes(snapshot: Snapshot) -> Iterator[str]:
     critical=Rank.OUTAGE + 37,
     step="read the log of {subject}",
     advice="read its log",
-    from_timeouts=True,
+    is_based_on_timeouts=True,
 )
 def detect_failing_write_probe(snapshot: Snapshot) -> Iterator[Finding]:
     """The write probe has failed at least twice in a row on the Primary."""

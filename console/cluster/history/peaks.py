@@ -63,7 +63,7 @@ class PeakTracker:
             server.requests.add(at_s, server_rate)
             server.sessions.add(at_s, server_sessions)
 
-    def to_load(self, since_s: float, window_s: float) -> Load:
+    def compute_load(self, since_s: float, window_s: float) -> Load:
         """The peaks of all samples since then."""
         self._servers = {name: peaks for name, peaks in self._servers.items() if peaks.seen_s >= since_s}
         return Load(

@@ -100,12 +100,12 @@ class History:
             servers = ((server.server, server.requests_per_s, server.sessions) for server in sample.servers)
             self._peaks.add(now_s, sample.requests_per_s, sample.sessions, servers)
             oldest_s = self._samples[0].at_s
-            self._load = self._peaks.to_load(oldest_s, now_s - max(self._since_s, oldest_s - SAMPLE_INTERVAL_S))
+            self._load = self._peaks.compute_load(oldest_s, now_s - max(self._since_s, oldest_s - SAMPLE_INTERVAL_S))
 
     def compute_load(self, snapshot: Snapshot) -> Load:
         """The peaks so far, and the current rates of the snapshot."""
         entries = [entry for server in snapshot.app_servers for entry in server.entries]
-        requests_per_s = sum_known([entry.requests_s for entry in entries])
+        requests_per_s = sum_known_values([entry.requests_s for entry in entries])
         return replace(self._load, requests_per_s=requests_per_s, errors_per_s=_sum_error_rates(snapshot, entries))
 
 
@@ -121,7 +121,7 @@ def make_sample(snapshot: Snapshot, at_s: float, before: Sample | None = None) -
     nodes = [_sample_node(node) for node in snapshot.nodes if node.has_shell]
     return Sample(
         at_s=at_s,
-        requests_per_s=sum_known(entry.requests_s for entry in entries),
+        requests_per_s=sum_known_values(entry.requests_s for entry in entries),
         errors_per_s=_sum_error_rates(snapshot, entries),
         sessions=sum_sessions(entries),
         latency_ms=median(latencies) if latencies else None,
@@ -141,7 +141,7 @@ def _reuse_equal(before: Sequence[SampleT], after: Sequence[SampleT]) -> tuple[S
     return tuple(old if old == new else new for old, new in zip(before, after, strict=True))
 
 
-def sum_known(rates: Iterable[float | None]) -> float | None:
+def sum_known_values(rates: Iterable[float | None]) -> float | None:
     """The sum of the known values; None if all are unknown."""
     known = [rate for rate in rates if rate is not None]
     return sum(known) if known else None
@@ -149,7 +149,10 @@ def sum_known(rates: Iterable[float | None]) -> float | None:
 
 def _sum_error_rates(snapshot: Snapshot, entries: Iterable[PoolMember]) -> float | None:
     """With the errors of the load balancers themselves, where they are counted."""
-    totals = sum_known(map(count_errors_per_s, snapshot.balancers)), sum_known([entry.errors_s for entry in entries])
+    totals = (
+        sum_known_values(map(count_errors_per_s, snapshot.balancers)),
+        sum_known_values([entry.errors_s for entry in entries]),
+    )
     return max((rate for rate in totals if rate is not None), default=None)
 
 
@@ -157,9 +160,9 @@ def _sample_server(server: AppServer) -> ServerSample:
     known = server.known_entries
     return ServerSample(
         server=server.name,
-        requests_per_s=sum_known(entry.requests_s for entry in known),
+        requests_per_s=sum_known_values(entry.requests_s for entry in known),
         sessions=sum_sessions(known) if known else None,
-        errors_per_s=sum_known(entry.errors_s for entry in known),
+        errors_per_s=sum_known_values(entry.errors_s for entry in known),
         latency_ms=server.latency_ms,
     )
 
@@ -167,7 +170,7 @@ def _sample_server(server: AppServer) -> ServerSample:
 def _sample_balancer(name: str, entries: Sequence[PoolMember]) -> BalancerSample:
     return BalancerSample(
         balancer=name,
-        requests_per_s=sum_known(entry.requests_s for entry in entries),
+        requests_per_s=sum_known_values(entry.requests_s for entry in entries),
         sessions=sum_sessions(entries) if entries else None,
     )
 

@@ -10,7 +10,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.identity import NodeIndex, Roster, make_roster
 from console.cluster.identity.address import join_address
 from console.cluster.layout import Layout, NodeLine
-from console.cluster.observed import AgedHealth, Observed, judge_health
+from console.cluster.observed import HealthWithAge, Observed, judge_health
 from console.cluster.snapshot import (
     Health,
     Member,
@@ -30,7 +30,7 @@ class _Witness(Immutable, kw_only=True):
 
     name: str
     view: MemberView
-    aged: AgedHealth
+    aged: HealthWithAge
 
     @property
     def is_up(self) -> bool:
@@ -127,7 +127,7 @@ def _merge_facts(reports: Sequence[SetFacts]) -> SetFacts:
     )
 
 
-def _judge_member_health(observation: Observed[MemberView], now_s: float, stale_after_s: float) -> AgedHealth:
+def _judge_member_health(observation: Observed[MemberView], now_s: float, stale_after_s: float) -> HealthWithAge:
     """The health of a member; unknown until its first read has ended."""
     view = observation.view
     aged = judge_health(observation, view.itself.health, view.itself.reason, now_s, stale_after_s)
@@ -243,7 +243,7 @@ def _make_own_report(address: str, own: _Witness | None) -> Member:
         reason=own.aged.reason,
         age_s=own.aged.age_s,
         certificate_expired=own.view.itself.certificate_expired,
-        rejecting_for_s=own.view.itself.rejecting_for_s,
+        rejecting_clients_for_s=own.view.itself.rejecting_clients_for_s,
     )
 
 

@@ -123,7 +123,7 @@ class ObservationStore:
         snapshot = self._merge(now_s, at)
         return replace(snapshot, load=self._history.compute_load(snapshot))
 
-    def forget_lost_states(self, keys: Collection[EntryKey]) -> None:
+    def forget_lost_admin_states(self, keys: Collection[EntryKey]) -> None:
         """Forget the states that these entries lost in a reload, because an operator has set them again."""
         self._lost_states = {key: admin for key, admin in self._lost_states.items() if key not in keys}
 
@@ -156,7 +156,9 @@ class ObservationStore:
                 replica_set,
                 members=explain_stopped_members(replica_set.members, hosts),
                 elections_last_minute=self._elections.count_recent(now_s),
-                primary_gap_s=self._handovers.get_gap_s(replica_set.primary.term) if replica_set.primary else None,
+                primary_gap_s=self._handovers.get_primary_gap_s(replica_set.primary.term)
+                if replica_set.primary
+                else None,
             ),
             nodes=tuple(replace(n, identity_problem=problems[n.name]) if n.name in problems else n for n in hosts),
             spare_servers=tuple(server for server in servers if server.name in unused),
@@ -182,7 +184,7 @@ def _with_shared_state(snapshot: Snapshot, seen: Observed[LeaseView], now_s: flo
         lease_error="" if aged.health is Health.UP else aged.reason,
         expired_lease=view.expired,
         holds=view.holds,
-        election_bars=tuple(bar for bar in view.bars if bar.until > snapshot.at),
+        election_freezes=tuple(bar for bar in view.bars if bar.until > snapshot.at),
         approvals=tuple(approval for approval in view.approvals if snapshot.at - approval.since < MAX_APPROVAL_AGE),
         last_set_change=view.set_change and replace(view.set_change, ago_s=view.set_change.ago_s + age_s),
     )

@@ -16,7 +16,7 @@ FAILURE_LIMITS = ((3, 0.2), (5, 0.05), (10, 0.02))
 """(count, share) of failures. With 0.1 % of errors, each is reached by chance in less than one window in a million."""
 MIN_UNANSWERED, STALLED_AFTER_S = 3, 4.0
 SATURATED_AFTER_S = 2.0
-SPARSE_WINDOW_S = 3.0
+LOW_TRAFFIC_WINDOW_S = 3.0
 """How long a first judgement waits for MIN_REQUESTS, if there have been errors at any time."""
 
 UNMEASURED_FIELDS: dict[str, Any] = {
@@ -123,7 +123,7 @@ class Meter:
         piling_up = self._unanswered >= MIN_UNANSWERED and self._last_arrival_s > self._first_arrival_s
         if piling_up and newest.at_s - self._first_arrival_s >= STALLED_AFTER_S:
             return traffic, Fault.STALLED
-        needed_s = SPARSE_WINDOW_S if newest.errors and requests < MIN_REQUESTS else MIN_WINDOW_S
+        needed_s = LOW_TRAFFIC_WINDOW_S if newest.errors and requests < MIN_REQUESTS else MIN_WINDOW_S
         too_early = traffic.window_s < needed_s and bool(newest.requests or newest.arrivals)
         waiting = self._unanswered > (0 if traffic.window_s < RATE_WINDOW_S else 1)
         return replace(traffic, pending=too_early or waiting or traffic.failed_share >= FAILURE_LIMITS[1][1]), None

@@ -52,7 +52,7 @@ def count_errors_per_s(balancer: Balancer) -> float | None:
 def _is_pending(snapshot: Snapshot) -> bool:
     """Without counters, a few successes of a probe do not show that every server answers."""
     facts = [balancer.facts for balancer in snapshot.balancers if balancer.health is Health.UP]
-    needed = 1 if all(fact.counts_answers for fact in facts) else MIN_REQUESTS
+    needed = 1 if all(fact.has_response_counters for fact in facts) else MIN_REQUESTS
     probes = (probe for probe in snapshot.probes if probe.result is Result.YES)
     return any(fact.pending for fact in facts) or any(probe.traffic.failed or probe.sent < needed for probe in probes)
 
@@ -117,7 +117,7 @@ def _find_success(snapshot: Snapshot) -> Answer:
         unread = any(map(is_unread, snapshot.balancers))
         return Answer(evidence=NOT_READ_YET if unread else f"what the clients of {join_names(unseen)} get is unknown")
     balancers = [balancer for balancer in snapshot.balancers if balancer.health is Health.UP]
-    backends = [route for balancer in balancers for route in balancer.facts.backends if route.counts_answers]
+    backends = [route for balancer in balancers for route in balancer.facts.backends if route.has_response_counters]
     traffic = [route.traffic for route in backends if route.traffic and route.requests_s is not None]
     succeeded, failed = sum(part.succeeded for part in traffic), sum(part.failed for part in traffic)
     if succeeded > failed:

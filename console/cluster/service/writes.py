@@ -23,7 +23,7 @@ def judge_writes(snapshot: Snapshot) -> Answer:
     answer = next(_find_failures(snapshot), None) or _judge_without_failure(replica_set)
     ages = [m.age_s for m in ((primary,) if primary else replica_set.members) if m.age_s is not None]
     waiting = 0 < (replica_set.facts.commit_wait_s or 0) < STALLED_AFTER_S
-    rejecting = any(m.rejecting_for_s is not None and m.may_vote and m.seen_by for m in replica_set.members)
+    rejecting = any(m.rejecting_clients_for_s is not None and m.may_vote and m.seen_by for m in replica_set.members)
     suspected = waiting or rejecting or bool(probe and probe.error)
     age_s = min(ages) + (answer.age_s or 0.0) if ages else None
     return replace(answer, age_s=age_s, pending=suspected and not answer.failing)
@@ -52,11 +52,11 @@ def may_be_primary(replica_set: ReplicaSet, member: Member) -> bool:
 
 def refuses_connections(replica_set: ReplicaSet, member: Member) -> bool:
     """Its connections are used up; or it closes every new one, and has sent a heartbeat since that began."""
-    if member.rejecting_for_s is None:
-        return member.connections is not None and member.connections.used_up
+    if member.rejecting_clients_for_s is None:
+        return member.connections is not None and member.connections.is_exhausted
     ages = {other.name: other.age_s or 0.0 for other in replica_set.members}
     return any(
-        peer.heartbeat_age_s + ages.get(name, 0.0) < member.rejecting_for_s
+        peer.heartbeat_age_s + ages.get(name, 0.0) < member.rejecting_clients_for_s
         for name, peer in member.seen_by
         if peer.health is Health.UP and peer.heartbeat_age_s is not None
     )
@@ -75,7 +75,7 @@ def _find_failures(snapshot: Snapshot) -> Iterator[Answer]:
     if measure_quorum(replica_set).concern_acknowledged is False:
         yield Answer(result=Result.NO, evidence=explain_unmet_concern(replica_set))
     if (wait_s := measure_stall_s(replica_set)) and needs_majority(replica_set):
-        result = Result.PARTLY if facts.commit_advances else Result.NO
+        result = Result.PARTLY if facts.is_commit_point_advancing else Result.NO
         yield Answer(result=result, evidence=f"writes have waited {format_span(wait_s)} for the secondaries")
     for member in replica_set.members:
         if member.certificate_expired and may_be_primary(replica_set, member):
@@ -102,5 +102,5 @@ def _judge_without_failure(replica_set: ReplicaSet) -> Answer:
     behind = f"replication is {format_span(facts.commit_wait_s)} behind"
     if replica_set.write_concern and replica_set.write_concern.w == 1:
         return Answer(result=Result.YES, evidence=f"{primary.name} acknowledges writes alone (w: 1); {behind}")
-    acknowledged = facts.commit_advances and not measure_stall_s(replica_set)
+    acknowledged = facts.is_commit_point_advancing and not measure_stall_s(replica_set)
     return Answer(result=Result.YES if acknowledged else Result.NOT_MEASURED, evidence=behind)

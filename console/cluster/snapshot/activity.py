@@ -30,12 +30,12 @@ class Effect(StrEnum):
         return self in (Effect.RESTART, Effect.RESIZE)
 
     @property
-    def takes_out(self) -> bool:
+    def takes_out_of_service(self) -> bool:
         """The target is out of service afterwards."""
         return self in (Effect.DRAIN, Effect.MAINT, Effect.STOP, Effect.REMOVE)
 
     @property
-    def puts_back(self) -> bool:
+    def returns_to_service(self) -> bool:
         """It returns a target that was taken out of service."""
         return self in (Effect.READY, Effect.START)
 
@@ -50,9 +50,9 @@ class Effect(StrEnum):
         return _LASTING_STATES.get(self, "")
 
     @property
-    def aspect(self) -> str:
+    def changed_property(self) -> str:
         """What it sets; of two changes of the same aspect, the later one replaces the earlier one."""
-        return next((aspect for aspect, effects in _ASPECTS.items() if self in effects), "")
+        return next((changed_property for changed_property, effects in _ASPECTS.items() if self in effects), "")
 
 
 _LASTING_STATES = {

@@ -149,7 +149,7 @@ class Snapshot(Immutable, kw_only=True):
     lease_error: str = ""
     """Why the lease cannot be read; empty if it can."""
     holds: tuple[Hold, ...] = ()
-    election_bars: tuple[Bar, ...] = ()
+    election_freezes: tuple[Bar, ...] = ()
     approvals: tuple[Approval, ...] = ()
     load: Uncompared[Load] = Load()
     last_set_change: SetChange | None = None

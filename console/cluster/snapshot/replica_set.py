@@ -35,15 +35,15 @@ class Connections(Immutable, kw_only=True):
 
     used: Uncompared[int]
     limit: Uncompared[int]
-    nearly_used: bool
-    used_up: bool
+    is_near_limit: bool
+    is_exhausted: bool
 
     @classmethod
     def from_usage(cls, used: int, limit: int, *, rejects: bool = False) -> "Connections":
         """Compute the level from the numbers; a client needs two connections, one of them to monitor the member."""
-        nearly_used = used >= NEARLY_FULL_SHARE * limit
-        used_up = nearly_used and (rejects or limit - used < 2)
-        return cls(used=used, limit=limit, nearly_used=nearly_used, used_up=used_up)
+        is_near_limit = used >= NEARLY_FULL_SHARE * limit
+        is_exhausted = is_near_limit and (rejects or limit - used < 2)
+        return cls(used=used, limit=limit, is_near_limit=is_near_limit, is_exhausted=is_exhausted)
 
 
 class Rollback(Immutable, kw_only=True):
@@ -135,7 +135,7 @@ class Member(Immutable, kw_only=True):
     index_builds: tuple[str, ...] | None = None
     """The collections on which it is building an index; None if not measured."""
     connections: Connections | None = None
-    rejecting_for_s: Uncompared[float | None] = None
+    rejecting_clients_for_s: Uncompared[float | None] = None
     """For how long it has closed each new connection without an answer, as it does at its connection limit."""
     end_of_life: date | None = None
     """When the series of its version gets its last fixes, if known."""
@@ -250,7 +250,7 @@ class SetFacts(Immutable, kw_only=True):
 
     If the default write concern is a larger number, it is the wait for that many members.
     """
-    commit_advances: bool | None = None
+    is_commit_point_advancing: bool | None = None
     """False if writes wait, and the majority commit point was not seen to move."""
     write_probe: WriteProbe | None = None
 

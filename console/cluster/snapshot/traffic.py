@@ -40,7 +40,7 @@ class Route(Immutable, kw_only=True):
     name: str
     closed: bool = False
     """It does not listen for clients."""
-    counts_answers: bool = True
+    has_response_counters: bool = True
     """False if only connections are counted: errors inside them cannot be seen."""
     sessions: Uncompared[int | None] = None
     limit: Uncompared[int | None] = None
@@ -73,9 +73,9 @@ class BalancerFacts(Immutable, kw_only=True):
     """Set by the console: the next reads may show a fault of a frontend, backend or server."""
 
     @property
-    def counts_answers(self) -> bool:
+    def has_response_counters(self) -> bool:
         """Whether every failed answer would be counted."""
-        return bool(self.backends) and all(backend.counts_answers for backend in self.backends)
+        return bool(self.backends) and all(backend.has_response_counters for backend in self.backends)
 
     def find_backend(self, name: str) -> Route | None:
         """The backend of that name, or None."""
@@ -134,7 +134,7 @@ class Load(Immutable, kw_only=True):
     servers: tuple[ServerLoad, ...] = ()
 
     @property
-    def server_peak_per_s(self) -> float | None:
+    def max_server_requests_per_s(self) -> float | None:
         """The highest requests per second seen on one server."""
         peaks = [server.peak_requests_per_s for server in self.servers if server.peak_requests_per_s is not None]
         return max(peaks, default=None)

@@ -219,7 +219,7 @@ class ClusterFile:
         self, port: str, table: Mapping[str, Any], key_path: str, name: str, shells: "Shells | None"
     ) -> Any:
         """The plugin that a table names, with its settings decoded. Raises ClusterFileError with the path."""
-        from console.ports.interface import with_result_check  # here, to show the first frame earlier
+        from console.ports.interface import add_result_type_check  # here, to show the first frame earlier
 
         settings = {key: value for key, value in table.items() if key not in ("plugin", "name")}
         self.secrets += map(Secret, find_query_secrets(settings))
@@ -234,7 +234,7 @@ class ClusterFile:
         context = Context(name=name, shells=shells, nodes=self._addresses, lines=self.layout.nodes, hosts=hosts)
         try:
             instance = provider(_convert(settings, provider.Settings, key_path, self.secrets), context)
-            return with_result_check(instance, port, plugin)
+            return add_result_type_check(instance, port, plugin)
         except ClusterFileError as error:
             raise ClusterFileError(f"{self.path}: {error}") from None
         except ValueError as error:

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 
 
 @contextmanager
-def import_quietly() -> Iterator[None]:
+def import_without_warnings() -> Iterator[None]:
     """Import an SSH library without its warnings about DSA keys, and without running gcc and ld to find C libraries."""
     import ctypes.util  # slow to import, and only needed with SSH
 

@@ -73,7 +73,7 @@ class BalancerChecks:
         pairs = ((name, before.get(name, pools), pools) for name, pools in self._pools.items())
         return (name for name, old, new in pairs if old is not new and _list_results(old) != _list_results(new))
 
-    def is_covered(self, server: str) -> bool:
+    def is_checked_by_balancer(self, server: str) -> bool:
         """Whether a load balancer would notice a failure of this server, or it is a spare that no client uses."""
         results = _list_results(self._pools.get(server, ()))
         return server in self._spares or (Health.UP in results and Health.DOWN not in results)

@@ -10,7 +10,7 @@ RECENT_CHANGE_S = 15.0
 """For this time after a change, more changes are likely."""
 
 
-class Pace:
+class AdaptiveInterval:
     """The interval of a repeated read, in seconds."""
 
     def __init__(self, min_interval_s: float, max_interval_s: float) -> None:

@@ -109,7 +109,7 @@ class Poller:
     def forget_lost_state(self, server: str) -> None:
         """Forget the state that this server lost in a reload, because an operator has set it again."""
         app = self.snapshot().app_server(server)
-        self._store.forget_lost_states([get_entry_key(entry) for entry in app.entries] if app else [])
+        self._store.forget_lost_admin_states([get_entry_key(entry) for entry in app.entries] if app else [])
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
         """Yield the present snapshot, then each different one; at most one in PUBLISH_INTERVAL_S.
@@ -192,14 +192,16 @@ class Poller:
             return min(pace.min_interval_s, fast_s) if changed or activity.is_planning(source.node) else pace.interval_s
         if activity.is_changing and not source.background and (changed or not source.server):
             return min(pace.min_interval_s, FAST_POLL_INTERVAL_S)
-        uncovered = source.server and not self._checks.is_covered(source.server)
+        uncovered = source.server and not self._checks.is_checked_by_balancer(source.server)
         if activity.is_active or uncovered or (source in self._probes and not self._has_counters()):
             return pace.min_interval_s
         return pace.interval_s * (IDLE_INTERVAL_FACTOR if activity.is_idle else 1.0)
 
     def _has_counters(self) -> bool:
         """Whether every load balancer that answers counts failed answers."""
-        return all(view.facts.counts_answers for view in self._store.balancers.values() if view.health is Health.UP)
+        return all(
+            view.facts.has_response_counters for view in self._store.balancers.values() if view.health is Health.UP
+        )
 
     async def _detect_suspension(self) -> None:
         """Read everything again after this console was suspended."""

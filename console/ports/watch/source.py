@@ -13,14 +13,14 @@ from console.cluster.base.reason import describe_timeout
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.snapshot import Health, ServiceState, SpareMember
 from console.cluster.views import BalancerView, HealthView, HostView, LeaseView, ServiceView, SizeView, SpareView, View
-from console.ports.capabilities import with_refusals
+from console.ports.capabilities import mark_unsupported_backends
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.interface import ResultTypeError
 from console.ports.prober import Prober
 from console.ports.protocols import HealthCheck, KeepsLease, LooksAtConfiguration, LooksAtSpares
 from console.ports.secrets import describe_error, hide_secrets
-from console.ports.watch.pace import Pace
+from console.ports.watch.pace import AdaptiveInterval
 
 BACKOFF_FACTOR, BACKGROUND_BACKOFF_FACTOR = 2.0, 3.0
 """While the state of a source does not change, it is read this many times less often."""
@@ -46,7 +46,7 @@ class Source:
         self,
         read: Callable[[], Awaitable[View]],
         unknown: View,
-        pace: Pace,
+        pace: AdaptiveInterval,
         *,
         background: bool = False,
         node: str = "",
@@ -135,7 +135,7 @@ def make_sources(
 
 def make_probe_source(prober: Prober, interval_s: float, has_counters: Callable[[], bool]) -> Source:
     """The source of a probe; `has_counters` returns whether the load balancers count failed answers."""
-    pace = Pace(interval_s, interval_s)
+    pace = AdaptiveInterval(interval_s, interval_s)
     return Source(lambda: prober.measure(counted=has_counters()), prober.empty_result, pace, background=True)
 
 
@@ -147,16 +147,16 @@ def _make_health_sources(plugins: PluginInstances, layout: Layout, interval_s: f
     min_s = len(checks) / MAX_CHECKS_PER_S
     for node, check in checks:
         unknown = HealthView(server=node.name, health=Health.UNKNOWN)
-        pace = Pace(max(interval_s, min_s), max(interval_s * HEALTH_BACKOFF_FACTOR, min_s))
+        pace = AdaptiveInterval(max(interval_s, min_s), max(interval_s * HEALTH_BACKOFF_FACTOR, min_s))
         yield Source(partial(read, check, node), unknown, pace, server=node.name)
 
 
 def _make_balancer_sources(plugins: PluginInstances, interval_s: float, *, read_only: bool) -> Iterator[Source]:
     def make(name: str, look: Callable[[], Awaitable[BalancerView]], every_s: float, *, background: bool) -> Source:
         async def read() -> BalancerView:
-            return with_refusals(plugins.balancers[name], await look())
+            return mark_unsupported_backends(plugins.balancers[name], await look())
 
-        pace = Pace(every_s, every_s * BACKOFF_FACTOR)
+        pace = AdaptiveInterval(every_s, every_s * BACKOFF_FACTOR)
         return Source(read, BalancerView(balancer=name, health=Health.UNKNOWN), pace, background=background)
 
     for name, port in plugins.balancers.items():
@@ -171,7 +171,7 @@ def _make_node_sources(plugins: PluginInstances, intervals: WatchTable) -> Itera
     if isinstance(plugins.replica_set, LooksAtSpares):
         for node in plugins.replica_set.spares:
             # A command that reads the cluster once sets a long interval for the load balancers; it applies here too.
-            pace = Pace(max(MIN_SPARE_INTERVAL_S, intervals.balancers_s), MAX_SPARE_INTERVAL_S)
+            pace = AdaptiveInterval(max(MIN_SPARE_INTERVAL_S, intervals.balancers_s), MAX_SPARE_INTERVAL_S)
             unknown: View = SpareView(itself=SpareMember(name=node, address="", health=Health.UNKNOWN))
             yield Source(partial(plugins.replica_set.look_at_spare, node), unknown, pace, node=node)
     if (facts := plugins.host_facts) and (shells := plugins.shells):
@@ -190,5 +190,5 @@ def _make_node_sources(plugins: PluginInstances, intervals: WatchTable) -> Itera
         yield Source(size.look, unknown, _make_slow_pace(intervals.services_s), background=True, node=node)
 
 
-def _make_slow_pace(interval_s: float) -> Pace:
-    return Pace(interval_s, interval_s * BACKGROUND_BACKOFF_FACTOR)
+def _make_slow_pace(interval_s: float) -> AdaptiveInterval:
+    return AdaptiveInterval(interval_s, interval_s * BACKGROUND_BACKOFF_FACTOR)

@@ -17,7 +17,7 @@ from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.list_view import ListView
 from console.tui.screens.text import TextScreen
-from console.tui.screens.title import compose_head
+from console.tui.screens.title import compose_header
 from console.tui.screens.verdict import LiveLine
 from console.tui.widgets.common import redraw_blocks
 from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, INACTIVE, MUTED, UP, Cell, heading, line, paragraph
@@ -62,7 +62,7 @@ class ConnectionsScreen(ListView[ConnectionRow]):
 
     def compose(self) -> ComposeResult:
         """The progress, the rows, and the complete text of the selected one."""
-        yield from compose_head(self._feed, "Connections")
+        yield from compose_header(self._feed, "Connections")
         yield LiveLine(self._feed, self._draw_status, "standing")
         yield from self.compose_list()
 

@@ -16,7 +16,7 @@ from console.presentation.states import present_finding, present_service
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.list_view import ListView
-from console.tui.screens.title import compose_head
+from console.tui.screens.title import compose_header
 from console.tui.widgets.common import TextBlock, redraw_blocks
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UP, WARN, Cell, heading, paragraph
@@ -53,7 +53,7 @@ class FindingsScreen(ListView[Finding]):
 
     def compose(self) -> ComposeResult:
         """The list, and the complete message of the selected finding."""
-        yield from compose_head(self._feed, "Findings, worst first")
+        yield from compose_header(self._feed, "Findings, worst first")
         yield TextBlock(self._draw_service, id="evidence")
         yield from self.compose_list()
 

@@ -16,7 +16,7 @@ from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.screens.confirm import ConfirmDialog
-from console.tui.screens.title import compose_head
+from console.tui.screens.title import compose_header
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
@@ -64,7 +64,7 @@ class InterruptedRunsScreen(View[Run | None]):
 
     def compose(self) -> ComposeResult:
         """The runs, and the current state of the selected one."""
-        yield from compose_head(self._feed, "Interrupted runs")
+        yield from compose_header(self._feed, "Interrupted runs")
         yield Table(id="records")
         yield TextBlock(self._draw_state, id="whole")
         yield from self.compose_footer()

@@ -24,7 +24,7 @@ from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.list_view import ListView
 from console.tui.screens.records import RecordsScreen, draw_change
-from console.tui.screens.title import compose_head
+from console.tui.screens.title import compose_header
 from console.tui.widgets.common import TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import format_outcome
@@ -57,7 +57,7 @@ class JournalScreen(ListView[PastChange]):
 
     def compose(self) -> ComposeResult:
         """Result of the verification, changes, and the selected one in full."""
-        yield from compose_head(self._feed, "Journal, newest first")
+        yield from compose_header(self._feed, "Journal, newest first")
         yield TextBlock(self._draw_status, id="verdict")
         yield from self.compose_list()
 

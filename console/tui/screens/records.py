@@ -13,7 +13,7 @@ from console.presentation.records import present_record, summarize_record
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.screens.text import TextScreen
-from console.tui.screens.title import compose_head
+from console.tui.screens.title import compose_header
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock
 from console.tui.widgets.rows import draw_sections
@@ -54,7 +54,7 @@ class RecordsScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """The change, then its records, the oldest first."""
-        yield from compose_head(self._feed, self._change.title or self._change.subject)
+        yield from compose_header(self._feed, self._change.title or self._change.subject)
         yield TextBlock(lambda width: draw_change(self._change, width), id="whole")
         yield Table(id="records")
         yield from self.compose_footer()

@@ -64,9 +64,9 @@ class TextScreen(View[None]):
         self._clipboard_text = clipboard_text
 
     def compose(self) -> ComposeResult:
-        from console.tui.screens.title import compose_head  # here, to show the first frame earlier
+        from console.tui.screens.title import compose_header  # here, to show the first frame earlier
 
-        yield from compose_head(self._feed, self._heading)
+        yield from compose_header(self._feed, self._heading)
         with VerticalScroll(id="page"):
             yield TextBlock(self._draw, id="text")
         yield from self.compose_footer()

@@ -18,7 +18,7 @@ from console.tui.commands import make_bindings
 from console.tui.feed import MAX_EVENTS, Feed
 from console.tui.list_view import ListView
 from console.tui.screens.text import TextScreen
-from console.tui.screens.title import compose_head
+from console.tui.screens.title import compose_header
 from console.tui.widgets.common import TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import DOWN, INACTIVE, MUTED, WARN, Cell, format_duration, heading, paragraph
 from console.tui.widgets.symbols import format_outcome
@@ -53,7 +53,7 @@ class TimelineScreen(ListView[Incident]):
 
     def compose(self) -> ComposeResult:
         """The period that the list covers, and the list."""
-        yield from compose_head(self._feed, "Timeline, newest first")
+        yield from compose_header(self._feed, "Timeline, newest first")
         yield TextBlock(self._draw_period, id="since")
         yield from self.compose_list()
 

@@ -9,7 +9,7 @@ from console.tui.screens.verdict import LiveLine, VerdictLine
 from console.tui.widgets.styled_text import ALERT, KEY_STYLE, Cell, line
 
 
-def compose_head(feed: Feed, title: str, run: str = "") -> ComposeResult:
+def compose_header(feed: Feed, title: str, run: str = "") -> ComposeResult:
     """Both lines, for a title that does not change."""
     yield LiveLine(feed, lambda width: draw_title(title, feed, width, run), "title")
     yield VerdictLine(feed)

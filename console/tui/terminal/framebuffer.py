@@ -12,7 +12,7 @@ from textual.strip import Strip
 
 from console.tui.terminal.internals import ChopsUpdate, CompositorUpdate, LayoutUpdate
 
-MAX_REWRITTEN_GAP = 4
+MAX_UNCHANGED_CELLS_TO_REDRAW = 4
 """Up to this many unchanged cells are written again, because moving the cursor takes as many bytes."""
 SGR_ATTRIBUTES = ("bold", "dim", "italic", "underline", "blink", "blink2", "reverse", "conceal", "strike")
 """In the order of their SGR numbers, from 1."""
@@ -110,11 +110,11 @@ def _find_changed_ranges(old: Sequence[Cell | None], new: Sequence[Cell]) -> Ite
     if any(cell is not None and len(cell[0]) != 1 for cell in (*old, *new)):
         yield 0, len(new)
         return
-    first, end = -1, -MAX_REWRITTEN_GAP - 1
+    first, end = -1, -MAX_UNCHANGED_CELLS_TO_REDRAW - 1
     for number, (old_cell, new_cell) in enumerate(zip(old, new, strict=True)):
         if old_cell == new_cell:
             continue
-        if number - end > MAX_REWRITTEN_GAP:
+        if number - end > MAX_UNCHANGED_CELLS_TO_REDRAW:
             if first >= 0:
                 yield first, end
             first = number

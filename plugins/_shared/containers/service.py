@@ -115,7 +115,7 @@ class ContainerService:
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
         await self.look()  # reads how long it may take to stop
-        log = SudoCommand.with_any_numbers(self._make_log_argv(100))
+        log = SudoCommand.with_number_wildcards(self._make_log_argv(100))
         reads = [SudoCommand(make_inspect_argv(self.program, self._name)), log]
         verbs: tuple[Verb, ...] = () if use is Use.READ_ONLY else ("stop", "start")
         return await self._commands.list_permissions([*reads, *(SudoCommand(self._make_argv(verb)) for verb in verbs)])

@@ -142,7 +142,7 @@ class SudoCommand(Immutable):
     """A regular expression for its arguments, if they vary; `argv` is then an example."""
 
     @classmethod
-    def with_any_numbers(cls, argv: Sequence[str]) -> "SudoCommand":
+    def with_number_wildcards(cls, argv: Sequence[str]) -> "SudoCommand":
         """This command, with any numbers in the place of its own."""
         patterns = (NUMBER_PATTERN if re.fullmatch(NUMBER_PATTERN, arg) else escape_regex(arg) for arg in argv[1:])
         return cls(argv, " ".join(patterns))

@@ -306,7 +306,7 @@ async def test_the_answer_to_an_operation(rig: Rig, op: Any, expected: tuple[obj
     run, lock = await rig.lock()
     sender = Sender(run, rig, lock)
     answer = await sender.send(1, op, "change", 1)
-    assert ((answer.accepted, answer.refused, answer.message), sender.has_sent) == (expected, True)
+    assert ((answer.accepted, answer.refused, answer.message), sender.has_sent_operation) == (expected, True)
 
 
 @pytest.mark.parametrize(("write_s", "checks"), [(1.0, 1), (1.1, 2)])

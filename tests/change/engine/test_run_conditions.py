@@ -16,7 +16,7 @@ from console.change.engine.reconcile import (
     StepState,
     find_resume_step,
     find_rollback_blocker,
-    is_settled,
+    is_last_operation_settled,
     observe_steps,
 )
 from console.change.engine.run import Confirmation, Run
@@ -198,11 +198,17 @@ async def test_a_step_down_blocks_a_rollback_unless_it_certainly_had_no_effect(s
     seen, unseen = (observe_steps(plan, 1, session.snapshot, since_s) for since_s in (9, -1))
     assert (seen[0].state, unseen[0].state) == (StepState.NOT_APPLIED, StepState.INDETERMINATE)
     assert [bool(find_rollback_blocker(plan, found)) for found in (seen, unseen)] == [False, True]
-    assert [is_settled(plan, found) for found in ((), seen, unseen)] == [True, True, False]
+    assert [is_last_operation_settled(plan, found) for found in ((), seen, unseen)] == [True, True, False]
     applied = (replace(unseen[0], state=StepState.APPLIED),)
-    assert (is_settled(plan, applied), find_resume_step(plan, applied), find_resume_step(plan, unseen)) == (True, 2, 1)
+    assert (
+        is_last_operation_settled(plan, applied),
+        find_resume_step(plan, applied),
+        find_resume_step(plan, unseen),
+    ) == (True, 2, 1)
     drain = session.make_plan("drain", "app2")
-    assert [is_settled(drain, observe_steps(drain, started, session.snapshot, 9)) for started in (1, 2)] == [
+    assert [
+        is_last_operation_settled(drain, observe_steps(drain, started, session.snapshot, 9)) for started in (1, 2)
+    ] == [
         False,
         True,
     ]

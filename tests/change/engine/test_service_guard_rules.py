@@ -7,7 +7,12 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 
-from console.change.engine.service_guard import COUNTER_DELAY_S, FAULT_CONFIRMATION_S, RECOVERY_TIMEOUT_S, ServiceGuard
+from console.change.engine.service_guard import (
+    ERROR_REPORTING_DELAY_S,
+    FAULT_CONFIRMATION_S,
+    RECOVERY_TIMEOUT_S,
+    ServiceGuard,
+)
 from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Result, Snapshot
@@ -61,10 +66,10 @@ def test_what_counts_as_harm(command: str, before: Snapshot, after: Snapshot, ha
     ("command", "step", "after", "harmed", "wait_s"),
     [
         ("drain app2", 2, WORKING, False, 0),
-        ("drain app2", 2, make_snapshot(rate=9), False, COUNTER_DELAY_S),
+        ("drain app2", 2, make_snapshot(rate=9), False, ERROR_REPORTING_DELAY_S),
         ("drain app2", 2, make_snapshot(pending=True), False, FAULT_CONFIRMATION_S),
         ("drain app2", 1, make_snapshot(pending=True), False, 0),
-        ("maint app2", 2, make_snapshot(rate=9), False, COUNTER_DELAY_S),
+        ("maint app2", 2, make_snapshot(rate=9), False, ERROR_REPORTING_DELAY_S),
         ("restart app2", 3, NO_REQUESTS, True, 0),
         ("restart app2", 5, NO_REQUESTS, False, 0),
         ("restart app2", 6, NO_REQUESTS, True, 0),

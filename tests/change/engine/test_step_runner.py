@@ -127,7 +127,7 @@ async def test_an_operation_without_a_command_is_refused_and_not_sent(engine: En
     await finish(run, Outcome.FAILED, "No changes were made")
     sender = Sender(run, cluster, ClusterLock(run, cluster))
     answer = await sender.send(1, UNSUPPORTED, "change", 1)
-    assert (answer.accepted, answer.refused, sender.has_sent) == (False, True, False)
+    assert (answer.accepted, answer.refused, sender.has_sent_operation) == (False, True, False)
 
 
 @pytest.mark.parametrize("fault", ["refusal", "lost answer", "error"])

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from console.change.journal import JOURNAL_FILE, Journal, JournalError, export_records, verify_chain
-from console.change.journal.anchor import ANCHOR_FILE, Anchor
+from console.change.journal.anchor import ANCHOR_FILE, HashChainAnchor
 from console.change.journal.database import iter_rows
 from console.change.journal.files import RESERVE_FILE
 from console.change.journal.record import hash_record
@@ -124,16 +124,16 @@ def test_an_anchor_behind_the_journal_is_no_break(path: Path) -> None:
     (path.parent / ANCHOR_FILE).write_text(f"{journal_id} {seq} {digest.hex()}\n")
     assert verify_chain(path).ok
     write_on(path, 1)
-    anchor = Anchor.read(path.parent)
+    anchor = HashChainAnchor.read(path.parent)
     assert anchor
     assert anchor.seq == RECORDS + 1
 
 
 def test_an_older_head_does_not_replace_a_newer_one(path: Path) -> None:
-    before = Anchor.read(path.parent)
+    before = HashChainAnchor.read(path.parent)
     assert before
-    Anchor(before.journal_id, RECORDS - 1, "0" * 64).write(path.parent, lambda seq: before.hash)
-    assert Anchor.read(path.parent) == before
+    HashChainAnchor(before.journal_id, RECORDS - 1, "0" * 64).write(path.parent, lambda seq: before.hash)
+    assert HashChainAnchor.read(path.parent) == before
 
 
 def test_a_garbled_anchor_is_none(path: Path) -> None:

@@ -15,7 +15,7 @@ import pytest
 import rfc8785
 
 from console.change.journal import JOURNAL_FILE, Journal, JournalError, export_records, store, verify_chain
-from console.change.journal.anchor import Anchor
+from console.change.journal.anchor import HashChainAnchor
 from console.change.journal.database import ROWS_PER_PAGE
 from console.change.journal.record import hash_record
 
@@ -69,7 +69,7 @@ def test_two_consoles_write_one_chain_and_the_anchor_never_goes_back(tmp_path: P
     writers = [subprocess.Popen([sys.executable, "-c", APPENDING, str(tmp_path), name]) for name in ("a", "b")]
     seen = [0]
     while any(one.poll() is None for one in writers):
-        anchor = Anchor.read(tmp_path)
+        anchor = HashChainAnchor.read(tmp_path)
         seen.append(anchor.seq if anchor else 0)
     assert [one.returncode for one in writers] == [0, 0]
     assert seen == sorted(seen)
@@ -77,8 +77,8 @@ def test_two_consoles_write_one_chain_and_the_anchor_never_goes_back(tmp_path: P
     assert {line["journal_id"] for line in lines} == {lines[0]["journal_id"]}
     for name in ("a", "b"):
         assert [line["step.no"] for line in lines if line["plan.id"] == name] == list(range(60))
-    final = Anchor.read(tmp_path)
-    assert final == Anchor(lines[0]["journal_id"], 120, lines[-1]["hash"])
+    final = HashChainAnchor.read(tmp_path)
+    assert final == HashChainAnchor(lines[0]["journal_id"], 120, lines[-1]["hash"])
     assert verify_chain(tmp_path / JOURNAL_FILE).ok
 
 

@@ -49,7 +49,7 @@ async def test_a_freeze_is_known_until_it_is_ended(tmp_path: Path) -> None:
         assert "db2: election not allowed for" in describe_refusals(session.make_plan("step-down", "db1").refusals)
         await carried_out(session, "unfreeze", "db3")
         assert describe_refusals(session.make_plan("step-down", "db1").refusals) == ""
-        assert [bar.address for bar in session.snapshot.election_bars] == [
+        assert [bar.address for bar in session.snapshot.election_freezes] == [
             session.snapshot.replica_set.members[1].address
         ]
 

@@ -47,7 +47,7 @@ def past(does: str, target: str, minutes: int = 42, **changes: Any) -> PastChang
         ),
         (
             [past("freeze", "db3")],
-            replace(calm(), election_bars=(Bar(address="10.0.2.13:27017", until=AT + timedelta(minutes=5)),)),
+            replace(calm(), election_freezes=(Bar(address="10.0.2.13:27017", until=AT + timedelta(minutes=5)),)),
             "db3 stays frozen since 02:18 UTC, until 03:05 UTC",
         ),
         (

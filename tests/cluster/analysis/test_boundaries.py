@@ -94,7 +94,9 @@ def test_an_election_changes_the_term_and_the_two_members() -> None:
 
 
 def test_without_a_majority_no_member_sees_a_primary() -> None:
-    after = simulation.predict_set_without(with_member(CALM, "db1", believes_primary=None).replica_set, {"db2", "db3"})
+    after = simulation.predict_set_without_member(
+        with_member(CALM, "db1", believes_primary=None).replica_set, {"db2", "db3"}
+    )
     assert [member.state for member in after.members] == [MemberState.SECONDARY, MemberState.DOWN, MemberState.DOWN]
     assert {(member.writable, member.believes_primary) for member in after.members} == {(False, None)}
 
@@ -217,7 +219,7 @@ def test_the_oplog_is_weighed_only_for_the_member_with_data_that_goes_down() -> 
             before, simulation.with_member_down(before, name), absence_s=absence_s
         ).considerations
         assert sum("oplog" in sentence for sentence in considered) == count
-    assert [oplog.compute_required_s(window_s, 60) for window_s in (None, 119, 120, 3599, 3600)] == [
+    assert [oplog.compute_required_window_s(window_s, 60) for window_s in (None, 119, 120, 3599, 3600)] == [
         120,
         120,
         3600,

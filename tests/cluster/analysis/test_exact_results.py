@@ -100,7 +100,7 @@ def test_the_order_of_candidates(snapshot: Snapshot, order: str) -> None:
 
 def test_a_freeze_does_not_hide_other_reasons() -> None:
     frozen = replace(
-        vary(CALM, "db3", priority=0), election_bars=(Bar(address=CALM.member("db3").address, until=CALM.at),)
+        vary(CALM, "db3", priority=0), election_freezes=(Bar(address=CALM.member("db3").address, until=CALM.at),)
     )
     assert [part.name for part in list_candidates(frozen)[-1].criteria if not part.ok] == ["priority", "election"]
 

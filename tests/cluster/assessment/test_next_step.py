@@ -8,7 +8,7 @@ import pytest
 from console.change.planning.registry import ACTIONS
 from console.change.runbook.library import BUNDLED_DIR
 from console.cluster.assessment.next_step import suggest_next_step
-from console.cluster.diagnoses.finding import DECLARATIONS, DEFAULT_NEXT_STEP, NextStep
+from console.cluster.diagnoses.finding import DEFAULT_NEXT_STEP, FINDING_TYPES, NextStep
 from console.cluster.diagnoses.requirements import detect_unmonitored_hosts
 from console.cluster.snapshot import Admin, Finding, Health, MemberState, ServiceState, Severity, Snapshot
 from tests.cluster.diagnoses.test_holds import HOLD
@@ -143,7 +143,7 @@ def test_every_documented_finding_has_a_next_step() -> None:
     has_action = {"server-drained", "server-not-in-pool", "agent-check-off", "pool-split", "pool-membership"}
     has_action |= {"weights-differ", "drain-lost", "hold-not-kept", "hold-expired"}
     assert len(DOCUMENTED) > 50
-    assert {code for code, declared in DECLARATIONS.items() if declared.step == DEFAULT_NEXT_STEP} == has_action
+    assert {code for code, declared in FINDING_TYPES.items() if declared.step == DEFAULT_NEXT_STEP} == has_action
     for code in DOCUMENTED:
         says = suggest_next_step(replace(finding, code=code), calm()).label
         assert says
@@ -153,7 +153,7 @@ def test_every_documented_finding_has_a_next_step() -> None:
 def test_the_actions_and_runbooks_exist() -> None:
     names = {action.name for action in ACTIONS}
     for snapshot in (with_spares(one_left()), unwatched(one_left()), alone(), stopped(primary_lost(), "db1")):
-        for code in DECLARATIONS:
+        for code in FINDING_TYPES:
             for subject in ("db1", "app1", "rs0"):
                 found = suggest_next_step(
                     Finding(code=code, severity=Severity.CRITICAL, subject=subject, message=""), snapshot

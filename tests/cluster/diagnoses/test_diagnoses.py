@@ -7,7 +7,7 @@ import pytest
 
 from console.cluster.assessment.next_step import suggest_next_step
 from console.cluster.diagnoses import diagnose
-from console.cluster.diagnoses.finding import DECLARATIONS, sort_findings
+from console.cluster.diagnoses.finding import FINDING_TYPES, sort_findings
 from console.cluster.merging.observation_store import judge_snapshot
 from console.cluster.snapshot import (
     Admin,
@@ -555,12 +555,12 @@ def test_a_healthy_cluster_has_no_findings(snapshot: Snapshot) -> None:
 
 def test_every_diagnosis_has_a_test() -> None:
     tests = "".join(path.read_text() for path in Path("tests").rglob("test_*.py"))
-    assert [code for code in DECLARATIONS if code not in tests] == []
+    assert [code for code in FINDING_TYPES if code not in tests] == []
 
 
 def test_every_severity_that_is_reported_has_a_rank() -> None:
     for _, (code, severity, *_) in (*EXPECTED, *DRIFT, *ACCESS):
-        assert severity in DECLARATIONS[code].ranks, code
+        assert severity in FINDING_TYPES[code].ranks, code
 
 
 def test_the_worst_consequence_is_first_and_a_cause_before_its_symptoms() -> None:

@@ -52,7 +52,7 @@ def test_the_peak_is_remembered() -> None:
     load = board.make_snapshot(30.0, AT).load
     assert (load.window_s, load.requests_per_s, load.peak_requests_per_s, load.peak_sessions) == (30.0, 0.0, 80.0, 6)
     assert load.servers[0] == ServerLoad(server="app1", peak_requests_per_s=80.0, peak_sessions=6)
-    assert load.server_peak_per_s == 80.0
+    assert load.max_server_requests_per_s == 80.0
 
 
 def test_before_the_first_sample_there_is_no_peak() -> None:

@@ -53,9 +53,14 @@ def test_votes_alone_are_no_evidence_that_writes_succeed() -> None:
     [
         ("majority", {}, Result.YES, ""),
         ("majority", {"commit_wait_s": 3.0}, Result.NOT_MEASURED, ""),
-        ("majority", {"commit_wait_s": 3.0, "commit_advances": True}, Result.YES, ""),
+        ("majority", {"commit_wait_s": 3.0, "is_commit_point_advancing": True}, Result.YES, ""),
         ("majority", {"commit_wait_s": 6.0}, Result.NO, "critical writes-stalled"),
-        ("majority", {"commit_wait_s": 6.0, "commit_advances": True}, Result.PARTLY, "critical writes-stalled"),
+        (
+            "majority",
+            {"commit_wait_s": 6.0, "is_commit_point_advancing": True},
+            Result.PARTLY,
+            "critical writes-stalled",
+        ),
         (2, {"commit_wait_s": 6.0, "write_probe": WriteProbe(latency_ms=4)}, Result.NO, "critical writes-stalled"),
         (1, {"commit_wait_s": 6.0}, Result.YES, "warning writes-stalled"),
         (1, {"write_probe": WriteProbe(error="blocked")}, Result.YES, ""),
@@ -92,7 +97,7 @@ def test_the_answer_has_the_latency_and_the_age_of_the_probe() -> None:
         ),
         ("db1", {"connections": Connections.from_usage(20, 80, rejects=True)}, Result.YES, ""),
         ("db2", {"connections": Connections.from_usage(80, 80)}, Result.YES, "warning connections-used-up"),
-        ("db1", {**UNREAD, "rejecting_for_s": 3.0}, Result.PARTLY, "critical connections-used-up"),
+        ("db1", {**UNREAD, "rejecting_clients_for_s": 3.0}, Result.PARTLY, "critical connections-used-up"),
         ("db1", {"certificate_expired": True}, Result.PARTLY, "critical certificate-expired"),
         ("db2", {"certificate_expired": True}, Result.YES, "critical certificate-expired"),
         ("db1", {"certificate_expires_at": AT + timedelta(days=15)}, Result.YES, ""),
@@ -114,7 +119,7 @@ def test_stalled_writes_name_the_lost_member_first() -> None:
 
 
 def test_a_member_that_has_just_crashed_has_not_used_up_its_connections() -> None:
-    snapshot = changed("db1", **UNREAD, rejecting_for_s=0.5)
+    snapshot = changed("db1", **UNREAD, rejecting_clients_for_s=0.5)
     assert "connections-used-up" not in [finding.code for finding in snapshot.findings]
     assert snapshot.service.writes.pending
 

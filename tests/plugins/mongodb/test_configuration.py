@@ -12,7 +12,7 @@ from pymongo.errors import AutoReconnect, ExecutionTimeout, NetworkTimeout, NotP
 from console.cluster.views import MemberConfig
 from console.ports.protocols import Refused, Unclear
 from plugins.mongodb.configuration import format_edits, make_next_config, parse_members
-from plugins.mongodb.documents import compute_clock_ahead_s, estimate_full_window_s
+from plugins.mongodb.documents import compute_clock_skew_s, estimate_full_oplog_window_s
 from plugins.mongodb.errors import convert_freeze_error, convert_reconfigure_error
 
 
@@ -174,16 +174,16 @@ def test_a_freeze_is_refused_by_primaries_and_unclear_when_its_answer_is_lost(er
 
 
 def test_an_oplog_that_is_not_full_will_reach_back_further() -> None:
-    assert estimate_full_window_s(100.0, {"size": 10, "maxSize": 50}, {}) == 500.0
-    assert estimate_full_window_s(100.0, {"size": 60, "maxSize": 50}, {}) == 100.0
-    assert estimate_full_window_s(100.0, {}, {}) == 100.0
+    assert estimate_full_oplog_window_s(100.0, {"size": 10, "maxSize": 50}, {}) == 500.0
+    assert estimate_full_oplog_window_s(100.0, {"size": 60, "maxSize": 50}, {}) == 100.0
+    assert estimate_full_oplog_window_s(100.0, {}, {}) == 100.0
     one_day = {"oplogTruncation": {"oplogMinRetentionHours": 24.0}}
-    assert estimate_full_window_s(100.0, {"size": 10, "maxSize": 50}, one_day) == 86_400.0
-    assert estimate_full_window_s(0.0, {"size": 10, "maxSize": 50}, {}) == 5.0  # a new set
-    assert estimate_full_window_s(None, {"size": 10, "maxSize": 50}, {}) is None
+    assert estimate_full_oplog_window_s(100.0, {"size": 10, "maxSize": 50}, one_day) == 86_400.0
+    assert estimate_full_oplog_window_s(0.0, {"size": 10, "maxSize": 50}, {}) == 5.0  # a new set
+    assert estimate_full_oplog_window_s(None, {"size": 10, "maxSize": 50}, {}) is None
 
 
 def test_a_clock_is_compared_with_the_middle_of_the_question() -> None:
     at = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
-    assert compute_clock_ahead_s({"localTime": (at + timedelta(seconds=90)).replace(tzinfo=None)}, at) == 90.0
-    assert compute_clock_ahead_s({}, at) is None
+    assert compute_clock_skew_s({"localTime": (at + timedelta(seconds=90)).replace(tzinfo=None)}, at) == 90.0
+    assert compute_clock_skew_s({}, at) is None

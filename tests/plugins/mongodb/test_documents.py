@@ -18,7 +18,7 @@ from console.ports.protocols import Refused, Unclear
 from plugins.mongodb.documents import (
     MemberFacts,
     compute_oplog_window_s,
-    estimate_full_window_s,
+    estimate_full_oplog_window_s,
     get_term,
     make_failed_view,
     make_member_view,
@@ -309,7 +309,7 @@ def test_tickets_are_shown_where_the_release_has_them() -> None:
 
 @pytest.mark.parametrize("size", [0, -300])
 def test_an_oplog_that_has_lost_its_size_in_a_crash_is_not_taken_for_full(size: int) -> None:
-    assert estimate_full_window_s(1.0, {"size": size, "maxSize": 2**30}, {}) > 86_400
+    assert estimate_full_oplog_window_s(1.0, {"size": size, "maxSize": 2**30}, {}) > 86_400
 
 
 @pytest.mark.parametrize("host", ["db2.expresslane.test", "ssl", "certificates.test", "preset-1", "refused.test"])

@@ -4,7 +4,7 @@ import pytest
 
 from console.cluster.snapshot import Admin
 from console.ports.protocols import Refused
-from plugins.nginx.edits import format_server_line, with_admin, with_server, with_weight, without_server
+from plugins.nginx.edits import format_server_line, with_admin_state, with_server, with_weight, without_server
 from plugins.nginx.pools import make_backend
 from plugins.nginx.upstreams import ParseError, ServerLine, Upstream, parse_upstreams, split_dump
 
@@ -104,13 +104,13 @@ def test_what_is_no_configuration_says_where() -> None:
     ],
 )
 def test_a_server_is_taken_down_and_put_back_and_all_else_stays(text: str, down: str) -> None:
-    assert with_admin(text, line(text), Admin.MAINT) == down
-    assert with_admin(text, line(text), Admin.READY) == text
-    back = with_admin(down, line(down), Admin.READY)
+    assert with_admin_state(text, line(text), Admin.MAINT) == down
+    assert with_admin_state(text, line(text), Admin.READY) == text
+    back = with_admin_state(down, line(down), Admin.READY)
     assert "".join(back.split()) == "".join(text.split())
-    drained = with_admin(down, line(down), Admin.DRAIN)
+    drained = with_admin_state(down, line(down), Admin.DRAIN)
     assert (line(drained).down, line(drained).drained, line(drained).options) == (False, True, "")
-    assert with_admin(drained, line(drained), Admin.MAINT).split() == down.split()
+    assert with_admin_state(drained, line(drained), Admin.MAINT).split() == down.split()
 
 
 @pytest.mark.parametrize(

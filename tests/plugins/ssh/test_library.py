@@ -6,7 +6,7 @@ import warnings
 
 import pytest
 
-from console.ports.system.imports import import_quietly
+from console.ports.system.imports import import_without_warnings
 
 
 @pytest.mark.parametrize("module", ["plugins.ssh.hosts", "console.lab.ssh_server"])
@@ -24,7 +24,7 @@ def test_only_the_deprecation_of_dsa_is_hidden_and_only_during_the_import() -> N
     dsa = "DSA is deprecated and support will be removed in a future release."
     with warnings.catch_warnings(record=True) as told:
         warnings.simplefilter("always")
-        with import_quietly():
+        with import_without_warnings():
             warnings.warn(dsa, UserWarning, stacklevel=1)
             warnings.warn("TripleDES has been moved", UserWarning, stacklevel=1)
         warnings.warn(dsa, UserWarning, stacklevel=1)

@@ -20,7 +20,7 @@ from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.watch import polling as watching
 from console.ports.watch.attention import IDLE_AFTER_S, BalancerChecks
-from console.ports.watch.pace import Pace, strip_measurements
+from console.ports.watch.pace import AdaptiveInterval, strip_measurements
 from console.ports.watch.polling import Poller
 from console.ports.watch.source import HEALTH_BACKOFF_FACTOR, Source
 from tests.cluster.pictures import calm, with_member
@@ -147,14 +147,14 @@ def test_only_a_passed_check_of_a_load_balancer_replaces_health_checks(checks: S
         replace(snapshot, app_servers=(replace(server, entries=tuple(entry(check) for check in checks)),))
     )
     assert list(changed) == []
-    assert known.is_covered("app1") is suffice
-    assert known.is_covered("app2")  # a spare without clients
+    assert known.is_checked_by_balancer("app1") is suffice
+    assert known.is_checked_by_balancer("app2")  # a spare without clients
 
 
 def test_a_source_is_read_less_often_while_nothing_changes(monkeypatch: pytest.MonkeyPatch) -> None:
     now_s = [0.0]
     monkeypatch.setattr("console.ports.watch.pace.time.monotonic", lambda: now_s[0])
-    pace = Pace(1.0, 2.0)
+    pace = AdaptiveInterval(1.0, 2.0)
     assert pace.interval_s == 1.0
     now_s[0] = 60.0
     assert pace.interval_s == 2.0
@@ -178,7 +178,7 @@ async def test_a_shorter_interval_also_shortens_a_wait_that_has_begun() -> None:
         reads += 1
         return HealthView(server="app1", health=Health.UP)
 
-    source = Source(look, HealthView(server="app1", health=Health.UNKNOWN), Pace(1.0, 1.0))
+    source = Source(look, HealthView(server="app1", health=Health.UNKNOWN), AdaptiveInterval(1.0, 1.0))
     async with aclosing(source.poll(lambda _: interval_s)) as views:
         await anext(views)
         second = asyncio.ensure_future(anext(views))
@@ -215,7 +215,7 @@ def test_less_is_read_while_nothing_needs_attention(monkeypatch: pytest.MonkeyPa
     now_s = [1000.0]
     monkeypatch.setattr("console.ports.watch.attention.time.monotonic", lambda: now_s[0])
     watch = Poller(PluginInstances(balancers={}, hosts={}), ObservationStore(LAYOUT), RARELY)
-    source = cast("Source", SimpleNamespace(node="", server="", background=False, pace=Pace(2.0, 2.0)))
+    source = cast("Source", SimpleNamespace(node="", server="", background=False, pace=AdaptiveInterval(2.0, 2.0)))
     now_s[0] += IDLE_AFTER_S - 1
     assert (watch.metrics_interval_s, watch._get_interval_s(source)) == (1.0, 2.0)
     now_s[0] += 1

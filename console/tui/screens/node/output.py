@@ -20,7 +20,7 @@ from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.screens.node.log_text import draw_log_record, format_log
 from console.tui.screens.text import TextScreen
-from console.tui.screens.title import compose_head
+from console.tui.screens.title import compose_header
 from console.tui.screens.verdict import LiveLine
 from console.tui.view import View
 from console.tui.widgets.common import Prompt, TextBlock, redraw_blocks
@@ -49,7 +49,7 @@ class NodeOutputScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """Title, status line, text and keys."""
-        yield from compose_head(self._feed, f"{self._node_name}: {self.page_title}")
+        yield from compose_header(self._feed, f"{self._node_name}: {self.page_title}")
         yield LiveLine(self._feed, self._draw_status, "standing")
         yield TextBlock(self._draw_problem, id="problem")
         yield self.pager_class()

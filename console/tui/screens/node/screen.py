@@ -21,7 +21,7 @@ from console.presentation.states import present_finding
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.screens.dashboard.text import draw_events
-from console.tui.screens.title import compose_head
+from console.tui.screens.title import compose_header
 from console.tui.terminal.glyphs import CharacterSet
 from console.tui.view import View
 from console.tui.widgets.chart import AXIS_LABEL_WIDTH, draw_chart
@@ -60,7 +60,7 @@ class DetailScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """Charts are on the right of a wide screen, and between facts and events on a narrow one."""
-        yield from compose_head(self._feed, f"{self._node_name}, {NOUN_BY_TIER[self._tier]}")
+        yield from compose_header(self._feed, f"{self._node_name}, {NOUN_BY_TIER[self._tier]}")
         with VerticalScroll(id="page"), Container(id="sides"):
             with Container(id="side"):
                 yield TextBlock(self._draw_facts, id="facts")

@@ -16,7 +16,7 @@ from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.keymap import get_keymap
 from console.tui.screens.text import QuestionDialog
-from console.tui.screens.title import compose_head
+from console.tui.screens.title import compose_header
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import ALERT, BOLD, CHANGING, KEY_STYLE, MUTED, Cell, heading, line, paragraph
 from console.tui.widgets.symbols import EVENT_CELLS, OUTCOME_CELLS
@@ -49,7 +49,7 @@ class RunScreen(Screen[None]):
 
     def compose(self) -> ComposeResult:
         """Steps, events, and the question."""
-        yield from compose_head(self._feed, self._run.plan.title, self._run.id)
+        yield from compose_header(self._feed, self._run.plan.title, self._run.id)
         with VerticalScroll(id="page"):
             yield TextBlock(self._draw_page, id="text")
         yield TextBlock(self._draw_status, id="question")

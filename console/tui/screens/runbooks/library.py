@@ -25,7 +25,7 @@ from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.screens.runbooks import lists
 from console.tui.screens.text import QuestionDialog
-from console.tui.screens.title import compose_head
+from console.tui.screens.title import compose_header
 from console.tui.view import View
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
 from console.tui.widgets.rows import draw_sections
@@ -61,7 +61,7 @@ class RunbooksScreen(View[None]):
 
     def compose(self) -> ComposeResult:
         """Approvals, unfinished runs, runbooks, and the description of the selected row."""
-        yield from compose_head(self._feed, "Runbooks")
+        yield from compose_header(self._feed, "Runbooks")
         yield Table(id="approvals")
         yield Table(id="left")
         yield Table(id="shelf")

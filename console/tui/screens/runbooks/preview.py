@@ -29,7 +29,7 @@ from console.tui.screens.runbooks.preview_text import (
     draw_parameter_hint,
 )
 from console.tui.screens.text import is_large_enough
-from console.tui.screens.title import compose_head
+from console.tui.screens.title import compose_header
 from console.tui.widgets.common import DrawFunction, KeyBar, TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import DOWN, MUTED, WARN, Cell, heading, line, paragraph
 from console.tui.widgets.text_field import TextField
@@ -73,7 +73,7 @@ class RunbookPreviewScreen(Form[None]):
 
     def compose(self) -> ComposeResult:
         """The description, then the form."""
-        yield from compose_head(self._feed, self._runbook.table.title, self._resumed.id if self._resumed else "")
+        yield from compose_header(self._feed, self._runbook.table.title, self._resumed.id if self._resumed else "")
         with VerticalScroll(id="page", can_focus=True):
             yield TextBlock(self._draw_page, id="text")
         with Vertical(id="form"):

@@ -13,7 +13,7 @@ from console.tui.feed import Feed
 from console.tui.nodes_view import NodesView
 from console.tui.screens.dashboard.layout import TIERS, PartSize, allocate_heights
 from console.tui.screens.text import TextScreen
-from console.tui.screens.title import compose_head
+from console.tui.screens.title import compose_header
 from console.tui.screens.topology.tables import FILLER_KEY_MARK, NO_DOMAIN, TABLE_BUILDERS, align_by_domain
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
 from console.tui.widgets.rows import draw_rows
@@ -40,7 +40,7 @@ class TopologyScreen(NodesView):
 
     def compose(self) -> ComposeResult:
         """The path, the failure domains, and the selected node."""
-        yield from compose_head(self._feed, "Topology")
+        yield from compose_header(self._feed, "Topology")
         with Container(id="path"):
             for tier in TIERS:
                 yield Table(tier, mark_changes=True)
