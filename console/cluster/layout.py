@@ -26,6 +26,10 @@ class NodeLine(Immutable, kw_only=True):
     """Other names and addresses of the same machine."""
     twin: str = ""
     """Another application server with the same address and port: one of them is wrong in the cluster file."""
+    data_path: str = ""
+    """The directory of its data on the host; empty: unknown."""
+    log_path: str = ""
+    """The log file of its service on the host; empty: unknown."""
 
     @property
     def check_port(self) -> int | None:

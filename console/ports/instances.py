@@ -56,7 +56,8 @@ class PluginInstances(Immutable, kw_only=True):
         shells = file.make_plugin("shell", table.shell, "$.shell", "shell", None) if table.shell else None
 
         def make(port: str, settings: Mapping[str, Any], index: int, node: str) -> Any:
-            return file.make_plugin(port, settings, f"$.nodes[{index}].{port}", node, shells)
+            key_path = table.roles.locate_setting(table.nodes[index], index, port)
+            return file.make_plugin(port, settings, key_path, node, shells)
 
         def make_optional(port: str, settings: Mapping[str, Any] | None, name: str) -> Any:
             return file.make_plugin(port, settings, f"$.{port}", name, shells) if settings else None

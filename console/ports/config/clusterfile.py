@@ -5,12 +5,13 @@ from collections import defaultdict
 from collections.abc import Mapping
 from functools import cache, cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 
 import msgspec
 
 from console.cluster.layout import BalancerLine, Layout, NodeLine
 from console.cluster.text import sanitize
+from console.ports.config.tables import NodeTable, RolesTable
 from console.ports.plugins import Context, PluginError, PluginLoader
 from console.ports.secrets import Secret, resolve_secret
 from console.ports.system.error import OperatorError
@@ -28,29 +29,6 @@ MAX_FILE_BYTES = 4 * 2**20
 
 class ClusterFileError(OperatorError):
     """The cluster file cannot be used; the message is one sentence with the path into the file and the fix."""
-
-
-class NodeTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
-    """One `[[nodes]]` table."""
-
-    name: str
-    address: str
-    """Host name or IP address, without a port."""
-    domain: str = ""
-    """Failure domain: rack or data centre."""
-    roles: list[Literal["app", "balancer", "member"]] = msgspec.field(default_factory=list)
-    port: int | None = None
-    """Of its service, where it is not the health table's, or where several nodes share one address."""
-    ssh: str | None = None
-    """Name for the shell, where it is not the node's own; empty: no shell on this node."""
-    spare: bool = False
-    """Prepared but not in use: watched for `add-server` or `add-secondary`, and not counted."""
-    also: list[str] = msgspec.field(default_factory=list)
-    """Other names and addresses of this machine: in the replica set's configuration, or in a load balancer's pools."""
-    health: dict[str, Any] | None = None
-    """Settings in which its health check differs from `[health]`; with `plugin`, all of them."""
-    service: dict[str, Any] | None = None
-    size: dict[str, Any] | None = None
 
 
 class WatchTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
@@ -89,6 +67,7 @@ class ClusterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     shell: dict[str, Any] | None = None
     facts: dict[str, Any] | None = None
     balancers: list[dict[str, Any]] = msgspec.field(default_factory=list)
+    roles: RolesTable = msgspec.field(default_factory=RolesTable)
     nodes: list[NodeTable] = msgspec.field(default_factory=list)
     journal: list[dict[str, Any]] = msgspec.field(default_factory=list)
     """Where the journal is copied to."""
@@ -163,11 +142,13 @@ class ClusterFile:
             if not str(raw.get("name", "x")).strip():
                 raw["name"] = path.stem  # unsafe changes are confirmed with the name
             table = _convert(raw, ClusterTable, "$", [])
+            for index, node in enumerate(table.nodes):
+                table.roles.apply(node, raw["nodes"][index], f"$.nodes[{index}]")
             _require_unique("$.nodes", [node.name for node in table.nodes])
             _require_unique("$.balancers", [str(balancer.get("name", "")) for balancer in table.balancers])
             _check_probes(table)
             _require_unique("$.journal", [get_copy_name(copy) for copy in table.journal], required_key="plugin")
-        except ClusterFileError as error:
+        except (ClusterFileError, InvalidValueError) as error:
             raise ClusterFileError(f"{path}: {error}") from None
         return cls(table, path, plugins)
 
@@ -191,8 +172,10 @@ class ClusterFile:
                     port=node.port,
                     own_check_port="port" in (node.health or {}),
                     shell=self.has_shell(node),
-                    service=node.service is not None,
-                    size=node.size is not None,
+                    service=bool(node.service),
+                    size=bool(node.size),
+                    data_path=node.data_path,
+                    log_path=node.log_path,
                     spare=node.spare,
                     also=tuple(node.also),
                     twin=duplicates.get(node.name, ""),

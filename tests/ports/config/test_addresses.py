@@ -5,7 +5,8 @@ from typing import Any
 import pytest
 
 from console.ports.config.addresses import find_address_errors
-from console.ports.config.clusterfile import ClusterTable, NodeTable
+from console.ports.config.clusterfile import ClusterTable
+from console.ports.config.tables import NodeTable
 
 
 def told(address: str, port: int | None = None) -> list[str]:

@@ -1,0 +1,65 @@
+"""The tables of nodes in the cluster file, and the settings that all nodes of a role share."""
+
+from typing import Any, Literal
+
+import msgspec
+
+from console.ports.toml.decode import InvalidValueError
+
+Role = Literal["app", "balancer", "member"]
+
+
+class NodeSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """The settings that a node can take from its role."""
+
+    port: int | None = None
+    """Of its service, where it is not the health table's, or where several nodes share one address."""
+    service: dict[str, Any] | None = None
+    size: dict[str, Any] | None = None
+    data_path: str = ""
+    """The directory of its data on the host."""
+    log_path: str = ""
+    """The log file of its service on the host."""
+
+
+class NodeTable(NodeSettings, kw_only=True, forbid_unknown_fields=True):
+    """One `[[nodes]]` table."""
+
+    name: str
+    address: str
+    """Host name or IP address, without a port."""
+    domain: str = ""
+    """Failure domain: rack or data centre."""
+    roles: list[Role] = msgspec.field(default_factory=list)
+    ssh: str | None = None
+    """Name for the shell, where it is not the node's own; empty: no shell on this node."""
+    spare: bool = False
+    """Prepared but not in use: watched for `add-server` or `add-secondary`, and not counted."""
+    also: list[str] = msgspec.field(default_factory=list)
+    """Other names and addresses of this machine: in the replica set's configuration, or in a load balancer's pools."""
+    health: dict[str, Any] | None = None
+    """Settings in which its health check differs from `[health]`; with `plugin`, all of them."""
+
+
+class RolesTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """The `[roles.ROLE]` tables."""
+
+    app: NodeSettings | None = None
+    balancer: NodeSettings | None = None
+    member: NodeSettings | None = None
+
+    def apply(self, node: NodeTable, written: dict[str, Any], key_path: str) -> None:
+        """Give a node each setting of its roles that is not `written` in its own table. Raises InvalidValueError."""
+        tables = [table for role in node.roles if (table := getattr(self, role))]
+        for key in NodeSettings.__struct_fields__ if tables else ():
+            values = [value for table in tables if (value := getattr(table, key))]
+            if key in written or not values:
+                continue
+            if any(value != values[0] for value in values):
+                raise InvalidValueError(f"{key_path}.{key}", f"the roles of {node.name} differ: set it for this node")
+            setattr(node, key, values[0])
+
+    def locate_setting(self, node: NodeTable, index: int, key: str) -> str:
+        """The path at which a table of this node is written, for error messages."""
+        roles = (role for role in node.roles if getattr(getattr(self, role), key, None) is getattr(node, key))
+        return next((f"$.roles.{role}.{key}" for role in roles), f"$.nodes[{index}].{key}")
