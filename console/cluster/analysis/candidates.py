@@ -56,11 +56,6 @@ def list_candidates(snapshot: Snapshot) -> list[Candidate]:
     return [candidate for _, candidate in judged]
 
 
-def predict_successor(snapshot: Snapshot) -> str | None:
-    """The name of the member that is likely to take over after a step-down, or None."""
-    return next((c.member for c in list_candidates(snapshot) if c.eligible), None)
-
-
 def list_electable(replica_set: ReplicaSet) -> list[Member]:
     """The members that have caught up and can ask for enough votes."""
     return [member for member in replica_set.members if can_take_over(member) and can_reach_voters(replica_set, member)]

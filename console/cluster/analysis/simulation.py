@@ -39,22 +39,6 @@ def with_server_added(snapshot: Snapshot, server: AppServer) -> Snapshot:
     return _update_tolerance(replace(snapshot, app_servers=(*others, server), spare_servers=spares))
 
 
-def with_spare_in_service(snapshot: Snapshot, name: str) -> Snapshot:
-    """A spare server is in service in every backend, configured like the other servers."""
-    spare = next((server for server in snapshot.spare_servers if server.name == name), None)
-    new = spare or AppServer(name=name, address=name)
-    neighbours: dict[tuple[str, str], PoolMember] = {}
-    for server in snapshot.app_servers:
-        for entry in server.entries:
-            if not entry.backup:
-                neighbours.setdefault((entry.balancer, entry.backend), entry)
-    entries = tuple(
-        replace(entry, server=name, address=new.address, admin=Admin.READY, check=Health.UP, sessions=0, queue=0)
-        for entry in neighbours.values()
-    )
-    return with_server_added(snapshot, replace(new, health=Health.UP, entries=entries))
-
-
 def with_server_removed(snapshot: Snapshot, name: str) -> Snapshot:
     return _update_tolerance(replace(snapshot, app_servers=tuple(s for s in snapshot.app_servers if s.name != name)))
 

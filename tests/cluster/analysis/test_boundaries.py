@@ -6,13 +6,14 @@ import pytest
 from msgspec.structs import replace
 
 from console.cluster.analysis import oplog, simulation
-from console.cluster.analysis.candidates import get_heartbeat_age_s, is_caught_up, predict_successor
+from console.cluster.analysis.candidates import get_heartbeat_age_s, is_caught_up
 from console.cluster.analysis.reachability import applies_writes, find_broken_links
 from console.cluster.analysis.redundancy import measure_quorum, measure_redundancy
 from console.cluster.analysis.whatif import assess_impact
 from console.cluster.analysis.write_concern import explain_unmet_concern, find_default_change
 from console.cluster.configuration import list_member_configs
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState
+from tests.cluster.analysis.predictions import predict_successor, with_spare_in_service
 from tests.cluster.pictures import (
     calm,
     primary_lost,
@@ -58,7 +59,7 @@ def test_a_start_or_stop_changes_only_its_node() -> None:
 
 @pytest.mark.parametrize(("name", "domain", "spares"), [("app4", "rack-a", 0), ("app5", "", 1)])
 def test_a_new_server_is_like_the_regular_ones(name: str, domain: str, spares: int) -> None:
-    after = simulation.with_spare_in_service(with_pools(with_spare_server(CALM), "app1", backup=True), name)
+    after = with_spare_in_service(with_pools(with_spare_server(CALM), "app1", backup=True), name)
     assert (after.app_server(name).domain, len(after.spare_servers), measure_redundancy(after).servers_up) == (
         domain,
         spares,

@@ -2,8 +2,9 @@ from typing import Any
 
 import pytest
 
-from console.cluster.analysis.candidates import list_candidates, predict_successor
+from console.cluster.analysis.candidates import list_candidates
 from console.cluster.snapshot import Health, MemberState, PeerView
+from tests.cluster.analysis.predictions import predict_successor
 from tests.cluster.pictures import calm, empty, unknown, with_member, with_members
 
 

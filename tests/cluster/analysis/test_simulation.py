@@ -10,11 +10,11 @@ from console.cluster.analysis.simulation import (
     with_priority,
     with_server_in_maint,
     with_server_removed,
-    with_spare_in_service,
     with_weight,
 )
 from console.cluster.analysis.whatif import Grade, assess_impact, check_oplog_window
 from console.cluster.snapshot import AppServer, Member, MemberState, Snapshot, SpareMember
+from tests.cluster.analysis.predictions import with_spare_in_service
 from tests.cluster.pictures import calm, empty, with_member, with_members
 
 

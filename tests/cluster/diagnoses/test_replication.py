@@ -6,12 +6,12 @@ from typing import Any
 import pytest
 
 from console.cluster.advice.headroom import measure_headroom
-from console.cluster.analysis.candidates import predict_successor
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.analysis.simulation import with_member_down
 from console.cluster.analysis.whatif import Grade, assess_impact
 from console.cluster.assessment.topology import list_domains
 from console.cluster.snapshot import Health, MemberState, SetFacts, Severity, Snapshot
+from tests.cluster.analysis.predictions import predict_successor
 from tests.cluster.pictures import calm, primary_lost, with_member
 from tests.cluster.replica_sets import FAILED, build_set, with_cut, with_default, with_locks, with_lost, with_view
 
