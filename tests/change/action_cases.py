@@ -13,9 +13,22 @@ from console.change.model.action import Value
 from console.change.model.events import Outcome
 from console.change.model.plan import Plan
 from console.change.planning.registry import ACTIONS
+from console.cluster.base.immutable import list_compared_fields
 from console.cluster.snapshot import Snapshot
 from console.session import Session
 from tests.faults.killed_actions import Case
+
+SIDE_EFFECTS = {
+    "check",
+    "sync_source",
+    "election_at",
+    "config_version",
+    "seen_by",
+    "term",
+    "believes_primary",
+    "newly_added",
+}
+"""Fields that the servers change by themselves after an operation."""
 
 
 @dataclass(frozen=True)
@@ -96,3 +109,23 @@ async def complete(session: Session, plan: Plan) -> Snapshot:
     run = start_confirmed(session, plan)
     assert await run.wait() is Outcome.DONE, run.events[-1].message
     return await read_all(session)
+
+
+def list_differences(expected: Snapshot, found: Snapshot) -> dict[str, tuple[object, object]]:
+    """The fields that differ in the pool entries, members and nodes that both snapshots have."""
+    first, second = _index_fields(expected), _index_fields(found)
+    return {key: (value, second[key]) for key, value in first.items() if second.get(key, value) != value}
+
+
+def _index_fields(snapshot: Snapshot) -> dict[str, object]:
+    parts = {
+        **{f"{e.balancer} {e.backend}/{e.server}": e for server in snapshot.app_servers for e in server.entries},
+        **{f"member {member.name}": member for member in snapshot.replica_set.members},
+        **{f"node {node.name}": node for node in snapshot.nodes},
+    }
+    return {
+        f"{label}: {name}": getattr(part, name)
+        for label, part in parts.items()
+        for name in list_compared_fields(type(part))
+        if name not in SIDE_EFFECTS
+    }

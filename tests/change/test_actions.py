@@ -1,5 +1,6 @@
 """What each action declares about itself is what it does."""
 
+import asyncio
 import gc
 from contextlib import aclosing
 from pathlib import Path
@@ -13,15 +14,25 @@ from console.change.model.events import Outcome
 from console.change.model.operation import Operation, Wait
 from console.change.nodes.operations import ControlService
 from console.change.planning.planner import find_reversal, make_plan
+from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import ACTIONS, find_action
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Activity, Effect
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Refused
 from console.ports.protocols.declaration import CAPABILITIES
-from tests.change.action_cases import Example, complete, load_case, parametrize_examples, read_all, start_confirmed
+from tests.change.action_cases import (
+    Example,
+    complete,
+    list_differences,
+    load_case,
+    parametrize_examples,
+    read_all,
+    start_confirmed,
+)
 from tests.change.memory_session import memory_session
 from tests.faults.state import things_of
+from tests.model.operations import EFFECTS
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
@@ -79,6 +90,34 @@ async def test_a_refusal_of_the_last_operation_rolls_back(
         expected = Outcome.FAILED if all(step.undo for step in earlier) else Outcome.UNKNOWN
         assert await run.wait() is expected, run.events[-1].message
         assert things_of(await read_all(session)) == before
+
+
+@parametrize_examples()
+async def test_every_changed_field_is_predicted_and_rolled_back(tmp_path: Path, action: str, example: Example) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        plan = await example.prepare(session, action)
+        before = session.snapshot
+        changes = list_differences(before, after := await complete(session, plan))
+        if plan.effect not in (Effect.STOP, Effect.START):  # most fields of a stopped node are unknown
+            assert not changes.keys() & list_differences(predict_snapshot(before, plan), after).keys()
+        rollback = [step.undo for step in reversed(plan.steps) if not isinstance(step.op, Wait)]
+        if all(rollback):
+            for operation in rollback:
+                await operation.apply(session.plugins)
+            await asyncio.sleep(1)  # a member that returns syncs first
+            assert not list_differences(before, await read_all(session))
+
+
+@parametrize_examples()
+async def test_the_model_knows_each_operation_that_changes_its_state(
+    tmp_path: Path, action: str, example: Example
+) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        plan, snapshot = await example.prepare(session, action), session.snapshot
+    for step in plan.steps:
+        before, snapshot = snapshot, step.op.predict(snapshot)
+        is_relevant = step.op.causes_election or things_of(before) != things_of(snapshot)
+        assert type(step.op) in EFFECTS or not is_relevant, "add its effect to tests/model/operations.py"
 
 
 @parametrize_examples()

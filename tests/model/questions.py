@@ -22,7 +22,7 @@ from console.ports.plugins import PluginLoader, find_bundled_dir
 from plugins.memory import cluster_file
 from tests.model import reference
 from tests.model.pictures import member_name, picture, server_name
-from tests.model.simulation import Simulation, can_simulate
+from tests.model.simulation import Simulation
 from tests.model.states import State
 
 Target = Literal["set", "member", "successor", "server", "spare member", "spare server", "any target"]
@@ -89,7 +89,7 @@ class Question:
                 UNSAFE if objection else NEEDLESS, f"{target}: {objection or describe_refusals(plan.refusals)}", state
             )
         tally.counts["allowed"] += not plan.refusals
-        if not plan.refusals and can_simulate(plan):
+        if not plan.refusals and plan.steps:
             simulation = Simulation(state, plan)
             if violation := simulation.find_violation():
                 tally.add_problem(VIOLATION, violation, state)

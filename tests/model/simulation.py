@@ -18,12 +18,6 @@ from tests.model.states import State
 _count_fatal_losses = lru_cache(maxsize=256)(reference.count_fatal_losses)
 
 
-def can_simulate(plan: Plan) -> bool:
-    """Whether it has steps, and the model knows all their operations."""
-    operations = [operation for step in plan.steps for operation in (step.op, step.undo) if operation]
-    return bool(operations) and all(type(operation) in EFFECTS for operation in operations)
-
-
 class Simulation:
     """One plan on one cluster. Nothing else changes meanwhile, and every rollback operation succeeds."""
 
@@ -71,7 +65,7 @@ class Simulation:
                 return
             self._rolled_back.add((state, number))
             step = self._plan.steps[number - 1]
-            if step.undo:
+            if type(step.undo) in EFFECTS:
                 self._position = f"rollback of step {number} ({step.description}) after step {last}"
                 self.rollback_steps += 1
                 state = _undo_step(self._initial, state, step)
@@ -95,6 +89,8 @@ class Simulation:
 @lru_cache(maxsize=256)  # the plans for one target share many steps
 def _take_step(initial: State, before: State, step: Step) -> tuple[State, ...]:
     """Each state in which the step can end."""
+    if type(step.op) not in EFFECTS:  # tests/change/test_actions.py checks that it changes nothing that is modelled
+        return (before,)
     _check_proof(step.precondition, before)
     after = EFFECTS[type(step.op)](before, step.op, initial)
     _check_clients(initial, before, after, rolls_back=False)
