@@ -157,7 +157,7 @@ def _make_pool_member(world: World, name: str, balancer: Balancer, entry: EntryK
     maint_only, checked = balancer.maint_only, entry in balancer.checked_entries and not balancer.maint_only
     check = api.Health.UP if health is api.Health.UP else api.Health.DOWN
     failed = 7 if server in balancer.failing_servers and admin is api.Admin.READY else 0
-    return api.PoolMember(
+    pool_member = api.PoolMember(
         balancer=name,
         backend=backend,
         server=server,
@@ -177,6 +177,7 @@ def _make_pool_member(world: World, name: str, balancer: Balancer, entry: EntryK
         written_weight=balancer.weights[entry] if maint_only else parse_weight(line) if line else None,
         options=SERVER_OPTIONS,
     )
+    return replace(pool_member, **balancer.entry_fields.get(entry, {}))
 
 
 def _make_peer_view(world: World, name: str) -> api.PeerView:

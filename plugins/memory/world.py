@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from typing import Any
 
 import msgspec
 
@@ -35,6 +36,8 @@ class Balancer:
     addresses: dict[EntryKey, str] = field(default_factory=lambda: {key: to_pool_address(key[1]) for key in ENTRIES})
     requests: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(ENTRIES, 0))
     errors: dict[EntryKey, int] = field(default_factory=lambda: dict.fromkeys(ENTRIES, 0))
+    entry_fields: dict[EntryKey, dict[str, Any]] = field(default_factory=dict)
+    """Values for any other fields of a server's `PoolMember`, such as `limit`."""
     checked_entries: set[EntryKey] = field(default_factory=lambda: set(ENTRIES))
     """The servers with a health check."""
     failing_servers: set[str] = field(default_factory=set)
@@ -65,6 +68,7 @@ class Balancer:
     def delete(self, entry: EntryKey) -> None:
         for table in (self.admin_states, self.sessions, self.weights, self.addresses, self.requests, self.errors):
             table.pop(entry, None)
+        self.entry_fields.pop(entry, None)
         self.checked_entries.discard(entry)
 
 
