@@ -29,6 +29,7 @@ from console.ports.system.resolver import Resolver
 from console.ports.watch.polling import Poller
 
 if TYPE_CHECKING:
+    from console.change.drills.results import DrillHistory
     from console.change.engine.execution import RunMode
     from console.change.engine.live_cluster import LiveCluster
     from console.change.engine.reconcile import StepObservation
@@ -176,7 +177,7 @@ class Session:
         return run_connection_test(self.file.path, self.file.plugins, state_dir, check_journal)
 
     def make_plan(self, action: str, target: str, parameters: "Mapping[str, Value] | None" = None) -> "Plan":
-        """What an action would do in the current state; fast, without I/O. Raises PlanError."""
+        """What an action would do in the current state; fast, without network access. Raises PlanError."""
         self.watch.note_plan(target)
         return self.plan_on_snapshot(self.snapshot, action, target, parameters or {})
 
@@ -326,7 +327,8 @@ class Session:
 
     def _execute(self, mode: "RunMode", plan: "Plan", confirmation: "Confirmation", run: str | None = None) -> "Run":
         """Start to execute a plan; a refusal is an event of the run, not an exception."""
-        from console.change.engine.execution import execute_run
+        from console.change.drills.measurement import measure_run
+        from console.change.engine.execution import RunMode, execute_run
         from console.change.engine.run import Run
         from console.change.journal import JournalError
 
@@ -338,7 +340,10 @@ class Session:
             cluster = self._make_live_cluster()
         except JournalError as error:
             return Run(plan, _make_refusal(str(error)))
-        self.run = Run(plan, partial(execute_run, mode=mode, cluster=cluster), run, confirmation)
+        execute = partial(execute_run, mode=mode, cluster=cluster)
+        if mode is RunMode.START and (history := self._drill_history):
+            execute = partial(measure_run, execute=execute, cluster=cluster, history=history)
+        self.run = Run(plan, execute, run, confirmation)
         return self.run
 
     @property
@@ -349,9 +354,17 @@ class Session:
 
     def plan_on_snapshot(self, snapshot: Snapshot, name: str, target: str, parameters: "Mapping[str, Value]") -> "Plan":
         """What an action would do in an observed or predicted snapshot. Raises PlanError."""
+        from console.change.drills.comparison import add_interruption_note
         from console.change.planning.planner import make_plan
 
-        return make_plan(self.plugins, snapshot, name, target, parameters)
+        plan = make_plan(self.plugins, snapshot, name, target, parameters)
+        return add_interruption_note(plan, history) if (history := self._drill_history) else plan
+
+    @property
+    def _drill_history(self) -> "DrillHistory | None":
+        from console.change.drills.results import DrillHistory
+
+        return DrillHistory(self._state_dir, self.cluster) if self._state_dir else None
 
     def _make_live_cluster(self) -> "LiveCluster":
         """The parts of this session that a run uses. Raises JournalError if changes are not possible."""

@@ -94,6 +94,9 @@ class MongoDB(ReconfigureMixin):
                 partial(format_write_grant, self._users.operator_login, self._uri.options),
             )
 
+    async def write_once(self) -> bool:
+        return self._prober is not None and await self._prober.write_once()
+
     def _find_writable(self) -> MemberWatch | None:
         primaries = (watch for watch in self._watches.values() if watch.writable_term is not None)
         return max(primaries, key=lambda watch: watch.writable_term or 0, default=None)

@@ -46,6 +46,7 @@ class WriteProber:
         self._build_grant = build_grant
         self._client: tuple[str, Client] | None = None
         self._write_task: asyncio.Task[WriteProbe | None] | None = None
+        self._connecting = asyncio.Lock()
         self._woken = asyncio.Event()
         self._has_result = asyncio.Event()
         self._task = asyncio.get_running_loop().create_task(self._run())
@@ -56,6 +57,12 @@ class WriteProber:
             self._woken.set()
             await wait_for_event(self._has_result, 2 * WRITE_TIMEOUT_S + RETRY_DELAY_S)
         self._has_result.set()
+
+    async def write_once(self) -> bool:
+        """Whether one additional write is acknowledged."""
+        primary = self._find_primary()
+        result = await self._write(primary.address) if primary else None
+        return result is not None and result.latency_ms is not None
 
     async def close(self) -> None:
         """Send no further write, and close the connection."""
@@ -97,7 +104,8 @@ class WriteProber:
     async def _write(self, address: str) -> WriteProbe | None:
         """The result of one write; None if the member is no longer Primary."""
         try:
-            database = (await self._get_client(address))[DATABASE]
+            async with self._connecting:
+                database = (await self._get_client(address))[DATABASE]
             start_s = time.monotonic()
             answer = await database.command(UPDATE_COMMAND)  # as a command, it gets no write concern from the URI
             if failure := next(iter(answer.get("writeErrors", ())), answer.get("writeConcernError")):

@@ -34,6 +34,8 @@ class Confirmation(Immutable):
     """Run although the replica set has just been changed."""
     interactive: bool = False
     """Given by a person, who must have seen the unfinished change before its lease is taken over."""
+    is_drill: bool = False
+    """Measure the effect of the change on clients."""
 
 
 class RunRefused(Exception):
@@ -63,6 +65,8 @@ class Run:
         """It has stopped by itself, because service got worse."""
         self.choice: str | None = None
         """The operator's answer to the newest question."""
+        self.drill_summary = ""
+        """What was measured, if it is a completed drill."""
         self._next_event = asyncio.Event()
         # A task of its own: it does not end with the screen or the command that started it.
         self._task = asyncio.get_running_loop().create_task(self._run(execute))

@@ -8,6 +8,7 @@ import asyncio
 import secrets
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Mapping
+from functools import reduce
 from itertools import dropwhile, takewhile
 
 from console.change.journal import find_confirmed_plan, list_completed_runs
@@ -132,11 +133,14 @@ class RunbookRun:
         except RunStopped as stop:
             await self._record_end("stopped", str(stop))
             hint = f"To resume: `watchkeeper runbook resume {self.progress.id}`"
-            yield RunbookEvent(kind="stopped", message=join_sentences(str(stop), hint))
+            yield RunbookEvent(
+                kind="stopped", message=reduce(join_sentences, [str(stop), *self.progress.drill_summaries, hint])
+            )
             return
         outcome, label = ("unwound", "rolled back") if self.progress.rolling_back else ("done", "done")
         await self._record_end(outcome)
-        yield RunbookEvent(kind="finished", message=f"{self.progress.runbook.table.title}: {label}")
+        sentences = [f"{self.progress.runbook.table.title}: {label}", *self.progress.drill_summaries]
+        yield RunbookEvent(kind="finished", message=reduce(join_sentences, sentences))
 
     async def _run_stages(self) -> AsyncIterator[RunbookEvent]:
         if self._rollback_by:

@@ -36,6 +36,7 @@ KINDS_BY_FIELD: Mapping[str, tuple[str, ...]] = {
     "on": ("action",),
     "with": ("action",),
     "without_lease": ("action",),
+    "measure": ("action",),
     "stages": ("each",),
     "only": ("each",),
     "approval": ("action", "question", "manual"),
@@ -79,6 +80,8 @@ class StageTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """The stage is left out if this condition holds."""
     without_lease: bool = False
     """Run the action even if the lease cannot be acquired; other consoles can then make changes, too."""
+    measure: bool = False
+    """Measure the effect of the action on clients, and compare it with earlier results."""
     approval: bool = False
     """Another user must approve the stage in their own console."""
 

@@ -36,6 +36,7 @@ def list_run_facts(report: RunReport) -> Iterator[tuple[str, str]]:
     yield "time", f"started {format_time(report.started_at)}; {ended}"
     yield "requests", report.request_counts.summary
     yield "writes", describe_writes(report)
+    yield from (("drill", summary) for summary in report.drill_summaries)
 
 
 def describe_writes(report: RunReport) -> str:

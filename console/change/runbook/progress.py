@@ -24,6 +24,7 @@ RUN_BEGAN, RUN_RESUMED, TARGETS_CHOSEN, STAGE_REACHED, CHANGE_STARTED, STAGE_END
 STAGE_PROBLEM, PROBLEM_ANSWERED, RUN_PAUSED, RUN_CONTINUED, APPROVAL_ASKED, STAGE_APPROVED, ROLLBACK_STARTED = (
     f"runbook.{name}" for name in ("problem", "answered", "paused", "continued", "asked", "approved", "unwinding")
 )
+STAGE_MEASURED = "runbook.measured"
 STAGE_REPEATED = "runbook.repeated"
 """A completed change is no longer in effect: its stage, and the checks after it, are repeated."""
 COMPLETED_OUTCOMES = ("done", "skipped", "left out")
@@ -59,6 +60,8 @@ class Progress(msgspec.Struct, kw_only=True):
     """Boot ID of each target's host when its first stage was reached; empty: unknown."""
     changed_at: dict[str, datetime] = msgspec.field(default_factory=dict)
     """When the last change of each target began."""
+    drill_summaries: list[str] = msgspec.field(default_factory=list)
+    """The results of the stages with `measure`."""
     outcome: str = ""
     """Outcome of the run; empty while it has not ended."""
     rolling_back: bool = False
@@ -98,8 +101,9 @@ class Progress(msgspec.Struct, kw_only=True):
             self.stage_outcomes[key] = str(detail.get("outcome", ""))
         elif kind in (RUN_FINISHED, RUN_RESUMED):
             self.outcome = str(detail.get("outcome", ""))
-        elif kind == ROLLBACK_STARTED:
-            self.rolling_back = True
+        elif kind == STAGE_MEASURED:
+            self.drill_summaries.append(str(detail.get("says", "")))
+        self.rolling_back |= kind == ROLLBACK_STARTED
         self.changed_nodes.update(map(str, detail.get("ours") or ()))
         if detail.get("compared"):
             self.last_state, self.changed_nodes = detail.get("seen") or {}, set()

@@ -105,6 +105,7 @@ class RunReport(Immutable, kw_only=True):
     figures: tuple[ReportFigure, ...]
     request_counts: RequestCounts
     primary_changes: tuple[PrimaryChange, ...]
+    drill_summaries: tuple[str, ...]
     first_record: ReportLine
     last_record: ReportLine
     corrupt_seqs: tuple[int, ...]

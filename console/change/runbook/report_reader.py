@@ -21,6 +21,7 @@ from console.change.runbook.progress import (
     RUN_RESUMED,
     STAGE_APPROVED,
     STAGE_ENDED,
+    STAGE_MEASURED,
     STAGE_PROBLEM,
     STAGE_REACHED,
     decode_runbook,
@@ -34,6 +35,7 @@ from console.ports.protocols import MALFORMED
 MAX_TEXT_LENGTH = 1000
 EVENT_LABELS = {
     RUN_RESUMED: "resumed by",
+    STAGE_MEASURED: "measured",
     STAGE_PROBLEM: "problem",
     PROBLEM_ANSWERED: "answer",
     RUN_PAUSED: "paused",
@@ -84,6 +86,7 @@ def _make_report(records: Sequence[Record], own: Sequence[Record], id: str) -> R
         figures=tuple(_list_figures(runbook, own)),
         request_counts=count_requests(states),
         primary_changes=tuple(change for pair in pairwise(states) if (change := find_primary_change(*pair))),
+        drill_summaries=tuple(_clean(r.detail.get("says", "")) for r in own if r.kind == STAGE_MEASURED),
         first_record=_make_line(first),
         last_record=_make_line(last),
         corrupt_seqs=tuple(record.seq for record in between if record.corruption),

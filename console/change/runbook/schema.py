@@ -57,6 +57,7 @@ FIELD_DESCRIPTIONS: Mapping[str, Mapping[str, str]] = {
         "stages": "Stages to run for each target.",
         "unless": "The stage is left out if this condition holds.",
         "without_lease": "Run the action even if the lease cannot be acquired.",
+        "measure": "Measure the effect of the action on clients, and compare it with earlier results.",
         "approval": "Another user must approve the stage in their own console.",
     },
 }

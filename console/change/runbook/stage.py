@@ -18,7 +18,14 @@ from console.change.runbook.context import RunbookContext
 from console.change.runbook.error import RollbackRequested, RunStopped, StageError
 from console.change.runbook.format import PLACEHOLDER
 from console.change.runbook.operator import DEFAULT_CHOICES, Answer, Choice, RunbookEvent, StageQuestion, Task
-from console.change.runbook.progress import APPROVAL_ASKED, CHANGE_STARTED, STAGE_APPROVED, STAGE_REACHED, read_changes
+from console.change.runbook.progress import (
+    APPROVAL_ASKED,
+    CHANGE_STARTED,
+    STAGE_APPROVED,
+    STAGE_MEASURED,
+    STAGE_REACHED,
+    read_changes,
+)
 from console.change.runbook.rollback import list_changed_nodes
 from console.change.runbook.selectors import SELECTORS
 from console.change.runbook.target import check_condition, describe_target
@@ -152,7 +159,7 @@ class StageRunner:
             return
         async for event in self._get_approval(task, plan.title):
             yield event
-        confirmation = replace(answer.confirmation, without_lease=task.stage.without_lease)
+        confirmation = replace(answer.confirmation, without_lease=task.stage.without_lease, is_drill=task.stage.measure)
         run = self._start(plan, resume_id, undo_id, confirmation)
         await self._record_start(task, target, plan, run)
         self.current_run = run
@@ -162,6 +169,8 @@ class StageRunner:
         self.current_run = None
         if outcome is not Outcome.DONE:
             raise StageError(run.events[-1].message)
+        if run.drill_summary:
+            await self._context.record(STAGE_MEASURED, stage=task.key, says=run.drill_summary)
 
     def _start(self, plan: Plan, resume_id: str, undo_id: str, confirmation: Confirmation) -> Run:
         if undo_id:

@@ -50,6 +50,14 @@ class ProbesWrites(Protocol):
         """Start test writes until `close`, if the settings ask for them. A read-only console never calls this."""
 
 
+@runtime_checkable
+class ProbesWritesOnDemand(Protocol):
+    """A replica set plugin whose write probe can measure a step-down or a drill."""
+
+    async def write_once(self) -> bool:
+        """Send one test write now, and return whether it was acknowledged; False if the probe was not started."""
+
+
 @capability("spare members", "replica_set")
 @runtime_checkable
 class LooksAtSpares(Protocol):

@@ -1,0 +1,70 @@
+"""Describes the result of a drill, and compares it with earlier ones."""
+
+from collections.abc import Callable, Iterator, Sequence
+from statistics import median
+
+from msgspec.structs import replace
+
+from console.change.drills.results import DrillHistory, DrillResult, ProbeResult
+from console.change.members import step_down
+from console.change.members.operations import StepDown
+from console.change.model.plan import Plan
+from console.cluster.base.times import format_date
+
+COMPARED_RESULTS, RESULTS_IN_PLAN = 5, 3
+MIN_DIFFERENCE_S, MIN_DIFFERENCE_SHARE = 0.5, 0.25
+"""A time that differs by less than either from the median of the earlier ones counts as the same."""
+
+
+def describe_result(result: DrillResult, earlier: Sequence[DrillResult]) -> Iterator[str]:
+    """One sentence for each figure; `earlier` has the newest first. Only figures of the same method are compared."""
+
+    def compare(seconds: float, read: Callable[[DrillResult], float | None]) -> str:
+        return _compare_times(seconds, [value for value in map(read, earlier) if value is not None][:COMPARED_RESULTS])
+
+    if writes := result.writes:
+        comparison = compare(writes.gap_s, lambda past: past.writes.gap_s if past.writes else None)
+        yield f"Writes: longest interruption {_format_gap(writes)} (measured by the probe); {comparison}."
+    elif (gap_s := result.primary_gap_s) is not None:
+        comparison = compare(gap_s, lambda past: past.primary_gap_s)
+        yield f"Writes: interrupted for at least {gap_s:.2f} s (estimated: time without a Primary); {comparison}."
+    if requests := result.requests:
+        comparison = compare(requests.gap_s, lambda past: past.requests.gap_s if past.requests else None)
+        failures = f"{requests.failed} of {requests.sent} probes failed"
+        yield f"Requests: longest interruption {_format_gap(requests)} (measured; {failures}); {comparison}."
+    if result.counted_requests:
+        counts = [f"{past.counted_failures} of {past.counted_requests}" for past in earlier if past.counted_requests]
+        before = f"; earlier: {', '.join(counts[:COMPARED_RESULTS])}" if counts else ""
+        yield f"Load balancers: {result.counted_failures} of {result.counted_requests} requests failed{before}."
+
+
+def add_interruption_note(plan: Plan, history: DrillHistory) -> Plan:
+    """A plan with a step-down also states how long the last ones interrupted writes."""
+    if not any(isinstance(step.op, StepDown) for step in plan.steps):
+        return plan
+    times = list(filter(None, map(_describe_writes, history.list_results(step_down.ACTION.name))))[:RESULTS_IN_PLAN]
+    if not times:
+        return plan
+    note = f"The last step-down{'s' * (len(times) > 1)} here interrupted writes for {', '.join(times)}."
+    return replace(plan, notes=(*plan.notes, note))
+
+
+def _describe_writes(result: DrillResult) -> str:
+    date = format_date(result.at)
+    if result.writes:
+        return f"{_format_gap(result.writes)} (measured, {date})"
+    return "" if result.primary_gap_s is None else f"at least {result.primary_gap_s:.2f} s (estimated, {date})"
+
+
+def _format_gap(result: ProbeResult) -> str:
+    return f"{'' if result.has_recovered else 'more than '}{result.gap_s:.2f} s"
+
+
+def _compare_times(seconds: float, earlier_s: Sequence[float]) -> str:
+    if not earlier_s:
+        return "no earlier result"
+    usual_s = median(earlier_s)
+    verdict = "longer than" if seconds > usual_s else "shorter than"
+    if abs(seconds - usual_s) < max(MIN_DIFFERENCE_S, MIN_DIFFERENCE_SHARE * usual_s):
+        verdict = "about the same as"
+    return f"{verdict} earlier ({', '.join(f'{value:.2f} s' for value in earlier_s)})"

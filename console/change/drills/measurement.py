@@ -1,0 +1,135 @@
+"""Sends probes while a change runs: writes during every step-down, and also requests during a drill."""
+
+import asyncio
+import time
+from collections.abc import Iterator, Sequence
+from datetime import UTC, datetime
+from functools import partial
+
+from console.change.drills.comparison import describe_result
+from console.change.drills.probe_series import ProbeSeries
+from console.change.drills.results import DrillHistory, DrillResult, ProbeResult
+from console.change.engine.live_cluster import LiveCluster
+from console.change.engine.run import Run, RunExecutor
+from console.change.members import step_down
+from console.change.model.events import Outcome
+from console.change.runbook.cluster_state import capture_state
+from console.change.runbook.measurements import count_requests, find_primary_change, read_state
+from console.cluster.snapshot import Snapshot
+from console.ports.protocols import ProbePort, ProbesWritesOnDemand
+
+WRITE_INTERVAL_S, REQUEST_INTERVAL_S = 0.05, 0.1
+AFTER_DRILL_S = 3.0
+"""A drill measures this much longer than its change: clients may notice the change late."""
+RECOVERY_TIMEOUT_S = 30.0
+TICK_INTERVAL_S, MAX_TICK_DELAY_S = 0.1, 1.0
+"""If a timer is later than this, the console did not run, and that time would look like an interruption."""
+
+
+async def measure_run(
+    run: Run, execute: RunExecutor, cluster: LiveCluster, history: DrillHistory
+) -> tuple[Outcome, str]:
+    """Execute a run; if it is a completed step-down or drill, store the result, and set `run.drill_summary`."""
+    is_drill = run.confirmation.is_drill
+    if not is_drill and run.plan.action != step_down.ACTION.name:
+        return await execute(run)
+    async with _Measurement(cluster, with_requests=is_drill) as measurement:
+        outcome, message = await execute(run)
+        if outcome is not Outcome.DONE or not run.plan.steps:
+            return outcome, message
+        await measurement.wait_for_recovery(run, AFTER_DRILL_S if is_drill else 0.0)
+        result = measurement.make_result(run, await cluster.watch.refresh() if is_drill else cluster.watch.snapshot())
+    sentences = [*describe_result(result, history.list_results(result.action)), *measurement.list_omissions()]
+    try:
+        await asyncio.to_thread(history.add, result)
+    except OSError as error:
+        sentences.append(f"The result cannot be saved for comparisons: {error.strerror} ({history.path}).")
+    run.drill_summary = " ".join(sentences) if is_drill else ""
+    return outcome, message
+
+
+class _Measurement:
+    """The probes that work before a change, repeated until the end of the `async with` block."""
+
+    def __init__(self, cluster: LiveCluster, *, with_requests: bool) -> None:
+        replica_set, probers = cluster.plugins.replica_set, cluster.plugins.probers if with_requests else ()
+        self._before = cluster.watch.snapshot()
+        self._writes: list[ProbeSeries] = []
+        if isinstance(replica_set, ProbesWritesOnDemand):
+            self._writes.append(ProbeSeries(replica_set.write_once, WRITE_INTERVAL_S))
+        self._requests = [ProbeSeries(partial(_send_request, prober.port), REQUEST_INTERVAL_S) for prober in probers]
+        self._probe_count = len(probers)
+        self._with_requests = with_requests
+        self._tasks: list[asyncio.Task[None]] = []
+        self._was_suspended = False
+        self._ended_s = 0.0
+
+    async def __aenter__(self) -> "_Measurement":
+        await asyncio.gather(*map(self._start_series, (*self._writes, *self._requests)))
+        self._tasks.append(asyncio.create_task(self._detect_suspension()))
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+
+    async def wait_for_recovery(self, run: Run, minimum_s: float) -> None:
+        """Wait at least this long, and then until every probe has succeeded again."""
+        end_s = time.monotonic() + minimum_s
+        while not run.stopped_by and (now_s := time.monotonic()) < end_s + RECOVERY_TIMEOUT_S:
+            if now_s >= end_s and all(series.has_succeeded_since(end_s) for series in (*self._writes, *self._requests)):
+                break
+            await asyncio.sleep(TICK_INTERVAL_S)
+        self._ended_s = end_s - minimum_s if run.stopped_by else end_s
+
+    def make_result(self, run: Run, after: Snapshot) -> DrillResult:
+        states = [read_state({"seen": capture_state(snapshot)}) for snapshot in (self._before, after)]
+        counts, election = count_requests(states if self._with_requests else ()), find_primary_change(*states)
+        return DrillResult(
+            at=datetime.now(UTC),
+            action=run.plan.action,
+            target=run.plan.target,
+            writes=self._combine(self._writes),
+            requests=self._combine(self._requests),
+            primary_gap_s=election.gap_s if election and not self._was_suspended else None,
+            counted_requests=None if counts.omissions else counts.requests,
+            counted_failures=None if counts.omissions else counts.failed,
+        )
+
+    def list_omissions(self) -> Iterator[str]:
+        """What was not measured, and why."""
+        if self._was_suspended:
+            yield "Times were not measured: this console was suspended or overloaded during the drill."
+        if not self._writes:
+            yield "Writes were not probed: that needs a working `write_probe = true` in [replica_set]."
+        if not self._probe_count:
+            yield "Requests were not probed: add [[probes]] to the cluster file."
+        elif unused := self._probe_count - len(self._requests):
+            yield f"Probes that already failed before the drill were left out: {unused} of {self._probe_count}."
+
+    async def _start_series(self, series: ProbeSeries) -> None:
+        if await series.attempt():
+            self._tasks.append(asyncio.create_task(series.repeat()))
+        else:
+            (self._writes if series in self._writes else self._requests).remove(series)
+
+    def _combine(self, group: Sequence[ProbeSeries]) -> ProbeResult | None:
+        if not group or self._was_suspended:
+            return None
+        return ProbeResult(
+            sent=sum(series.sent for series in group),
+            failed=sum(series.failed for series in group),
+            gap_s=round(max(series.longest_gap_s for series in group), 3),
+            has_recovered=all(series.has_succeeded_since(self._ended_s) for series in group),
+        )
+
+    async def _detect_suspension(self) -> None:
+        while not self._was_suspended:
+            due_s = time.monotonic() + TICK_INTERVAL_S
+            await asyncio.sleep(TICK_INTERVAL_S)
+            self._was_suspended = time.monotonic() - due_s > MAX_TICK_DELAY_S
+
+
+async def _send_request(port: ProbePort) -> bool:
+    return (await port.look()).failure is None

@@ -1,0 +1,76 @@
+"""The result of one measured change, and the file with the newest results of a cluster."""
+
+import hashlib
+import os
+from datetime import datetime
+from pathlib import Path
+from typing import Literal
+
+import msgspec
+
+from console.cluster.base.immutable import Immutable
+from console.ports.system.files import read_limited
+
+RESULTS_DIR = "drills"
+RESULTS_PER_ACTION = 20
+SIZE_LIMIT_BYTES = 2**20
+
+
+class ProbeResult(Immutable, kw_only=True):
+    """What the probes of requests, or that of writes, got during a change."""
+
+    sent: int
+    failed: int
+    gap_s: float
+    """The longest time from one success to the next."""
+    has_recovered: bool = True
+    """False if no success followed the change, so that the real gap is longer."""
+
+
+class DrillResult(Immutable, kw_only=True):
+    """One measured change; None: not measured."""
+
+    at: datetime
+    action: str
+    target: str
+    writes: ProbeResult | None = None
+    requests: ProbeResult | None = None
+    primary_gap_s: float | None = None
+    counted_requests: int | None = None
+    """By the load balancers, as is `counted_failures`."""
+    counted_failures: int | None = None
+
+
+class _ResultFile(msgspec.Struct):
+    version: Literal[1]
+    results: list[DrillResult]
+
+
+class DrillHistory:
+    """The newest results of one cluster. Plans read this small file, because a search of the journal can take long."""
+
+    def __init__(self, state_dir: Path, cluster: str) -> None:
+        self.path = state_dir / RESULTS_DIR / f"{hashlib.sha256(cluster.encode()).hexdigest()[:16]}.json"
+
+    def list_results(self, action: str) -> list[DrillResult]:
+        """Newest first; empty if the file is missing or damaged."""
+        return [result for result in self._read() if result.action == action]
+
+    def add(self, result: DrillResult) -> None:
+        """Raises OSError."""
+        others = [earlier for earlier in self._read() if earlier.action != result.action]
+        results = [result, *self.list_results(result.action)][:RESULTS_PER_ACTION]
+        self.path.parent.mkdir(mode=0o700, exist_ok=True)
+        temporary = self.path.with_suffix(f".{os.getpid()}")
+        try:
+            temporary.touch(mode=0o600)
+            temporary.write_bytes(msgspec.json.encode(_ResultFile(1, results + others)))
+            temporary.replace(self.path)
+        finally:
+            temporary.unlink(missing_ok=True)
+
+    def _read(self) -> list[DrillResult]:
+        try:
+            return msgspec.json.decode(read_limited(self.path, SIZE_LIMIT_BYTES), type=_ResultFile).results
+        except (OSError, ValueError, RecursionError):
+            return []

@@ -1,0 +1,122 @@
+"""Both drills on the cluster in memory, whose elections take a known time."""
+
+import re
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from console.change.drills.results import DrillHistory
+from console.change.engine.run import Confirmation
+from console.change.runbook.library import BUNDLED_DIR
+from console.change.runbook.markdown_report import render_markdown
+from console.change.runbook.report_reader import read_report
+from console.cluster.snapshot import ProbeFailure
+from console.ports.prober import Prober
+from console.ports.protocols import ProbeReply
+from console.session import Session
+from tests.change.memory_session import memory_session
+from tests.change.runbook.operator import Says, begun, followed
+
+
+class ScriptedProbe:
+    def __init__(self, succeeds: Callable[[], bool]) -> None:
+        self._succeeds = succeeds
+
+    async def look(self) -> ProbeReply:
+        return ProbeReply(failure=None if self._succeeds() else ProbeFailure.ERROR)
+
+    async def write_once(self) -> bool:
+        return self._succeeds()
+
+
+def add_probes(session: Session, succeeds: Callable[[], bool]) -> None:
+    probe = ScriptedProbe(succeeds)
+    session.plugins = replace(session.plugins, probers=(Prober("shop", "", probe),))
+    vars(session.plugins.replica_set)["write_once"] = probe.write_once
+
+
+async def run_drill(session: Session, name: str = "failover-drill", **values: str) -> str:
+    """The last message of a completed drill."""
+    run, events = await followed(await begun(session, Says(), (BUNDLED_DIR / f"{name}.toml").read_text(), values))
+    assert run.progress.outcome == "done", events[-1].message
+    assert session.journal
+    report = render_markdown(read_report(list(session.journal.read_records()), run.progress.id))
+    assert run.progress.drill_summaries[0] in report.replace("\\", "")
+    return events[-1].message
+
+
+def list_seconds(text: str) -> list[float]:
+    return [float(number) for number in re.findall(r"(\d+\.\d+) s", text)]
+
+
+async def test_a_failover_is_measured_compared_and_shown_in_the_next_plan(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        add_probes(session, lambda: world.primary is not None)
+        assert "interrupted writes" not in " ".join(session.make_plan("step-down", "").notes)
+        world.election_duration_s = 1.0
+        first = await run_drill(session)
+        world.election_duration_s = 3.0
+        second = await run_drill(session)
+    assert "(measured by the probe); no earlier result" in first
+    assert "(measured by the probe); longer than earlier" in second
+    assert list_seconds(second) == pytest.approx([3, 1, 3, 1], abs=0.25)
+    async with memory_session(tmp_path, name=session.cluster, read_only=True) as (session, _):
+        note = session.make_plan("step-down", "").notes[-1]
+    assert note.startswith("The last step-downs here interrupted writes for")
+    assert list_seconds(note) == pytest.approx([3, 1], abs=0.15)
+
+
+async def test_without_probes_the_result_is_an_estimate(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        world.election_duration_s = 2.0
+        message = await run_drill(session)
+    assert "(estimated: time without a Primary)" in message
+    assert "add [[probes]]" in message
+    assert list_seconds(message) == pytest.approx([2], abs=0.1)
+
+
+async def test_an_ordinary_step_down_is_measured_and_replaces_a_damaged_file(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        history = DrillHistory(tmp_path, session.cluster)
+        history.path.parent.mkdir()
+        history.path.write_text('{"version": 1, "results": [7')
+        add_probes(session, lambda: world.primary is not None)
+        world.election_duration_s = 2.0
+        await session.start(session.make_plan("step-down", ""), Confirmation("a test")).wait()
+    [result] = history.list_results("step-down")
+    assert result.requests is None
+    assert result.writes
+    assert result.writes.gap_s == pytest.approx(2, abs=0.15)
+
+
+async def test_the_server_drill_shows_requests_that_do_not_recover_and_restores_the_server(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        add_probes(session, lambda: set(world.get_admin_states("app2")) == {"ready"})
+        message = await run_drill(session, "server-drill", server="app2", deadline="60")
+        assert set(world.get_admin_states("app2")) == {"ready"}
+    assert "Requests: longest interruption more than 3" in message
+
+
+async def test_probes_that_fail_before_the_drill_are_left_out(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        add_probes(session, lambda: False)
+        message = await run_drill(session)
+    assert "left out: 1 of 1" in message
+    assert "longest interruption" not in message
+
+
+async def test_a_suspended_console_measures_no_interruption(tmp_path: Path) -> None:
+    def block_during_election() -> bool:
+        if world.primary is None:
+            time.sleep(1.3)
+        return True
+
+    async with memory_session(tmp_path) as (session, world):
+        world.election_duration_s = 0.2
+        add_probes(session, block_during_election)
+        message = await run_drill(session)
+    assert "this console was suspended" in message
+    assert not list_seconds(message)
