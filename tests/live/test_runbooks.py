@@ -122,7 +122,7 @@ def test_a_lost_member_stops_the_run_and_it_can_be_resumed_after_the_member_retu
     assert process.returncode == 3
     [problem] = [moment for moment in told if moment["kind"] == "problem"]
     assert problem["stage"] == "4/app2/1", "problems stop the run before the next change"
-    assert "db3 was SECONDARY, is DOWN" in problem["says"]
+    assert "db3 was SECONDARY and is now DOWN" in problem["says"]
     labs.heal(shell.lab.name, shell.lab.state_dir, "db3")
     labs.wait_until_healthy(shell.lab.name, shell.lab.state_dir)
     code, out, err = shell("runbook", "resume", told[-1]["runbook_run"], "--confirm", "books")

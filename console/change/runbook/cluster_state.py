@@ -6,12 +6,19 @@ from typing import Any
 import msgspec
 
 from console.cluster.base.freshness import is_fresh
-from console.cluster.snapshot import AppServer, Balancer, Health, Member, MemberState, PoolMember, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Balancer, Health, Member, MemberState, PoolMember, Snapshot
 
 SERVING_STATE, ANSWERING_STATE = "serves", "answers"
 HEALTHY_STATES = (SERVING_STATE, ANSWERING_STATE, MemberState.PRIMARY, MemberState.SECONDARY, MemberState.ARBITER)
 """A change to any other state is reported."""
 MISSING_STATE = "missing"
+STATE_LABELS: Mapping[str, str] = {
+    SERVING_STATE: "serving",
+    ANSWERING_STATE: "up",
+    Admin.READY: "not serving",
+    Admin.DRAIN: "drained",
+    Admin.MAINT: "in maintenance",
+}
 TIER_KEYS = ("servers", "members", "balancers")
 MAX_STATE_BYTES = 32 * 1024
 """Limit for a stored state; a larger one is stored without the parts that only the report needs."""
@@ -43,11 +50,33 @@ def capture_state(snapshot: Snapshot) -> dict[str, Any]:
 
 def list_regressions(before: Mapping[str, Any], now: Mapping[str, Any], changed: Collection[str]) -> Iterator[str]:
     """What has become worse, except for the nodes in `changed`, which the runbook itself has changed."""
-    for kind in TIER_KEYS:
-        for name, old in before.get(kind, {}).items():
-            new = now[kind].get(name, MISSING_STATE)
-            if name not in changed and new not in (old, *HEALTHY_STATES):
-                yield f"{name} was {old}, is {new}"
+    for tier in TIER_KEYS:
+        for name, old in before.get(tier, {}).items():
+            new = now[tier].get(name, MISSING_STATE)
+            if name not in changed and new not in (old, *HEALTHY_STATES) and not _is_same_fault(before, tier, old, new):
+                yield f"{name} was {_format_state(old)} and is now {_format_state(new)}"
+
+
+def _is_same_fault(before: Mapping[str, Any], tier: str, old: str, new: str) -> bool:
+    """Whether the new state follows from a fault that existed before, and that the runbook may be repairing."""
+    if tier != "servers":  # a lost node is unknown until it is proved down
+        return all(state.rpartition(", ")[2].lower() in (Health.DOWN, Health.UNKNOWN) for state in (old, new))
+    # Servers fail some seconds after their database; only an operator changes their settings.
+    had_no_primary = bool(before.get("members")) and not before.get("primary")
+    return had_no_primary and _list_settings(old) == _list_settings(new)
+
+
+def _list_settings(state: str) -> list[str]:
+    """The parts of a server's state besides its health."""
+    return [Admin.READY] if state == SERVING_STATE else [p for p in state.split(", ") if p not in tuple(Health)]
+
+
+def _format_state(state: str) -> str:
+    """A stored state as the end of a sentence."""
+    first, *details = state.split(", ")
+    label = "in different states in its pools" if "/" in first else STATE_LABELS.get(first, first)
+    details = [detail for detail in details if detail != Health.UP]
+    return f"{label} ({', '.join(details)})" if details else label
 
 
 def _describe_server(server: AppServer) -> str:

@@ -87,7 +87,7 @@ async def test_a_run_stops_before_the_next_stage_if_a_server_died(tmp_path: Path
         [asks] = operator.problems
         assert asks.task.key == "4", "a manual stage does not check for changes"
         [difference] = asks.differences
-        assert difference.startswith("app3 was serves, is ready, ")
+        assert difference.startswith("app3 was serving and is now not serving (")
         assert asks.choices == (CONTINUE, "again", "skip", "stop", "unwind")
         [says] = told(moments, "stopped")
         assert says == "in: the cluster has changed since the previous stage: " + (
@@ -106,7 +106,7 @@ async def test_a_drain_by_another_operator_is_reported_and_the_runs_own_drains_a
 
         operator = Says(drained_elsewhere)
         await followed(await begun(session, operator, DRAINS))
-        assert operator.problems[0].differences == ("app3 was serves, is drain, up",)
+        assert operator.problems[0].differences == ("app3 was serving and is now drained",)
 
 
 async def test_a_run_continues_after_the_operator_accepts_the_difference(tmp_path: Path) -> None:
@@ -148,7 +148,7 @@ async def test_a_resumed_run_reports_the_difference_too(tmp_path: Path) -> None:
     async with memory_session(tmp_path, name="resumed") as (session, _):
         operator = Says()
         await followed(await RunbookRun.resume(session, operator, first.progress.id))
-        assert operator.problems[0].differences[0].startswith("app3 was serves")
+        assert operator.problems[0].differences[0].startswith("app3 was serving")
 
 
 YES = Confirmation("a test", skip_cooldown=True)
