@@ -11,6 +11,7 @@ import msgspec
 
 from console.cluster.layout import BalancerLine, Layout, NodeLine
 from console.cluster.text import sanitize
+from console.ports.config.recording import RecordingTable
 from console.ports.config.tables import NodeTable, RolesTable
 from console.ports.plugins import Context, PluginError, PluginLoader
 from console.ports.secrets import Secret, resolve_secret
@@ -75,6 +76,7 @@ class ClusterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """The addresses that clients use."""
     watch: WatchTable = msgspec.field(default_factory=WatchTable)
     safety: SafetyTable = msgspec.field(default_factory=SafetyTable)
+    recording: RecordingTable = msgspec.field(default_factory=RecordingTable)
 
     @property
     def duplicate_servers(self) -> dict[str, str]:

@@ -1,0 +1,90 @@
+"""Values as they are stored: JSON without secrets, compressed with zstd."""
+
+import re
+import sys
+from collections.abc import Callable, Collection, Iterable, Iterator
+from contextlib import suppress
+from enum import Enum
+from functools import partial
+from typing import Any, TypeVar
+
+import msgspec
+from msgspec.structs import asdict, replace
+
+from console.cluster.text import make_printable
+from console.ports.secrets import hide_secrets
+
+if sys.version_info >= (3, 14):
+    from compression import zstd
+else:
+    from backports import zstd
+
+T = TypeVar("T")
+MAX_UNPACKED_BYTES = 256 * 2**20
+"""Of one stream, so that a file from elsewhere cannot use all memory."""
+STREAM_OPTIONS: dict[int, int] = {
+    zstd.CompressionParameter.compression_level: 9,
+    zstd.CompressionParameter.window_log: 21,
+    zstd.CompressionParameter.hash_log: 18,  # the default of this level takes 10 MB for each stream
+}
+LONG_FRACTION = re.compile(rb'(":-?\d++\.\d{3})\d++(?=[,}])')
+"""Digits after the third decimal are noise, and would double the size of a recording."""
+
+
+def encode(value: object, secrets: Collection[str] = ()) -> bytes:
+    document = msgspec.json.encode(value, enc_hook=str.__str__)
+    if any(msgspec.json.encode(secret)[1:-1] in document for secret in secrets):
+        return encode(_map_texts(value, partial(hide_secrets, secrets=secrets)))
+    return b"".join(LONG_FRACTION.split(document))
+
+
+def decode(document: bytes, kind: type[T]) -> T | None:
+    """The value, with texts that are safe to show; None if the document is invalid."""
+    try:
+        value, text = msgspec.json.decode(document, type=kind, strict=False), document.decode()
+    except (ValueError, msgspec.DecodeError, RecursionError):
+        return None
+    return value if text.isprintable() and "\\" not in text.replace('\\"', "") else _map_texts(value, make_printable)
+
+
+def pack(value: object, secrets: Collection[str] = ()) -> bytes:
+    """One value that can be read without any other."""
+    return zstd.compress(encode(value, secrets))
+
+
+def unpack(data: bytes, kind: type[T]) -> T | None:
+    return decode(next(decompress_stream([data]), b""), kind)
+
+
+class StreamCompressor:
+    """Compresses similar documents; each block can be read as soon as it is stored, after all blocks before it."""
+
+    def __init__(self) -> None:
+        self._compressor = zstd.ZstdCompressor(options=STREAM_OPTIONS)
+
+    def compress(self, document: bytes) -> bytes:
+        return self._compressor.compress(document, zstd.ZstdCompressor.FLUSH_BLOCK)
+
+
+def decompress_stream(blocks: Iterable[bytes]) -> Iterator[bytes]:
+    """The documents of a stream, up to the first invalid block."""
+    decompressor, left_bytes = zstd.ZstdDecompressor(), MAX_UNPACKED_BYTES
+    with suppress(zstd.ZstdError, EOFError):
+        for block in blocks:
+            document = decompressor.decompress(block, left_bytes)
+            left_bytes -= len(document)
+            yield document
+
+
+def _map_texts(value: Any, convert: Callable[[str], str]) -> Any:
+    """The same value with each free text converted; the names of fields and states stay."""
+    match value:
+        case str() if not isinstance(value, Enum):
+            return convert(value)
+        case msgspec.Struct():
+            return replace(value, **{name: _map_texts(field, convert) for name, field in asdict(value).items()})
+        case tuple() | list():
+            return tuple(_map_texts(item, convert) for item in value)
+        case dict():
+            return {_map_texts(key, convert): _map_texts(item, convert) for key, item in value.items()}
+    return value

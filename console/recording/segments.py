@@ -1,0 +1,64 @@
+"""Segments: a few minutes of snapshots in one compressed stream, and their chart samples in another.
+
+Segments are numbered in the order of writing, so a step of the clock neither mixes nor replaces them.
+"""
+
+import struct
+from collections.abc import Iterator
+from itertools import groupby
+from typing import NamedTuple
+
+from console.recording.codec import decompress_stream
+from console.recording.database import Database, Row, Table
+
+MAX_FRAMES = 1024
+SEGMENT_DATA = struct.Struct("<H?")
+STREAM_TABLES = (Table.SNAPSHOTS, Table.SAMPLES)
+
+
+class Segment(NamedTuple):
+    """A series of snapshots without a gap, whose times increase."""
+
+    number: int
+    start_s: float
+    end_s: float
+    frame_count: int
+    is_continuation: bool
+    """There is no gap between the previous segment and this one."""
+
+    @property
+    def frame_ids(self) -> range:
+        return range(self.number * MAX_FRAMES, self.number * MAX_FRAMES + self.frame_count)
+
+    def to_row(self) -> Row:
+        return Row(self.number, self.start_s, self.end_s, SEGMENT_DATA.pack(self.frame_count, self.is_continuation))
+
+
+def list_segments(database: Database) -> list[Segment]:
+    """All segments in the order of writing; if their table is damaged, the snapshots show the missing ones."""
+    segments = {
+        row.id: Segment(row.id, row.start_s, row.end_s, *SEGMENT_DATA.unpack(row.data))
+        for row in database.read(Table.SEGMENTS)
+        if len(row.data) == SEGMENT_DATA.size
+    }
+    if Table.SEGMENTS in database.damaged_tables:
+        for number, group in groupby(database.read(Table.SNAPSHOTS), lambda row: row.id // MAX_FRAMES):
+            rows = list(group)
+            frame_count = rows[-1].id % MAX_FRAMES + 1
+            segments.setdefault(number, Segment(number, rows[0].start_s, rows[-1].end_s, frame_count, False))
+    return sorted(segments.values())
+
+
+def read_blocks(database: Database, table: Table, segment: Segment) -> Iterator[Row]:
+    """The compressed rows of a segment up to the first damaged one, on which all later rows depend."""
+    for expected_id, row in zip(segment.frame_ids, database.read(table, segment.frame_ids), strict=False):
+        if row.id != expected_id:
+            return
+        yield row
+
+
+def read_documents(database: Database, table: Table, segment: Segment) -> list[Row]:
+    """The readable rows of a segment, with JSON as their data."""
+    rows = list(read_blocks(database, table, segment))
+    documents = decompress_stream(row.data for row in rows)
+    return [row._replace(data=document) for row, document in zip(rows, documents, strict=False)]
