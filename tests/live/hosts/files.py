@@ -12,13 +12,17 @@ from tests.live.hosts.layout import BASTION, HAPROXY, HOSTS, NGINX, USER, Host, 
 USERS = ("monitor", "operator", "app")
 
 
-def write(layout: Layout) -> None:
-    """Write all of them; only their owner can read the secrets."""
+def write_secrets(layout: Layout) -> None:
     texts = {f"{user}.password": secrets.token_urlsafe(24) for user in USERS}
     texts["health.token"] = secrets.token_urlsafe(24)
     texts["keyfile"] = base64.b64encode(secrets.token_bytes(96)).decode()
     for name, text in texts.items():
         write_private(layout.path(name), text.encode())
+
+
+def write(layout: Layout) -> None:
+    """Write all of them; only their owner can read the secrets."""
+    write_secrets(layout)
     client_key = asyncssh.generate_private_key("ssh-ed25519", comment="hosts lab")
     write_private(layout.path("client_key"), client_key.export_private_key())
     known = []

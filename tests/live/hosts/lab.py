@@ -83,7 +83,17 @@ class Lab:
             self.run(name, "pkill", "-CONT", "-x", program)
 
 
-def up(home: Path, say: Callable[[str], None]) -> Lab:
+def _complete(lab: Lab) -> None:
+    await_services(lab, BOOT_PATIENCE_S)
+    replica_set.initiate(lab.layout, BOOT_PATIENCE_S)
+
+
+def up(
+    home: Path,
+    say: Callable[[str], None],
+    write_files: Callable[[Layout], None] = files.write,
+    complete: Callable[[Lab], None] = _complete,
+) -> Lab:
     """Boot a lab and wait until its replica set is complete; removes everything if that fails."""
     if why := missing():
         raise RuntimeError(why)
@@ -96,7 +106,7 @@ def up(home: Path, say: Callable[[str], None]) -> Lab:
     processes: dict[str, Process] = {}
     try:
         _record(layout, processes)
-        files.write(layout)
+        write_files(layout)
         say(f"booting {len(HOSTS)} hosts in {home}")
         processes["switch"] = network.switch(layout.tag)
         for host in HOSTS:
@@ -106,9 +116,7 @@ def up(home: Path, say: Callable[[str], None]) -> Lab:
         for host in HOSTS:
             machine.boot(layout.folder(host))
         lab = Lab(layout, processes)
-        await_services(lab, BOOT_PATIENCE_S)
-        say("initiating the replica set")
-        replica_set.initiate(layout, BOOT_PATIENCE_S)
+        complete(lab)
     except BaseException:
         down(home, processes)
         raise

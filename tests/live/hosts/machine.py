@@ -19,13 +19,15 @@ REBOOT_STATUS = 133
 """The exit status of systemd-nspawn --keep-unit after a reboot of the host."""
 INIT = "/usr/sbin/lab-init"
 """Instead of --boot: makes the host's own control groups writable before systemd looks for them."""
+SHARED = "/opt/shared"
+"""Where a host sees the folder `shared` of its directory, read-only."""
 BOOT = f"""
 set -e
 read -r _
 mount -t overlay overlay -o "lowerdir=$1,upperdir=$2/upper,workdir=$2/work" "$2/root"
 set +e
 while systemd-nspawn --quiet --register=no --keep-unit --console=pipe --link-journal=no --resolv-conf=off \\
-    --timezone=off --system-call-filter=@memlock \\
+    --timezone=off --capability=CAP_NET_ADMIN --system-call-filter=@memlock --bind-ro="$2/shared:{SHARED}" \\
     --notify-ready=no --network-namespace-path="/proc/$$/ns/net" --hostname="$3" --machine="$4-$3" \\
     --directory="$2/root" {INIT} </dev/null; [ $? -eq {REBOOT_STATUS} ]
 do :; done
@@ -85,7 +87,7 @@ def _runs(process: psutil.Process) -> bool:
 
 def prepare(base: Path, folder: Path, name: str, tag: str) -> Process:
     """Start the process that will boot the host: it has its namespaces, and waits for `go`."""
-    for part in ("work", "root"):
+    for part in ("work", "root", "shared"):
         (folder / part).mkdir(exist_ok=True)
     os.mkfifo(folder / "go")
     log = (folder / "console.log").open("ab")
@@ -136,14 +138,18 @@ def leader(process: Process) -> int | None:
     return None
 
 
-def run(process: Process, argv: Sequence[str], *, patience_s: float = 30.0) -> subprocess.CompletedProcess[str]:
-    """Run a command in the host as root. Raises RuntimeError if the host is not up."""
+def make_entry_command(process: Process) -> list[str]:
+    """The words before a command that runs in the host as root. Raises RuntimeError if the host is not up."""
     first = leader(process)
     if first is None:
         raise RuntimeError("the host is not up")
-    entered = ("nsenter", "--target", str(first), "--mount", "--uts", "--ipc", "--net", "--pid", "--cgroup", "--")
+    return ["nsenter", "--target", str(first), "--mount", "--uts", "--ipc", "--net", "--pid", "--cgroup", "--"]
+
+
+def run(process: Process, argv: Sequence[str], *, patience_s: float = 30.0) -> subprocess.CompletedProcess[str]:
+    """Run a command in the host as root. Raises RuntimeError if the host is not up."""
     return subprocess.run(
-        [*entered, *argv],
+        [*make_entry_command(process), *argv],
         capture_output=True,
         text=True,
         check=False,

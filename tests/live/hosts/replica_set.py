@@ -27,10 +27,10 @@ def initiate(layout: Layout, patience_s: float) -> None:
     config = {"_id": SET, "version": 1, "members": members}
     with client(layout, layout.service(MEMBERS[0])) as first:
         for host in MEMBERS:
-            _until(ends_s, f"{host.name} answers", partial(_answers, layout, host))
+            wait_until(ends_s, f"{host.name} answers", partial(_answers, layout, host))
         first.admin.command("replSetInitiate", config)
     with client(layout, uri(layout)) as whole:
-        _until(ends_s, "the set is whole", lambda: is_healthy(states(whole)))
+        wait_until(ends_s, "the set is whole", lambda: is_healthy(states(whole)))
         for user, roles in USER_ROLES.items():
             whole.admin.command(
                 "createUser",
@@ -64,7 +64,7 @@ def _answers(layout: Layout, host: Host) -> bool:
         return bool(member.admin.command("hello"))
 
 
-def _until(ends_s: float, what: str, met: Callable[[], bool]) -> None:
+def wait_until(ends_s: float, what: str, met: Callable[[], bool]) -> None:
     while True:
         because: object = "it is not so"
         try:

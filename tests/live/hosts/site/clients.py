@@ -1,0 +1,74 @@
+"""Clients that read and write through the virtual address, and count what fails. They never repeat a request."""
+
+import json
+import threading
+import time
+import uuid
+from contextlib import closing
+from http.client import HTTPConnection, HTTPException
+from typing import Self
+
+from tests.live.hosts.site.database import Database
+
+PAUSE_S = 0.1
+TIMEOUT_S = 15.0
+
+
+def send_request(address: str, method: str, path: str, body: str | None = None) -> str:
+    """Why a request on a new connection failed; empty if it succeeded."""
+    try:
+        with closing(HTTPConnection(address, timeout=TIMEOUT_S)) as connection:
+            connection.request(method, path, body)
+            response = connection.getresponse()
+            answer = response.read()
+    except (OSError, HTTPException) as error:
+        return repr(error)
+    return "" if response.status == 200 else f"{response.status} {answer[:200]!r}"
+
+
+class Clients:
+    """One reader and one writer, in threads that run during a `with` block."""
+
+    def __init__(self, address: str, database: Database) -> None:
+        self.successes_at_s: list[float] = []
+        """The monotonic time of each successful answer."""
+        self.failures: list[str] = []
+        self.acknowledged_writes: list[str] = []
+        self._address, self._database = address, database
+        self._stopping = threading.Event()
+        self._threads = [threading.Thread(target=target) for target in (self._read, self._write)]
+
+    def __enter__(self) -> Self:
+        for thread in self._threads:
+            thread.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stopping.set()
+        for thread in self._threads:
+            thread.join()
+
+    @property
+    def request_count(self) -> int:
+        return len(self.successes_at_s) + len(self.failures)
+
+    def count_lost_writes(self) -> int:
+        entries = list(self.acknowledged_writes)
+        return len(entries) - self._database.run({"count": "entries", "query": {"_id": {"$in": entries}}}, "app")["n"]
+
+    def _read(self) -> None:
+        while not self._stopping.wait(PAUSE_S):
+            self._send("GET", "/read")
+
+    def _write(self) -> None:
+        while not self._stopping.wait(PAUSE_S):
+            entry = uuid.uuid4().hex
+            if self._send("POST", "/write", json.dumps({"id": entry})):
+                self.acknowledged_writes.append(entry)
+
+    def _send(self, method: str, path: str, body: str | None = None) -> bool:
+        if failure := send_request(self._address, method, path, body):
+            self.failures.append(f"{time.strftime('%T')} {method} {path}: {failure}")
+        else:
+            self.successes_at_s.append(time.monotonic())
+        return not failure

@@ -1,0 +1,58 @@
+"""A cluster file for tests that do not begin with `init`."""
+
+import json
+
+from tests.live.hosts.layout import BASTION, HAPROXY_CONFIG, HAPROXY_SOCKET, HOSTS, Host, Layout
+from tests.live.hosts.site.files import UNITS, URI, get_virtual_address
+from tests.live.hosts.site.operators import CLUSTER
+
+
+def make_cluster_file(layout: Layout, *, tunnel: bool = True, spare: bool = True) -> str:
+    hosts = [host for host in HOSTS if host is not BASTION and (spare or not host.spare)]
+    return f"""\
+name = "{CLUSTER}"
+environment = "test"
+
+[replica_set]
+plugin = "mongodb"
+uri = "{URI}"
+username = "watchkeeper"
+password = {{ file = "~/monitor.password" }}
+operator = {{ username = "watchkeeper-operator", password = {{ file = "~/operator.password" }} }}
+
+[health]
+plugin = "passwork"
+token = {{ file = "~/health.token" }}
+
+[shell]
+plugin = "ssh"
+{"tunnel = true" if tunnel else ""}
+
+[[probes]]
+url = "http://{get_virtual_address(layout)}/"
+{"".join(_format_balancer(host) for host in hosts if host.role == "balancer")}\
+{"".join(_format_node(layout, host) for host in hosts)}"""
+
+
+def _format_balancer(host: Host) -> str:
+    return f"""
+[[balancers]]
+name = "{host.name}"
+plugin = "haproxy"
+socket = "ssh://{host.name}{HAPROXY_SOCKET}"
+config = "{HAPROXY_CONFIG}"
+"""
+
+
+def _format_node(layout: Layout, host: Host) -> str:
+    unit = f'{{ plugin = "systemd", unit = "{UNITS[host.role][0]}.service" }}'
+    return f"""
+[[nodes]]
+name = "{host.name}"
+address = "{host.name if host.role == "member" else layout.service(host)}"
+domain = "{host.domain}"
+roles = ["{host.role}"]
+spare = {json.dumps(host.spare)}
+service = {unit}
+{f"size = {unit}" if host.role == "member" else ""}
+"""

@@ -1,0 +1,71 @@
+"""The replica set of the site, as its administrator uses it. Its members have names that only the hosts resolve."""
+
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+from pymongo.errors import PyMongoError
+
+from console.lab.replica_set import is_healthy
+from tests.live.hosts import replica_set
+from tests.live.hosts.lab import BOOT_PATIENCE_S
+from tests.live.hosts.layout import MEMBERS, SPARE, Layout, find
+
+INITIAL_MEMBERS = [{"_id": number, "host": f"{host.name}:27017"} for number, host in enumerate(MEMBERS)]
+
+
+def wait_until(description: str, condition: Callable[[], Any]) -> None:
+    replica_set.wait_until(time.monotonic() + BOOT_PATIENCE_S, description, condition)
+
+
+class Database:
+    def __init__(self, layout: Layout) -> None:
+        self._layout = layout
+
+    def run(self, command: str | dict[str, Any], database: str = "admin", member: str = "") -> dict[str, Any]:
+        """Run a command with all privileges, by default on the Primary."""
+        with replica_set.client(self._layout, self._layout.service(find(member or self.find_primary()))) as client:
+            return client[database].command(command)
+
+    def find_primary(self) -> str:
+        """Its name. Raises PyMongoError if there is none."""
+        for host in (*MEMBERS, SPARE):
+            with suppress(PyMongoError):
+                if self.run("hello", member=host.name)["isWritablePrimary"]:
+                    return host.name
+        raise PyMongoError("there is no Primary")
+
+    def read_states(self) -> dict[str, str]:
+        members = self.run("replSetGetStatus")["members"]
+        return {member["name"].partition(":")[0]: member["stateStr"] for member in members}
+
+    def initiate(self) -> None:
+        config = {"_id": replica_set.SET, "members": INITIAL_MEMBERS}
+        wait_until("the set is initiated", lambda: self.run({"replSetInitiate": config}, member="db1"))
+        wait_until("db1 is elected", lambda: self.run("replSetStepUp", member="db1"))
+        self._wait_until_healthy()
+        roles = [{"role": "readWrite", "db": "app"}]
+        self.run({"createUser": "app", "pwd": self._layout.secret("app.password"), "roles": roles})
+
+    def reset(self) -> None:
+        """Restore the members, and remove the console's users, roles and data."""
+        wait_until("the set has its first members", self._restore_members)
+        self._wait_until_healthy()
+        self.run("dropDatabase", "watchkeeper")
+        self.run("dropAllRolesFromDatabase")
+        for user in self.run("usersInfo")["users"]:
+            if user["user"] != "app":
+                self.run({"dropUser": user["user"]})
+        for name, state in self.read_states().items():
+            if state == "SECONDARY":
+                self.run({"replSetFreeze": 0}, member=name)
+
+    def _restore_members(self) -> dict[str, Any]:
+        if self.find_primary() == SPARE.name:
+            self.run({"replSetStepDown": 60})
+        config = self.run("replSetGetConfig")["config"]
+        return self.run({"replSetReconfig": config | {"version": config["version"] + 1, "members": INITIAL_MEMBERS}})
+
+    def _wait_until_healthy(self) -> None:
+        wait_until("all members are up", lambda: is_healthy(list(self.read_states().values())))

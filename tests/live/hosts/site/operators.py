@@ -1,0 +1,116 @@
+"""A user without root who runs watchkeeper on the bastion."""
+
+import asyncio
+import compileall
+import hashlib
+import json
+import os
+import signal
+import sysconfig
+from asyncio.subprocess import PIPE, Process
+from dataclasses import dataclass, field
+from functools import cache
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from tests.live.hosts import machine
+from tests.live.hosts.lab import Lab
+from tests.live.hosts.layout import BASTION
+from tests.live.hosts.site.files import CHECKOUT, link_folder
+
+COMMAND_TIMEOUT_S = 300.0
+CLUSTER = "site"
+CLUSTER_FILE = f".config/watchkeeper/clusters/{CLUSTER}.toml"
+
+
+class Output(NamedTuple):
+    code: int
+    stdout: str
+    stderr: str
+
+    @property
+    def text(self) -> str:
+        return self.stdout + self.stderr
+
+
+@dataclass
+class Operator:
+    lab: Lab
+    name: str
+    checkout: Path = CHECKOUT
+    """The version that this user runs."""
+    environment: dict[str, str] = field(default_factory=dict)
+
+    def make_command(self, *argv: str) -> list[str]:
+        """The command that runs any program as this user, in the home directory; also for a terminal."""
+        folder, home = _install(self.checkout, self.lab.layout.folder(BASTION) / "shared"), f"/home/{self.name}"
+        variables = {"HOME": home, "USER": self.name, "LOGNAME": self.name, "PATH": f"{folder}:/usr/bin"}
+        variables |= {"LANG": "C.UTF-8", "TERM": "xterm-256color", **self.environment}
+        return [
+            *machine.make_entry_command(self.lab.processes[BASTION.name]),
+            *("/usr/bin/setpriv", "--reuid", self.name, "--regid", self.name, "--init-groups"),
+            *("/usr/bin/env", "-i", "-C", home, *(f"{name}={value}" for name, value in variables.items()), *argv),
+        ]
+
+    async def start(self, *arguments: str) -> Process:
+        """Start watchkeeper with three pipes."""
+        argv = self.make_command("watchkeeper", *arguments)
+        return await asyncio.create_subprocess_exec(*argv, stdin=PIPE, stdout=PIPE, stderr=PIPE, start_new_session=True)
+
+    async def kill(self, process: Process) -> None:
+        """End a started command with SIGKILL."""
+        os.killpg(process.pid, signal.SIGKILL)
+        await process.communicate()
+
+    async def call(self, *arguments: str, stdin: str = "") -> Output:
+        """Run watchkeeper to its end, with any exit code."""
+        process = await self.start(*arguments)
+        process.stdin.write(stdin.encode())
+        process.stdin.close()
+        try:
+            stdout, stderr = await asyncio.wait_for(process.communicate(), COMMAND_TIMEOUT_S)
+        finally:
+            if process.returncode is None:
+                await self.kill(process)
+        assert b"Traceback" not in stderr, stderr.decode()
+        return Output(process.returncode, stdout.decode(), stderr.decode())
+
+    async def succeed(self, *arguments: str) -> Output:
+        """As `call`; the exit code must be 0."""
+        output = await self.call(*arguments)
+        assert output.code == 0, f"{arguments}: exit code {output.code}\n{output.text}"
+        return output
+
+    async def read_json(self, *arguments: str) -> Any:
+        return json.loads((await self.succeed(*arguments, "--json")).stdout)
+
+    async def run_action(self, action: str, target: str, *options: str) -> Output:
+        """Run a safe or degraded plan, which must succeed."""
+        return await self.succeed("run", action, target, *options, "--reason", "a test", "--confirm", target, "--again")
+
+    def read(self, path: str) -> str:
+        return self.lab.run(BASTION.name, "cat", f"/home/{self.name}/{path}")
+
+    def write(self, path: str, text: str) -> None:
+        """Write a private file below the home directory."""
+        script = 'umask 077; mkdir -p "${1%/*}" && printf %s "$2" >"$1"'
+        user = ("setpriv", "--reuid", self.name, "--regid", self.name, "--clear-groups")
+        self.lab.run(BASTION.name, *user, "sh", "-c", script, "sh", f"/home/{self.name}/{path}", text)
+
+
+@cache
+def _install(checkout: Path, shared: Path) -> str:
+    """Copy a checkout and the libraries of this environment to the bastion; returns the folder of the command."""
+    name = hashlib.sha256(bytes(checkout)).hexdigest()[:8]
+    if not (shared / "libraries").exists():
+        link_folder(Path(sysconfig.get_path("purelib")), shared / "libraries")
+    for part in ("console", "plugins", "themes"):
+        link_folder(checkout / part, shared / name / part)
+    compileall.compile_dir(shared / name, quiet=1)
+    program = shared / name / "watchkeeper"
+    program.write_text(
+        f"#!/usr/bin/python3\nimport sys\nsys.path.append('{machine.SHARED}/libraries')\n"
+        "from console.cli import main\nsys.exit(main())\n"
+    )
+    program.chmod(0o755)
+    return f"{machine.SHARED}/{name}"

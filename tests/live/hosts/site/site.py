@@ -1,0 +1,135 @@
+"""A site like a fault-tolerant Passwork, on booted hosts, with two operators on a bastion."""
+
+import asyncio
+import re
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+from tests.live.hosts import base, machine
+from tests.live.hosts import lab as labs
+from tests.live.hosts.lab import Lab
+from tests.live.hosts.layout import APPS, BASTION, HAPROXY_CONFIG, HOSTS, SPARE, Host
+from tests.live.hosts.site import files
+from tests.live.hosts.site.clients import Clients, send_request
+from tests.live.hosts.site.clusterfile import make_cluster_file
+from tests.live.hosts.site.database import Database, wait_until
+from tests.live.hosts.site.operators import CLUSTER_FILE, Operator
+from tests.plugins.support import mongosh
+
+DIRECTORY_VARIABLE = "WATCHKEEPER_HOSTS_SITE"
+FIREWALL = """table inet site {
+    chain output { type filter hook output priority 0; policy drop; oif lo accept; tcp dport 22 accept; }
+}"""
+
+
+def find_missing_requirement() -> str:
+    if not sys.version.startswith(f"{base.PYTHON}."):
+        return f"the site needs Python {base.PYTHON}: its bastion uses the libraries of this environment"
+    return labs.missing()
+
+
+class Site:
+    """`lab.run` and `lab.write` act as root on any host."""
+
+    def __init__(self, lab: Lab) -> None:
+        self.lab, self.layout = lab, lab.layout
+        self.database = Database(lab.layout)
+        self.virtual_address = files.get_virtual_address(lab.layout)
+        self.alice, self.bob = (Operator(lab, name) for name in files.USERS)
+
+    @classmethod
+    def boot(cls, directory: Path, report: Callable[[str], None]) -> "Site":
+        return cls(labs.up(directory, report, files.write_all, lambda lab: cls(lab).database.initiate()))
+
+    def reset(self) -> None:
+        """Make it a healthy site behind the firewall, without cluster files, journals and permissions."""
+        if (marker := self.layout.path("used")).exists():
+            for host in HOSTS:
+                self._reset_host(host)
+            self.database.reset()
+            empty = "systemctl stop mongod; rm -rf /var/lib/mongodb/*; systemctl start mongod"
+            self.lab.run(SPARE.name, "sh", "-ec", empty, patience_s=60)
+        marker.touch()
+        for operator in (self.alice, self.bob):
+            for path, text in files.make_home_files(self.layout, operator.name).items():
+                operator.write(path, text)
+        self.set_firewall(enabled=True)
+        wait_until("the spare member answers", lambda: self.database.run("hello", member=SPARE.name))
+        addresses = (*map(self.layout.service, APPS), self.virtual_address)
+        wait_until("clients are served", lambda: not any(send_request(host, "GET", "/read") for host in addresses))
+
+    async def prepare(self, cluster_file: str = "", use: str = "administrator") -> None:
+        """Give both operators a cluster file, and the permissions that are printed for it."""
+        operators = (self.alice, self.bob)
+        for operator in operators:
+            operator.write(CLUSTER_FILE, cluster_file or make_cluster_file(self.layout))
+        await asyncio.gather(*(self.grant(operator, "--use", use) for operator in operators))
+
+    async def grant(self, operator: Operator, *options: str) -> None:
+        """Install exactly what `config roles` prints with these options, which must include `--use`."""
+        [document] = await operator.read_json("config", "roles", *options)
+        for permission in document["permissions"]:
+            self._install_permission(operator.name, permission["where"], permission["text"])
+
+    def make_clients(self, address: str = "") -> Clients:
+        return Clients(address or self.virtual_address, self.database)
+
+    def get_path(self, host: str, path: str = "/") -> Path:
+        """A file of a running host, as this process reaches it."""
+        return Path(f"/proc/{machine.leader(self.lab.processes[host])}/root{path}")
+
+    def set_firewall(self, *, enabled: bool) -> None:
+        """The firewall drops every packet of the bastion that is not for port 22."""
+        self.lab.run(BASTION.name, "nft", f"flush ruleset\n{FIREWALL if enabled else ''}")
+
+    @contextmanager
+    def delay_packets(self, delay_s: float = 0.1) -> Iterator[None]:
+        """Add this time to each round trip between the bastion and any host."""
+        argv = ["nsenter", "--target", str(self.lab.processes[BASTION.name].pid), "--net", sys.executable, "-I"]
+        argv += [str(Path(__file__).with_name("delay.py")), self.layout.service(BASTION), str(delay_s)]
+        with subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+            assert process.stdout.readline() == b"ready\n"
+            yield
+
+    def _install_permission(self, user: str, place: str, text: str) -> None:
+        match re.split(r"[ ,]+", place):
+            case ["mongosh", *_]:
+                mongosh.typed(text, "", self._run_with_password)
+            case ["sudoers", "on", host, *_]:
+                script = 'umask 337; printf "%s\\n" "$1" >>/etc/sudoers.d/watchkeeper; visudo --check --quiet'
+                self.lab.run(self._find_name(host), "sh", "-ec", script, "sh", text)
+            case ["root", "shell", "on", host, *_]:
+                self.lab.run(self._find_name(host), "sh", "-ec", text)
+            case ["haproxy.cfg", "of", host, *_]:
+                assert text in self.lab.run(host, "cat", HAPROXY_CONFIG)
+                self.lab.run(host, "usermod", "--append", "--groups", "haproxy", user)  # as its note says
+            case _:
+                raise AssertionError(f"the site cannot install a permission in: {place}")
+
+    def _find_name(self, address: str) -> str:
+        return next(host.name for host in HOSTS if address in (host.name, self.layout.service(host)))
+
+    def _run_with_password(self, database: str, command: dict[str, Any]) -> dict[str, Any]:
+        if user := command.get("createUser"):
+            command["pwd"] = self.layout.secret("operator.password" if "operator" in user else "monitor.password")
+        return self.database.run(command, database)
+
+    def _reset_host(self, host: Host) -> None:
+        files.write_files(self.get_path(host.name), files.make_role_files(self.layout, host))
+        script = f"""
+            {files.OWNER_SCRIPTS.get(host.role, "")}
+            for user in {" ".join(files.USERS)}; do
+                usermod --groups {files.GROUP} $user
+                find /home/$user -mindepth 1 -delete
+            done
+            rm -rf /etc/watchkeeper /etc/sudoers.d/* /etc/systemd/system.control
+            nft flush ruleset
+            systemctl daemon-reload
+            systemctl reset-failed
+            systemctl {"restart" if host.role == "balancer" else "start"} ssh {" ".join(files.UNITS[host.role])}
+        """
+        self.lab.run(host.name, "sh", "-ec", script, patience_s=60)
