@@ -7,25 +7,21 @@ from msgspec.structs import replace
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.events.kinds import LOSS_STATES_BY_KIND, SERVING_STATES
+from console.cluster.events.sight import ClusterPart, is_out_of_sight
 from console.cluster.merging.elections import describe_primary_gap
 from console.cluster.service.visibility import is_console_impaired
 from console.cluster.snapshot import (
-    AppServer,
-    Balancer,
     FaultTolerance,
     Finding,
     Health,
     Lease,
     Member,
-    Node,
     PoolMember,
     ReplicaSet,
     Snapshot,
 )
 from console.cluster.snapshot.activity import Activity, read_old_activity
 from console.cluster.text import pluralize
-
-ClusterPart = AppServer | Balancer | Member | Node
 
 
 class Change(Immutable, kw_only=True):
@@ -58,7 +54,16 @@ class ChangeTracker:
         if before and not snapshot.service.failing and is_console_impaired(snapshot):
             findings = {(finding.code, finding.subject): finding for finding in (*before.findings, *snapshot.findings)}
             self._last = replace(before, findings=tuple(findings.values()))
+        elif before and (hidden := _list_hidden_findings(before, snapshot)):
+            self._last = replace(snapshot, findings=(*snapshot.findings, *hidden))
         return diff_snapshots(before, self._last)
+
+
+def _list_hidden_findings(before: Snapshot, after: Snapshot) -> list[Finding]:
+    """Losing sight of a node resolves no finding."""
+    current = {(finding.code, finding.subject) for finding in after.findings}
+    gone = (finding for finding in before.findings if (finding.code, finding.subject) not in current)
+    return [finding for finding in gone if is_out_of_sight(finding.code, finding.subject, after)]
 
 
 def diff_snapshots(before: Snapshot | None, after: Snapshot) -> tuple[Change, ...]:

@@ -3,6 +3,7 @@
 from datetime import date, datetime
 
 from console.cluster.base.immutable import Immutable, Uncompared
+from console.cluster.snapshot.past import SetHistory
 from console.cluster.snapshot.service import NEARLY_FULL_SHARE
 from console.cluster.snapshot.states import Health, MemberState
 
@@ -253,6 +254,10 @@ class SetFacts(Immutable, kw_only=True):
     is_commit_point_advancing: bool | None = None
     """False if writes wait, and the majority commit point was not seen to move."""
     write_probe: WriteProbe | None = None
+    last_acknowledged_at: Uncompared[datetime | None] = None
+    """The time of the newest write that met the default write concern, by this machine's clock."""
+    writable_since: Uncompared[datetime | None] = None
+    """The same for the first write of a Primary that has just been elected."""
 
 
 class ReplicaSet(Immutable, kw_only=True):
@@ -283,6 +288,8 @@ class ReplicaSet(Immutable, kw_only=True):
     elections_last_minute: Uncompared[int] = 0
     """Elections in the last minute, as seen by this console."""
     facts: SetFacts = SetFacts()
+    history: Uncompared[SetHistory | None] = None
+    """None until it has been read."""
 
     @property
     def title(self) -> str:

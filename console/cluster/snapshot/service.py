@@ -4,6 +4,7 @@ from datetime import timedelta
 from enum import StrEnum
 
 from console.cluster.base.immutable import Immutable, Uncompared
+from console.cluster.snapshot.past import FailurePeriod
 
 NEARLY_FULL_SHARE = 0.8
 """The share of a connection limit from which there is a warning."""
@@ -49,6 +50,8 @@ class Service(Immutable, kw_only=True):
 
     requests: Answer = Answer()
     writes: Answer = Answer()
+    request_failures: Uncompared[tuple[FailurePeriod, ...]] = ()
+    """Those that have just begun or ended."""
 
     @property
     def failing(self) -> bool:

@@ -1,0 +1,1 @@
+"""Incidents: one for each cause, with its consequences and what clients lost."""

@@ -1,0 +1,76 @@
+"""Decides which open incident a new problem belongs to."""
+
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+
+from console.cluster.incidents.incident import Incident, Level, Problem, ServiceName
+from console.cluster.incidents.problems import UNCERTAIN_CODES
+from console.cluster.snapshot import Result, Snapshot
+
+SIMULTANEOUS = timedelta(seconds=8)
+"""Nodes that fail together are noticed up to this far apart."""
+CAUSE_DELAY = timedelta(seconds=15)
+"""A cause can be noticed this long after its first consequence."""
+CONSEQUENCE_DELAY = timedelta(seconds=30)
+"""A consequence can be noticed this long after its cause: an election or a timeout may lie between them."""
+
+
+def find_incident(problem: Problem, incidents: Iterable[Incident], snapshot: Snapshot) -> Incident | None:
+    """The incident that explains the problem, or that it explains; None if it is a separate fault."""
+    related = [incident for incident in incidents if _is_related(problem, incident, snapshot)]
+    return max(related, key=lambda incident: _rate(incident, snapshot.at), default=None)
+
+
+def _rate(incident: Incident, now: datetime) -> tuple[bool, bool, bool, datetime]:
+    """A fault that still lasts, then a recent one, then one that is not of an application server, which does least."""
+    active = [p for p in incident.problems if p.ended_at is None and p.code not in UNCERTAIN_CODES]
+    is_shared = any(problem.tier != "app" and problem.level < Level.APPLICATION for problem in active)
+    return bool(active), now - incident.started_at <= CONSEQUENCE_DELAY, is_shared, incident.started_at
+
+
+def _is_related(problem: Problem, incident: Incident, snapshot: Snapshot) -> bool:
+    level = min(other.level for other in incident.problems)
+    causes = [other for other in incident.problems if other.level is level]
+    if problem.level < level:
+        return _explains(problem, incident, level, snapshot)
+    if problem.level in (Level.NODE, Level.APPLICATION) and any(_failed_together(problem, other) for other in causes):
+        return True
+    if problem.level is Level.NODE:
+        return False
+    now, tiers = snapshot.at, {cause.tier for cause in incident.problems if cause.level <= max(level, 1)}
+    is_recent = any(now - (other.ended_at or other.started_at) <= CONSEQUENCE_DELAY for other in incident.problems)
+    if problem.level is Level.REPLICA_SET:
+        return "replica_set" in tiers and (is_recent or _is_interrupted(incident, "writes", now))
+    if _is_interrupted(incident, "writes", now) or ("replica_set" in tiers and is_recent and _lacks_writes(snapshot)):
+        return True
+    if problem.level is Level.APPLICATION or tiers == {"replica_set"}:
+        return False
+    is_failing = any(cause.code == "server-failing" and cause.ended_at is None for cause in causes)
+    return is_recent or is_failing or _is_interrupted(incident, "requests", now)
+
+
+def _explains(problem: Problem, incident: Incident, level: Level, snapshot: Snapshot) -> bool:
+    """Whether the problem is the cause of an incident of which only consequences are known."""
+    if snapshot.at - min(other.started_at for other in incident.problems) > CAUSE_DELAY:
+        return False
+    if problem.tier == "replica_set":
+        lasts = any(other.ended_at is None for other in incident.problems)
+        return level is Level.REPLICA_SET or (lasts and _lacks_writes(snapshot))
+    return level is Level.REQUESTS or any(_failed_together(problem, p) for p in incident.problems if p.level is level)
+
+
+def _failed_together(problem: Problem, other: Problem) -> bool:
+    if other.ended_at is not None:
+        return False
+    is_near = problem.tier == other.tier or (bool(problem.domain) and problem.domain == other.domain)
+    return problem.subject == other.subject or (is_near and problem.started_at - other.started_at <= SIMULTANEOUS)
+
+
+def _is_interrupted(incident: Incident, service: ServiceName, now: datetime) -> bool:
+    ends = (part.ended_at or now for part in incident.interruptions if part.service == service)
+    return any(now - end <= SIMULTANEOUS for end in ends)
+
+
+def _lacks_writes(snapshot: Snapshot) -> bool:
+    writes = snapshot.service.writes
+    return writes.pending or writes.result in (Result.NO, Result.PARTLY) or snapshot.replica_set.primary is None

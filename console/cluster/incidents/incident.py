@@ -1,0 +1,201 @@
+"""An incident and its parts. These values are stored: new fields need defaults. Times are by this machine's clock."""
+
+from datetime import datetime
+from enum import IntEnum
+from typing import Literal
+
+from console.cluster.base.duration import format_duration, format_span
+from console.cluster.base.immutable import Immutable
+from console.cluster.events.timeline_entry import TimelineEntry
+
+ServiceName = Literal["requests", "writes"]
+Kind = Literal["incident", "change", "event"]
+
+
+def format_length(seconds: float, *, is_exact: bool = False) -> str:
+    """`11 s`, `2 min 5 s`, `3 h`; with tenths of a second if it is exact or very short."""
+    if seconds < (120 if is_exact else 2):
+        return f"{seconds:.1f} s"
+    return format_duration(round(seconds)) if 120 <= seconds < 7200 else format_span(seconds)
+
+
+class Interruption(Immutable, kw_only=True):
+    """Requests or writes failed: from the last success to the next."""
+
+    service: ServiceName
+    started_at: datetime
+    ended_at: datetime | None = None
+    """None while it lasts."""
+    is_measured: bool = False
+    """Both ends come from real requests or writes; otherwise they are estimated from states."""
+    is_partial: bool = False
+    """For most of the time, some of them succeeded."""
+    is_minimum: bool = False
+    """It began or ended while the cluster was not observed, so it may have been longer."""
+
+    @property
+    def duration_s(self) -> float | None:
+        return max(0.0, (self.ended_at - self.started_at).total_seconds()) if self.ended_at else None
+
+
+class UnobservedPeriod(Immutable, kw_only=True):
+    """A time of which this console knows neither an outage nor health."""
+
+    started_at: datetime
+    ended_at: datetime
+    reason: str
+
+    @property
+    def duration_s(self) -> float:
+        return max(0.0, (self.ended_at - self.started_at).total_seconds())
+
+
+class OperatorAction(Immutable, kw_only=True):
+    """A change that ran during an incident, or just before it."""
+
+    at: datetime
+    operator: str
+    title: str
+    """`start db2`."""
+    run: str = ""
+    reason: str = ""
+    outcome: str = ""
+    """Empty while it runs, or if it is not in the local journal."""
+
+    def describe(self) -> str:
+        """`start db2 by ann: done (repair)`."""
+        outcome, reason = f": {self.outcome}" * bool(self.outcome), f" ({self.reason})" * bool(self.reason)
+        return f"{self.title} by {self.operator}{outcome}{reason}"
+
+
+class Level(IntEnum):
+    """How far a problem is from a cause: it may follow from one of a lower level."""
+
+    NODE = 0
+    """A node has failed by itself."""
+    REPLICA_SET = 1
+    APPLICATION = 2
+    """An application server runs but does not work, perhaps because of the database."""
+    REQUESTS = 3
+
+
+class Problem(Immutable, kw_only=True):
+    """One thing that was wrong during an incident."""
+
+    code: str
+    """Usually that of a finding."""
+    level: Level
+    tier: str
+    subject: str
+    wording: str
+    """With `{}` for one or more subjects: `{} failed`."""
+    evidence: str = ""
+    domain: str = ""
+    started_at: datetime
+    ended_at: datetime | None = None
+
+    @property
+    def key(self) -> tuple[str, str]:
+        """The findings on one node are one problem, which becomes clearer with time."""
+        return self.tier if self.level in (Level.NODE, Level.APPLICATION) else self.code, self.subject
+
+
+class Cause(Immutable, kw_only=True):
+    """What an incident is named after; it can become more precise while the incident is open."""
+
+    code: str
+    text: str
+    """`db1 failed`."""
+    subjects: tuple[str, ...] = ()
+    evidence: str = ""
+
+
+class Consequence(Immutable, kw_only=True):
+    """Something that followed from the cause."""
+
+    at: datetime
+    text: str
+    is_major: bool = False
+    """It is a part of the title."""
+
+
+class Takeover(Immutable, kw_only=True):
+    """A member became Primary."""
+
+    at: datetime
+    term: int | None
+    member: str
+    """Empty if unknown."""
+    is_reelection: bool = False
+
+
+class Incident(Immutable, kw_only=True):
+    """One row of the timeline: a failure, a change of an operator, or another event."""
+
+    id: str
+    """Never changes, and is safe in a file name."""
+    kind: Kind = "incident"
+    cause: Cause
+    started_at: datetime
+    ended_at: datetime | None = None
+    """None while it is open."""
+    is_start_known: bool = True
+    """False if it began at some time before `started_at`."""
+    is_remembered: bool = False
+    """Its start was not observed, but read from the servers afterwards."""
+    consequences: tuple[Consequence, ...] = ()
+    interruptions: tuple[Interruption, ...] = ()
+    actions: tuple[OperatorAction, ...] = ()
+    unobserved: tuple[UnobservedPeriod, ...] = ()
+    problems: tuple[Problem, ...] = ()
+    """Cause and consequences are derived from these and from `takeovers`."""
+    takeovers: tuple[Takeover, ...] = ()
+    entries: tuple[TimelineEntry, ...] = ()
+    """Its single events, the oldest first."""
+
+    @property
+    def is_failure(self) -> bool:
+        return self.kind == "incident"
+
+    @property
+    def is_open(self) -> bool:
+        return self.ended_at is None
+
+    @property
+    def duration_s(self) -> float:
+        """Seconds until its end; while it is open, until its latest event."""
+        return max(0.0, self.get_offset_s(self.ended_at or (self.entries[-1].at if self.entries else self.started_at)))
+
+    def get_offset_s(self, at: datetime) -> float:
+        return (at - self.started_at).total_seconds()
+
+    @property
+    def title(self) -> str:
+        """`db1 failed, db2 took over`."""
+        major = dict.fromkeys(consequence.text for consequence in self.consequences if consequence.is_major)
+        return ", ".join((self.cause.text, *major))
+
+    @property
+    def impact(self) -> tuple[str, ...]:
+        """For writes and for requests, if they failed: `writes stopped for 11.2 s (measured)`."""
+        groups = ([part for part in self.interruptions if part.service == name] for name in ("writes", "requests"))
+        return tuple(describe_interruptions(*group) for group in groups if group)
+
+    @property
+    def summary(self) -> str:
+        """Title and impact in one sentence."""
+        return ", ".join((self.title, *self.impact))
+
+
+def describe_interruptions(*parts: Interruption) -> str:
+    """The total of one or more interruptions of the same service."""
+    service, is_partial = parts[0].service, all(part.is_partial for part in parts)
+    subject = f"some {service}" if is_partial else service
+    if any(part.ended_at is None for part in parts):
+        return f"{subject} are failing"
+    verb = "stopped" if subject == "writes" else "failed"
+    is_measured = all(part.is_measured for part in parts)
+    bound = "at least " if any(part.is_minimum for part in parts) else "" if is_measured else "about "
+    length = format_length(sum(part.duration_s or 0.0 for part in parts), is_exact=is_measured)
+    periods = f" in {len(parts)} periods" if len(parts) > 1 else ""
+    return f"{subject} {verb} for {bound}{length}{periods} ({'measured' if is_measured else 'estimated'})"

@@ -1,0 +1,64 @@
+"""When an incident is certain enough to be reported, and when it is over."""
+
+from datetime import datetime, timedelta
+
+from msgspec.structs import replace
+
+from console.cluster.incidents.incident import Cause, Incident, Problem
+from console.cluster.incidents.problems import UNCERTAIN_CODES, rank_problem
+from console.cluster.snapshot import Snapshot
+
+REPORT_DELAY = timedelta(seconds=2)
+"""Time to read the other sources, which may show the cause, or that the stop was planned."""
+MIN_SILENCE = timedelta(seconds=10)
+"""Missing answers without any other sign are an incident after this time."""
+MAX_HANDOVER = timedelta(seconds=5)
+"""An election without a failed member is an incident after this time."""
+QUIET_PERIOD = timedelta(seconds=5)
+"""An incident is closed when nothing has been wrong for this long."""
+ELECTION_CODES = ("no-primary", "writes-interrupted")
+HANDOVER = Cause(code="handover", text="the Primary stepped down")
+
+
+def update_problem(known: Problem, current: Problem) -> Problem:
+    """A problem that lasts or has returned, with the best explanation so far."""
+    return replace(min(known, current, key=rank_problem), started_at=known.started_at, ended_at=None)
+
+
+def is_relapse(problem: Problem, incident: Incident) -> bool:
+    """Whether the problem is a cause of the incident that has returned."""
+    is_cause = problem.subject in incident.cause.subjects
+    return is_cause and any(known.key == problem.key for known in incident.problems)
+
+
+def is_uncertain(incident: Incident) -> bool:
+    """Whether missing answers explain all of it."""
+    return all(problem.code in (*UNCERTAIN_CODES, "quorum-lost") for problem in incident.problems)
+
+
+def is_confirmed(incident: Incident, now: datetime) -> bool:
+    """Whether it is a failure, and not a late answer or an orderly election."""
+    longest = max(abs((problem.ended_at or now) - problem.started_at) for problem in incident.problems)
+    if not incident.is_start_known and not is_uncertain(incident):
+        return True
+    if is_uncertain(incident):
+        return longest >= MIN_SILENCE
+    if all(problem.code in ELECTION_CODES for problem in incident.problems):
+        return any(abs((part.ended_at or now) - part.started_at) >= MAX_HANDOVER for part in incident.interruptions)
+    return abs(now - min(problem.started_at for problem in incident.problems)) >= REPORT_DELAY
+
+
+def find_end(incident: Incident, snapshot: Snapshot) -> datetime | None:
+    """When its last problem ended; None if it is too early to close it."""
+    ends = [problem.ended_at for problem in incident.problems if problem.ended_at]
+    if len(ends) < len(incident.problems) or any(part.ended_at is None for part in incident.interruptions):
+        return None
+    awaits_first_write = bool(incident.takeovers) and snapshot.service.writes.pending
+    if abs(snapshot.at - max(ends)) < QUIET_PERIOD * (3 if awaits_first_write else 1):
+        return None
+    return max(*ends, incident.started_at, *(part.ended_at for part in incident.interruptions if part.ended_at))
+
+
+def to_handover(incident: Incident) -> Incident:
+    """A short election in which no member failed."""
+    return replace(incident, kind="event", cause=HANDOVER)

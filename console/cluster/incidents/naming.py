@@ -1,0 +1,83 @@
+"""Names the cause and the consequences of an incident."""
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import UTC, datetime
+
+from msgspec.structs import replace
+
+from console.cluster.incidents.incident import Cause, Consequence, Incident, Level, Problem, Takeover
+from console.cluster.incidents.problems import INTERRUPTION_CODES, UNCERTAIN_CODES, rank_problem
+from console.cluster.text import join_names
+
+MAJOR_CODES = ("quorum-lost", "all-balancers-down")
+MAX_NAMES = 4
+
+
+def make_id(at: datetime, subject: str) -> str:
+    """`20261123-031004-db1`."""
+    return f"{at.astimezone(UTC):%Y%m%d-%H%M%S}-{re.sub(r'[^A-Za-z0-9_.]+', '-', subject)[:60]}"
+
+
+def start_incident(problem: Problem) -> Incident:
+    at = problem.started_at
+    return Incident(id=make_id(at, problem.subject), cause=_name_cause([problem]), started_at=at, problems=(problem,))
+
+
+def name_incident(incident: Incident) -> Incident:
+    """The incident with the cause, consequences and start that follow from its problems."""
+    causes = _select_causes(incident.problems)
+    keys = {problem.key for problem in causes}
+    effects = (p for p in incident.problems if p.key not in keys and p.code not in INTERRUPTION_CODES)
+    consequences = [
+        Consequence(at=min(p.started_at for p in group), text=text, is_major=group[0].code in MAJOR_CODES)
+        for text, group in _group_by_wording(effects)
+    ]
+    consequences += [
+        Consequence(at=takeover.at, text=describe_takeover(takeover), is_major=not (index or takeover.is_reelection))
+        for index, takeover in enumerate(incident.takeovers)
+    ]
+    starts = (incident.started_at, *(interruption.started_at for interruption in incident.interruptions))
+    ordered = tuple(sorted(consequences, key=lambda consequence: consequence.at))
+    return replace(incident, cause=_name_cause(causes), consequences=ordered, started_at=min(starts))
+
+
+def describe_takeover(takeover: Takeover) -> str:
+    if not takeover.member:
+        return "a Primary was elected"
+    return f"{takeover.member} {'was elected again' if takeover.is_reelection else 'took over'}"
+
+
+def _select_causes(problems: Iterable[Problem]) -> list[Problem]:
+    ranked = sorted(problems, key=rank_problem)
+    best = ranked[0]
+    if best.level not in (Level.NODE, Level.APPLICATION):
+        return [problem for problem in ranked if problem.code == best.code]
+    peers = [problem for problem in ranked if problem.level is best.level]
+    certain = [problem for problem in peers if problem.code not in UNCERTAIN_CODES] or peers
+    return sorted({problem.subject: problem for problem in reversed(certain)}.values(), key=rank_problem)
+
+
+def _name_cause(problems: Sequence[Problem]) -> Cause:
+    return Cause(
+        code=problems[0].code,
+        text=", ".join(text for text, _ in _group_by_wording(problems)),
+        subjects=tuple(sorted(problem.subject for problem in problems)),
+        evidence=" ".join(sorted({problem.evidence for problem in problems})[:MAX_NAMES]).strip(),
+    )
+
+
+def _group_by_wording(problems: Iterable[Problem]) -> Iterator[tuple[str, list[Problem]]]:
+    groups: dict[str, list[Problem]] = {}
+    for problem in problems:
+        groups.setdefault(problem.wording, []).append(problem)
+    for wording, group in groups.items():
+        yield wording.replace("{}", join_subjects(problem.subject for problem in group)), group
+
+
+def join_subjects(subjects: Iterable[str]) -> str:
+    """`db1 and db2`, or `app1, app2, app3 and 40 more`."""
+    names = sorted(set(subjects))
+    if len(names) <= MAX_NAMES:
+        return join_names(names)
+    return f"{', '.join(names[: MAX_NAMES - 1])} and {len(names) - MAX_NAMES + 1} more"

@@ -1,0 +1,75 @@
+"""Finds the periods in which the cluster was not observed."""
+
+from datetime import datetime, timedelta
+
+from console.cluster.base.freshness import is_unread
+from console.cluster.incidents.incident import Cause, Incident, UnobservedPeriod, format_length
+from console.cluster.incidents.naming import make_id
+from console.cluster.service.visibility import is_console_cut_off, is_console_impaired
+from console.cluster.snapshot import Snapshot
+
+MAX_SNAPSHOT_DISTANCE = timedelta(seconds=20)
+FIRST_READ_TIMEOUT = timedelta(seconds=10)
+"""Parts that are unread for longer, such as servers without a health check, are not waited for."""
+NOT_OBSERVED = "not-observed"
+
+
+class Observation:
+    """Until when the cluster was observed."""
+
+    def __init__(self, observed_until: datetime | None) -> None:
+        self.until = observed_until
+        self.since: datetime | None = None
+        """The first snapshot after the start, or after the latest unobserved period."""
+        self._first_at: datetime | None = None
+        self._obstacle = "no console or recorder was running"
+        self._suspension: tuple[datetime, datetime] | None = None
+
+    def is_usable(self, snapshot: Snapshot) -> bool:
+        """Whether a snapshot shows the cluster, and not the troubles of this console."""
+        self._first_at = self._first_at or snapshot.at
+        if suspended_s := snapshot.console.suspended_s:
+            if not self._obstacle:
+                self._suspension = snapshot.at - timedelta(seconds=suspended_s), snapshot.at
+            obstacle = "this console was suspended"
+        elif is_console_impaired(snapshot) and not snapshot.service.failing:
+            obstacle, self._suspension = "this console got too little CPU time", None
+        elif is_console_cut_off(snapshot):
+            obstacle, self._suspension = "no node answered this console", None
+        else:
+            return bool(self.since) or _is_read(snapshot) or abs(snapshot.at - self._first_at) > FIRST_READ_TIMEOUT
+        self._obstacle = self._obstacle or obstacle
+        return False
+
+    def advance(self, now: datetime) -> UnobservedPeriod | None:
+        """Note the time of a usable snapshot; return the unobserved period that it ends."""
+        before, reason, suspension = self.until, self._obstacle, self._suspension
+        self.until, self._obstacle, self._suspension = now, "", None
+        if not reason and before and now - before > MAX_SNAPSHOT_DISTANCE:
+            reason = "this console did not run, or its clock was set forward"
+        if reason:
+            self.since = now
+        if not reason or before is None:
+            return None
+        start, end = suspension or (before, now)
+        return UnobservedPeriod(started_at=min(max(start, before), end), ended_at=end, reason=reason)
+
+
+def _is_read(snapshot: Snapshot) -> bool:
+    return not any(map(is_unread, (*snapshot.balancers, *snapshot.replica_set.members, *snapshot.app_servers)))
+
+
+def report_gap(gap: UnobservedPeriod, former: tuple[str, int | None] | None, snapshot: Snapshot) -> Incident:
+    """The row of the timeline for an unobserved period; `former` is the Primary before it, with its term."""
+    text = f"Not observed for {format_length(gap.duration_s)}"
+    if former and (primary := snapshot.replica_set.primary):
+        is_same = former == (primary.name, primary.term)
+        text += f"; {'same Primary and term' if is_same else f'{primary.name} is Primary in a new term'} afterwards"
+    return Incident(
+        id=make_id(gap.started_at, NOT_OBSERVED),
+        kind="event",
+        cause=Cause(code=NOT_OBSERVED, text=text),
+        started_at=gap.started_at,
+        ended_at=gap.ended_at,
+        unobserved=(gap,),
+    )

@@ -1,0 +1,47 @@
+"""What operators do, as snapshots show it: a planned stop is no failure."""
+
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+
+from console.cluster.incidents.incident import OperatorAction, Problem
+from console.cluster.snapshot import Lease, Snapshot
+from console.cluster.snapshot.activity import Activity, read_old_activity
+
+EFFECT_DELAY = timedelta(seconds=15)
+"""How long after the end of a change its effects are still seen."""
+
+
+class PlannedStops:
+    """The nodes that a change has stopped."""
+
+    def __init__(self) -> None:
+        self._stops: dict[str, tuple[datetime, Activity]] = {}
+        """By node: when its change was last seen running."""
+        self._down: set[str] = set()
+
+    def update(self, snapshot: Snapshot, own: Activity | None, problems: Iterable[Problem]) -> set[str]:
+        """The nodes whose problems are planned; `own` is the change that this console runs."""
+        for activity in (own, snapshot.lease and _read_activity(snapshot.lease, snapshot)):
+            if activity and activity.effect.stops_service:
+                self._stops[activity.target] = snapshot.at, activity
+        down = {problem.subject for problem in problems}
+        for name, (seen_at, activity) in list(self._stops.items()):
+            is_back = name in self._down and name not in down and seen_at != snapshot.at
+            stays_stopped = name in down and not activity.effect.is_temporary
+            if is_back or (abs(snapshot.at - seen_at) > EFFECT_DELAY and not stays_stopped):
+                del self._stops[name]
+        self._down = (self._down | down) & self._stops.keys()
+        return {*self._stops, *(hold.target for hold in snapshot.holds if hold.stopped)}
+
+
+def find_running_action(snapshot: Snapshot) -> OperatorAction | None:
+    """The change that holds the lease, in any console."""
+    if (lease := snapshot.lease) is None:
+        return None
+    activity = _read_activity(lease, snapshot)
+    title = f"{activity.action} {activity.target}".strip()
+    return OperatorAction(at=snapshot.at, operator=lease.owner, title=title, run=lease.run, reason=lease.reason)
+
+
+def _read_activity(lease: Lease, snapshot: Snapshot) -> Activity:
+    return lease.activity or read_old_activity(lease.says, snapshot.node)

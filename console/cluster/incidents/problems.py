@@ -1,0 +1,113 @@
+"""Which findings are problems of an incident, and when such a problem is over."""
+
+from collections.abc import Iterator
+from datetime import datetime
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from console.cluster.base.reason import ReasonCode, classify
+from console.cluster.events.kinds import SERVING_STATES
+from console.cluster.events.sight import index_parts, is_out_of_sight
+from console.cluster.incidents.incident import Level, Problem
+from console.cluster.snapshot import AppServer, Finding, Health, Member, Severity, Snapshot
+
+
+class _ProblemType(NamedTuple):
+    level: Level
+    tier: str
+    wording: str
+    needs_critical: bool = False
+
+
+PROBLEM_TYPES = {
+    "host-down": _ProblemType(Level.NODE, "node", "the host of {} failed"),
+    "backup-lock": _ProblemType(Level.NODE, "replica_set", "a backup locked {}", needs_critical=True),
+    "certificate-expired": _ProblemType(Level.NODE, "replica_set", "the certificate of {} expired"),
+    "connections-used-up": _ProblemType(Level.NODE, "replica_set", "{} ran out of connections"),
+    "member-down": _ProblemType(Level.NODE, "replica_set", "{} failed"),
+    "member-too-stale": _ProblemType(Level.NODE, "replica_set", "{} fell too far behind"),
+    "member-silent": _ProblemType(Level.NODE, "replica_set", "{} stopped answering"),
+    "member-unknown": _ProblemType(Level.NODE, "replica_set", "{} did not answer"),
+    "member-unreachable": _ProblemType(Level.NODE, "replica_set", "{} did not answer this console"),
+    "balancer-down": _ProblemType(Level.NODE, "balancer", "{} failed"),
+    "frontend-closed": _ProblemType(Level.NODE, "balancer", "{} refused clients"),
+    "frontend-full": _ProblemType(Level.NODE, "balancer", "{} ran out of connections"),
+    "frontend-certificate-expired": _ProblemType(Level.NODE, "balancer", "the certificate of {} expired"),
+    "balancer-unknown": _ProblemType(Level.NODE, "balancer", "{} did not answer"),
+    "server-exited": _ProblemType(Level.NODE, "app", "{} failed"),
+    "service-restarted": _ProblemType(Level.NODE, "node", "{} exited and restarted automatically"),
+    "members-cut-off": _ProblemType(Level.REPLICA_SET, "replica_set", "members could not reach each other"),
+    "quorum-lost": _ProblemType(Level.REPLICA_SET, "replica_set", "majority lost", needs_critical=True),
+    "write-concern-unmet": _ProblemType(Level.REPLICA_SET, "replica_set", "too few members for the write concern"),
+    "writes-stalled": _ProblemType(Level.REPLICA_SET, "replica_set", "replication stalled", needs_critical=True),
+    "no-primary": _ProblemType(Level.REPLICA_SET, "replica_set", "no Primary"),
+    "write-probe-failing": _ProblemType(Level.REPLICA_SET, "replica_set", "{} did not acknowledge writes"),
+    "writes-interrupted": _ProblemType(Level.REPLICA_SET, "replica_set", "the Primary was unavailable"),
+    "server-down": _ProblemType(Level.APPLICATION, "app", "{} failed the health check"),
+    "server-failing": _ProblemType(Level.APPLICATION, "app", "{} failed requests"),
+    "server-unknown": _ProblemType(Level.APPLICATION, "app", "{} did not answer"),
+    "all-balancers-down": _ProblemType(Level.REQUESTS, "balancer", "all load balancers down"),
+    "no-serving-server": _ProblemType(Level.REQUESTS, "app", "no server in service in {}"),
+    "only-backup-serving": _ProblemType(Level.REQUESTS, "app", "only backup servers in service in {}"),
+    "pool-saturated": _ProblemType(Level.REQUESTS, "app", "overload in {}", needs_critical=True),
+    "requests-failing": _ProblemType(Level.REQUESTS, "app", "errors in {}"),
+    "address-failing": _ProblemType(Level.REQUESTS, "balancer", "probes of {} failed"),
+    "requests-interrupted": _ProblemType(Level.REQUESTS, "cluster", "unknown cause"),
+    "requests-stopped": _ProblemType(Level.REQUESTS, "cluster", "unknown cause"),
+}
+"""By code; the better explanation comes first."""
+UNCERTAIN_CODES = ("member-silent", "member-unknown", "member-unreachable", "balancer-unknown", "server-unknown")
+"""A late answer is enough for these."""
+INTERRUPTION_CODES = ("writes-interrupted", "requests-interrupted", "requests-stopped")
+"""Each stands for an interruption, so that it finds its incident like any other problem."""
+_RANKS = {code: rank for rank, code in enumerate(PROBLEM_TYPES)}
+
+
+def rank_problem(problem: Problem) -> tuple[int, int]:
+    """The best explanation has the lowest rank."""
+    return problem.level, _RANKS.get(problem.code, len(_RANKS))
+
+
+def make_problem(code: str, subject: str, at: datetime, evidence: str = "") -> Problem:
+    level, tier, wording, _ = PROBLEM_TYPES[code]
+    return Problem(
+        code=code, level=level, tier=tier, subject=subject, wording=wording, evidence=evidence, started_at=at
+    )
+
+
+def list_problems(snapshot: Snapshot) -> Iterator[Problem]:
+    """What is wrong now; a node can appear several times."""
+    for finding in snapshot.findings:
+        kind = PROBLEM_TYPES.get(finding.code)
+        if kind and finding.severity in (Severity.CRITICAL, None if kind.needs_critical else Severity.WARNING):
+            yield from _convert_finding(finding, snapshot)
+    if snapshot.balancers and all(balancer.health is Health.DOWN for balancer in snapshot.balancers):
+        yield make_problem("all-balancers-down", snapshot.cluster, snapshot.at)
+
+
+def _convert_finding(finding: Finding, snapshot: Snapshot) -> Iterator[Problem]:
+    code = finding.code
+    part = index_parts(snapshot).get((PROBLEM_TYPES[code].tier, finding.subject))
+    if code in UNCERTAIN_CODES and part and part.age_s is None:
+        return  # it is never read
+    reason = classify(part.reason).code if part else None
+    is_closed = reason in (ReasonCode.CONNECTION_REFUSED, ReasonCode.CONNECTION_CLOSED)
+    if code == "server-down" and is_closed and isinstance(part, AppServer) and part.database_health is not Health.DOWN:
+        code = "server-exited"
+    problem = make_problem(code, finding.subject, snapshot.at, finding.message)
+    if code in ("member-down", "server-down") and reason is ReasonCode.NO_ANSWER:
+        problem = replace(problem, wording="{} stopped answering")
+    yield replace(problem, domain=part.domain if part else "")
+
+
+def is_over(problem: Problem, snapshot: Snapshot) -> bool:
+    """Whether a problem that has no finding any more is seen to have ended."""
+    if problem.code in INTERRUPTION_CODES:
+        return True
+    part = index_parts(snapshot).get((problem.tier, problem.subject))
+    if isinstance(part, Member) and problem.level is Level.NODE:
+        return not part.configured or (part.health is Health.UP and part.state in SERVING_STATES)
+    if isinstance(part, AppServer) and problem.code != "server-failing":
+        return part.health is Health.UP
+    return not is_out_of_sight(problem.code, problem.subject, snapshot)

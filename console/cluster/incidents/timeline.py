@@ -1,0 +1,136 @@
+"""The timeline: incidents with what operators did, each change with its effects, and other events."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime, timedelta
+
+from msgspec.structs import replace
+
+from console.cluster.events.grouping import GROUP_WINDOW_S, summarize
+from console.cluster.events.timeline_entry import TimelineEntry
+from console.cluster.incidents.incident import Cause, Incident, OperatorAction
+from console.cluster.incidents.naming import make_id
+from console.cluster.incidents.planned import EFFECT_DELAY
+
+UNFINISHED_EFFECT_DELAY = timedelta(minutes=10)
+"""How long a change without an end in the journal explains events."""
+CLOCK_TOLERANCE = timedelta(seconds=2)
+"""Servers remember times in whole seconds."""
+
+
+class _Run:
+    """A change in the journal: events of its target are its effects while it runs."""
+
+    def __init__(self, records: Sequence[TimelineEntry]) -> None:
+        first, self.finished_at = records[0], records[-1].at
+        self.action = OperatorAction(
+            at=first.at,
+            operator=first.operator,
+            title=first.title,
+            run=first.run,
+            reason=first.reason,
+            outcome=first.outcome or "running",
+        )
+        self.activity = first.activity
+        self.target = (first.activity and first.activity.target) or first.subject
+        self.has_effects = first.outcome not in ("refused", "recorded", "CORRUPT")
+        self._delay = UNFINISHED_EFFECT_DELAY if first.outcome in ("", "interrupted") else EFFECT_DELAY
+        self.entries = list(records)
+        self.effects: list[Incident] = []
+
+    def covers(self, at: datetime, tolerance: timedelta = timedelta()) -> bool:
+        return self.has_effects and self.action.at - at <= tolerance and at - self.finished_at <= self._delay
+
+    def explains(self, incident: Incident) -> bool:
+        """Whether it was planned, which the servers do not remember and a console without the lease does not see."""
+        if not self.covers(incident.started_at, CLOCK_TOLERANCE if incident.is_remembered else timedelta()):
+            return False
+        is_target = incident.cause.subjects == (self.target,)
+        if not incident.is_failure:
+            return is_target or bool(incident.takeovers)
+        if not (is_target and self.activity and self.activity.effect.stops_service) or incident.interruptions:
+            return False
+        if self.activity.effect.is_temporary:
+            return incident.started_at <= self.finished_at and self.action.outcome in ("done", "running")
+        return self.action.outcome in ("done", "running")
+
+    def add_effect(self, entry: TimelineEntry) -> None:
+        activity, is_stop = self.activity, entry.is_loss and entry.node_name == self.target and not entry.stopped_by
+        if is_stop and activity and activity.effect.stops_service:
+            entry = replace(entry, stopped_by=activity.action, message=f"{self.target}: stopped by {activity.action}")
+        self.entries.append(entry)
+
+    def to_row(self, number: int) -> Incident:
+        entries = tuple(sorted(self.entries, key=lambda entry: entry.at))
+        return Incident(
+            id=make_id(self.action.at, self.action.run or f"record-{number}"),
+            kind="change",
+            cause=Cause(code="change", text=self.action.describe(), subjects=(self.target,) if self.target else ()),
+            started_at=entries[0].at,
+            ended_at=entries[-1].at,
+            consequences=tuple(part for effect in self.effects for part in effect.consequences),
+            interruptions=tuple(part for effect in self.effects for part in effect.interruptions),
+            actions=(self.action,),
+            entries=entries,
+        )
+
+
+def build_timeline(incidents: Iterable[Incident], entries: Iterable[TimelineEntry]) -> tuple[Incident, ...]:
+    """All rows, the newest first; `entries` are the records of the journal, and events outside of incidents."""
+    ordered = sorted(entries, key=lambda entry: entry.at)
+    runs = _collect_runs(ordered)
+    rows, unexplained = [], []
+    for incident in incidents:
+        if run := next((run for run in runs if run.explains(incident)), None):
+            run.effects.append(incident)
+            for entry in incident.entries:
+                run.add_effect(entry)
+        else:
+            rows.append(_add_actions(incident, runs))
+    for entry in (entry for entry in ordered if not entry.operator):
+        running = [run for run in runs if run.covers(entry.at)]
+        own = (run for run in running if run.target and run.target == entry.node_name)
+        if run := next(own, running[0] if running and (entry.is_symptom or entry.kind in ("hold", "lease")) else None):
+            run.add_effect(entry)
+        else:
+            unexplained.append(entry)
+    rows += [*(run.to_row(len(runs) - index) for index, run in enumerate(runs)), *_group_events(unexplained)]
+    return tuple(sorted(rows, key=lambda row: row.started_at, reverse=True))
+
+
+def _collect_runs(entries: Iterable[TimelineEntry]) -> list[_Run]:
+    """The newest first."""
+    records: dict[object, list[TimelineEntry]] = {}
+    for entry in entries:
+        if entry.operator:
+            records.setdefault(entry.run or (entry.at, entry.title), []).append(entry)
+    return [_Run(group) for group in reversed(records.values())]
+
+
+def _add_actions(incident: Incident, runs: Iterable[_Run]) -> Incident:
+    """The journal knows more than the lease: results, short runs, and repairs without the lease."""
+    if not incident.is_failure:
+        return incident
+    actions = {action.run: action for action in incident.actions}
+    for run in runs:
+        is_during = incident.started_at <= run.action.at <= (incident.ended_at or run.action.at)
+        if run.has_effects and (is_during or run.covers(incident.started_at) or run.action.run in actions):
+            actions[run.action.run] = run.action
+    return replace(incident, actions=tuple(sorted(actions.values(), key=lambda action: action.at)))
+
+
+def _group_events(entries: Iterable[TimelineEntry]) -> Iterator[Incident]:
+    groups: list[list[TimelineEntry]] = []
+    for entry in entries:
+        if not groups or (entry.at - groups[-1][-1].at).total_seconds() > GROUP_WINDOW_S:
+            groups.append([])
+        groups[-1].append(entry)
+    for group in map(tuple, groups):
+        cause, start = Cause(code="event", text=summarize(group).message), group[0].at
+        yield Incident(
+            id=make_id(start, "event"),
+            kind="event",
+            cause=cause,
+            started_at=start,
+            ended_at=group[-1].at,
+            entries=group,
+        )

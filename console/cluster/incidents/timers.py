@@ -1,0 +1,242 @@
+"""Times interruptions. The answers of a snapshot decide whether clients fail; the evidence shows since when."""
+
+from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
+
+from msgspec.structs import replace
+
+from console.cluster.incidents.incident import Interruption, ServiceName, UnobservedPeriod
+from console.cluster.snapshot import Health, Result, Snapshot
+
+MIN_RECOVERY = timedelta(seconds=3)
+"""A shorter success does not end an interruption."""
+DETECTION_DELAY = timedelta(seconds=10)
+"""The answer of a snapshot changes up to this long after the first evidence."""
+MAX_BRIDGED_GAP_S = 30.0
+"""Failures before and after a longer unobserved period are separate interruptions."""
+MAX_READING_DISTANCE = timedelta(seconds=4)
+"""An end that lies between two readings further apart is an estimate."""
+BUSY_WRITE_AGE = timedelta(seconds=1.5)
+"""If the newest write is no older, clients write often enough to serve as a probe."""
+LOST_MEMBER_CODES = ("member-down", "member-silent")
+
+
+class Timer:
+    """The latest interruption of one service."""
+
+    service: ServiceName
+
+    def __init__(self) -> None:
+        self.latest: Interruption | None = None
+        self.count = 0
+        """Rises with each new interruption."""
+        self._working_at: datetime | None = None
+        """The latest snapshot without a failure; None if there was none since the last unobserved period."""
+        self._noticed_at = self._failing_at = datetime.fromtimestamp(0, UTC)
+        self._complete_s = 0.0
+        """Seconds of complete failure minus seconds of partial failure."""
+        self._is_start_measured = False
+
+    @property
+    def is_running(self) -> bool:
+        return self.latest is not None and self.latest.ended_at is None
+
+    def resume(self, interruption: Interruption) -> None:
+        """Continue a stored interruption."""
+        self.latest, self._noticed_at = interruption, interruption.started_at
+        self._failing_at = interruption.started_at
+
+    def skip(self, gap: UnobservedPeriod, snapshot: Snapshot) -> None:
+        """Note an unobserved period that ended before this snapshot."""
+        self._working_at = None
+        lasts = gap.duration_s <= MAX_BRIDGED_GAP_S and self._is_failing(snapshot)
+        if self.latest and self.is_running and not lasts:
+            self.latest = replace(self.latest, ended_at=max(gap.started_at, self.latest.started_at), is_minimum=True)
+
+    def advance(self, snapshot: Snapshot) -> None:
+        now, latest = snapshot.at, self.latest
+        if self._is_failing(snapshot):
+            if latest is None or not (self.is_running or self._is_relapse(now)):
+                latest = self._start(now)
+            is_partial = snapshot.service.answers[self.service].result is Result.PARTLY
+            self._complete_s += max(0.001, (now - self._failing_at).total_seconds()) * (-1 if is_partial else 1)
+            self._failing_at = now
+            self.latest = replace(latest, ended_at=None, is_measured=False, is_partial=self._complete_s < 0)
+        elif self._is_visible(snapshot):
+            self._working_at = now
+            if latest and self.is_running:
+                self.latest = replace(latest, ended_at=now)
+        if self.latest:
+            self.latest = self._apply_evidence(self.latest, snapshot)
+
+    def _start(self, now: datetime) -> Interruption:
+        self.count += 1
+        self._noticed_at = self._failing_at = now
+        self._complete_s, self._is_start_measured = 0.0, False
+        return Interruption(service=self.service, started_at=now, is_minimum=self._working_at is None)
+
+    def _is_relapse(self, now: datetime) -> bool:
+        return abs(now - self._failing_at) <= MIN_RECOVERY
+
+    def _is_failing(self, snapshot: Snapshot) -> bool:
+        raise NotImplementedError
+
+    def _is_visible(self, snapshot: Snapshot) -> bool:
+        """Whether a failure would show."""
+        raise NotImplementedError
+
+    def _apply_evidence(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
+        raise NotImplementedError
+
+
+class RequestTimer(Timer):
+    """Times failed requests by the readings of probes and counters."""
+
+    service = "requests"
+
+    def __init__(self, *results: Result) -> None:
+        """These results count as a failure."""
+        super().__init__()
+        self._results = results
+
+    def _is_failing(self, snapshot: Snapshot) -> bool:
+        return snapshot.service.requests.result in self._results
+
+    def _is_visible(self, snapshot: Snapshot) -> bool:
+        if snapshot.service.requests.result is not Result.NOT_MEASURED:
+            return True
+        is_first_reading = self._working_at is None and snapshot.service.requests.pending
+        return not is_first_reading and any(balancer.health is Health.UP for balancer in snapshot.balancers)
+
+    def _apply_evidence(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
+        periods = [
+            period
+            for period in snapshot.service.request_failures
+            if self._noticed_at - DETECTION_DELAY <= period.start[1] <= self._failing_at + MIN_RECOVERY / 10
+            and (period.end is None or period.end[1] >= self._noticed_at - MIN_RECOVERY)
+        ]
+        if not periods or interruption.is_minimum:
+            return interruption
+        if snapshot.at - self._noticed_at <= DETECTION_DELAY:
+            after, before = _narrow_start([period.start for period in periods])
+            if after <= self._noticed_at:
+                self._is_start_measured = before - after <= MAX_READING_DISTANCE
+                start = before - min(before - after, MAX_READING_DISTANCE) / 2
+                interruption = replace(interruption, started_at=_round(min(start, self._noticed_at)))
+        ends = [period.end for period in periods if period.end]
+        if interruption.ended_at != snapshot.at or not ends:
+            return interruption
+        after, before = _narrow_end(ends)
+        is_exact = before - after <= MAX_READING_DISTANCE and snapshot.at - before <= DETECTION_DELAY
+        is_measured = self._is_start_measured and is_exact and any(period.is_measured for period in periods)
+        return replace(interruption, ended_at=_round(after + (before - after) / 2), is_measured=is_measured)
+
+
+def _narrow_start(bounds: Sequence[tuple[datetime, datetime]]) -> tuple[datetime, datetime]:
+    """The first failure of any source, and the last success before it."""
+    before = min(before for _, before in bounds)
+    return max(after for after, _ in bounds if after <= before), before
+
+
+def _narrow_end(bounds: Sequence[tuple[datetime, datetime]]) -> tuple[datetime, datetime]:
+    """The last failure of any source, and the first success after it."""
+    after = max(after for after, _ in bounds)
+    return after, min(before for _, before in bounds if before >= after)
+
+
+def _round(at: datetime) -> datetime:
+    """Times from the monotonic clock differ by microseconds between snapshots."""
+    return at - timedelta(microseconds=at.microsecond % 10_000)
+
+
+class WriteTimer(Timer):
+    """Times failed writes by the write probe, and by the members' own times of acknowledged writes."""
+
+    service = "writes"
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._primary: tuple[str, int | None] | None = None
+        """Name and term of the last Primary that was seen."""
+        self._succeeded_at: datetime | None = None
+        self._has_writer = False
+        """The probe or clients wrote steadily at that time."""
+        self._is_recovery_proved = True
+
+    def skip(self, gap: UnobservedPeriod, snapshot: Snapshot) -> None:
+        super().skip(gap, snapshot)
+        self._is_recovery_proved = gap.duration_s > MAX_BRIDGED_GAP_S or self._is_recovery_proved
+        if gap.duration_s > MAX_BRIDGED_GAP_S or snapshot.replica_set.primary:
+            self._primary, self._succeeded_at, self._has_writer = None, None, False
+
+    def advance(self, snapshot: Snapshot) -> None:
+        primary = snapshot.replica_set.primary
+        if primary and self._primary not in (None, (primary.name, primary.term)) and not self.is_running:
+            # The whole election lay between two snapshots.
+            gap = timedelta(seconds=snapshot.replica_set.primary_gap_s or 0.0)
+            self.latest = self._start(snapshot.at - gap)
+        super().advance(snapshot)
+        if primary:
+            self._primary = primary.name, primary.term
+        self._note_success(snapshot)
+
+    def _note_success(self, snapshot: Snapshot) -> None:
+        answer, facts = snapshot.service.writes, snapshot.replica_set.facts
+        if self.is_running:
+            self._is_recovery_proved = False
+        elif answer.result is Result.YES:
+            read_at = snapshot.at - timedelta(seconds=answer.age_s or 0.0)
+            written_at = facts.last_acknowledged_at
+            is_busy = written_at is not None and read_at - written_at <= BUSY_WRITE_AGE
+            self._has_writer = is_busy or bool(facts.write_probe and facts.write_probe.latency_ms is not None)
+            self._succeeded_at = written_at if is_busy else read_at
+            self._is_recovery_proved = True
+
+    def _start(self, now: datetime) -> Interruption:
+        self._is_recovery_proved = False
+        return super()._start(now)
+
+    def _is_relapse(self, now: datetime) -> bool:
+        is_unproved = not self._is_recovery_proved and now - self._failing_at <= DETECTION_DELAY
+        return is_unproved or super()._is_relapse(now)
+
+    def _is_failing(self, snapshot: Snapshot) -> bool:
+        """Members report a lost Primary for some more seconds, in which the answer is still open."""
+        if snapshot.service.writes.failing or snapshot.replica_set.primary or self._primary is None:
+            return snapshot.service.writes.failing
+        return any(f.code in LOST_MEMBER_CODES and f.subject == self._primary[0] for f in snapshot.findings)
+
+    def _is_visible(self, snapshot: Snapshot) -> bool:
+        return snapshot.replica_set.primary is not None
+
+    def _apply_evidence(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
+        if interruption.is_partial:
+            return interruption
+        if self.is_running or interruption.ended_at == snapshot.at:
+            interruption = self._time_start(interruption, snapshot)
+        if interruption.ended_at is None:
+            return interruption
+        facts, answer = snapshot.replica_set.facts, snapshot.service.writes
+        end, earliest = facts.writable_since, max(interruption.started_at, self._failing_at - DETECTION_DELAY)
+        if end and earliest <= end <= self._failing_at + timedelta(seconds=MAX_BRIDGED_GAP_S):
+            is_minimum = interruption.is_minimum and not self._is_start_measured
+            return replace(interruption, ended_at=end, is_measured=self._is_start_measured, is_minimum=is_minimum)
+        if self._is_recovery_proved or interruption.is_minimum or answer.result is not Result.YES:
+            return interruption
+        end = snapshot.at - timedelta(seconds=answer.age_s or 0.0)
+        is_probed = facts.write_probe is not None and facts.write_probe.latency_ms is not None
+        if end <= self._noticed_at:  # a result from before the failure
+            return interruption
+        return replace(interruption, ended_at=end, is_measured=self._is_start_measured and is_probed)
+
+    def _time_start(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
+        former = snapshot.member(self._primary[0]) if self._primary else None
+        if former and former.health is Health.UP and not former.writable:
+            return interruption  # it has reported its step-down at once, which is more exact than the last reading
+        evidence = [self._succeeded_at, snapshot.replica_set.facts.last_acknowledged_at]
+        if interruption.started_at < self._noticed_at:
+            evidence.append(interruption.started_at)
+        if not (successes := [at for at in evidence if at and at < self._noticed_at]):
+            return interruption
+        self._is_start_measured = self._has_writer
+        return replace(interruption, started_at=max(successes), is_minimum=False)

@@ -1,0 +1,210 @@
+"""Turns a series of snapshots into incidents, without I/O and without a clock of its own."""
+
+from collections import deque
+from collections.abc import Iterable, Sequence
+from datetime import datetime, timedelta
+from typing import Any
+
+from msgspec.structs import replace
+
+from console.cluster.events.changes import ChangeTracker
+from console.cluster.events.timeline_entry import TimelineEntry, to_timeline_entry
+from console.cluster.incidents import lifecycle
+from console.cluster.incidents.attribution import CONSEQUENCE_DELAY, find_incident
+from console.cluster.incidents.incident import Incident, Level, Problem, Takeover, UnobservedPeriod
+from console.cluster.incidents.naming import name_incident, start_incident
+from console.cluster.incidents.observation import Observation, report_gap
+from console.cluster.incidents.planned import PlannedStops, find_running_action
+from console.cluster.incidents.problems import is_over, list_problems, make_problem, rank_problem
+from console.cluster.incidents.timers import RequestTimer, Timer, WriteTimer
+from console.cluster.snapshot import Result, Snapshot
+from console.cluster.snapshot.activity import Activity
+
+MAX_INCIDENTS = MAX_EVENTS = 500
+MAX_PARTS = 200
+"""Of each kind in one incident, such as events: a node may fail again and again for days."""
+MIN_REPORTED_GAP_S = 2.0
+
+
+class IncidentTracker:
+    """The incidents of one cluster. Feed it each snapshot that differs, and one at least every 5 s."""
+
+    def __init__(self, stored: Iterable[Incident] = (), observed_until: datetime | None = None) -> None:
+        """Continue from stored incidents; `observed_until` is the time of the last snapshot that they come from."""
+        self.events: deque[TimelineEntry] = deque(maxlen=MAX_EVENTS)
+        """Events that belong to no incident."""
+        self._reported = {incident.id: incident for incident in sorted(stored, key=lambda i: i.started_at)}
+        self._open = {i.id: i for i in self._reported.values() if i.is_open and i.problems}
+        """Also those that are not certain enough to be reported yet."""
+        known_until = (i.started_at + timedelta(seconds=i.duration_s) for i in self._open.values())
+        self._observation = Observation(observed_until or max(known_until, default=None))
+        self._changes = ChangeTracker()
+        self._planned = PlannedStops()
+        self._primary: tuple[str, int | None] | None = None
+        self._timers: dict[str, Timer] = {
+            "writes-interrupted": WriteTimer(),
+            "requests-interrupted": RequestTimer(Result.PARTLY, Result.NO),
+            "requests-stopped": RequestTimer(Result.NO),  # a second fault may stop what a first one has left
+        }
+        self._slots: dict[str, tuple[str, int]] = {}
+        """For each timer, the incident and the position of its latest interruption."""
+        for incident in self._open.values():
+            self._resume_timers(incident)
+
+    @property
+    def incidents(self) -> tuple[Incident, ...]:
+        """Failures, elections and unobserved periods, the newest first."""
+        return tuple(sorted(self._reported.values(), key=lambda incident: incident.started_at, reverse=True))
+
+    def advance(self, snapshot: Snapshot, activity: Activity | None = None) -> tuple[Incident, ...]:
+        """Return the incidents that are new or have changed; `activity` is the change that this console runs."""
+        if not self._observation.is_usable(snapshot):
+            return ()
+        gap = self._observation.advance(snapshot.at)
+        finished = self._skip(gap, snapshot) if gap else []
+        problems = list(list_problems(snapshot))
+        planned = self._planned.update(snapshot, activity, problems)
+        self._forget_planned(planned)
+        problems = [problem for problem in problems if problem.subject.partition("/")[0] not in planned]
+        self._update_problems([*problems, *self._advance_timers(snapshot)], snapshot)
+        self._copy_interruptions()
+        self._note_primary(snapshot, is_observed=gap is None)
+        self._note_events(snapshot)
+        return self._report([*finished, *self._review(snapshot)])
+
+    def _resume_timers(self, incident: Incident) -> None:
+        for index, interruption in enumerate(incident.interruptions):
+            active = (problem.code for problem in incident.problems if problem.ended_at is None)
+            codes = (code for code in active if code in self._timers)
+            own = [code for code in codes if self._timers[code].service == interruption.service]
+            if own and interruption.ended_at is None:
+                self._timers[own[0]].resume(interruption)
+                self._slots[own[0]] = incident.id, index
+
+    def _change(self, incident_id: str, **fields: Any) -> None:
+        self._open[incident_id] = replace(self._open[incident_id], **fields)
+
+    def _append(self, incident_id: str, field: str, part: object) -> None:
+        """Add a part; beyond the limit it replaces the newest one."""
+        self._change(incident_id, **{field: (*getattr(self._open[incident_id], field)[: MAX_PARTS - 1], part)})
+
+    def _skip(self, gap: UnobservedPeriod, snapshot: Snapshot) -> list[Incident]:
+        for timer in self._timers.values():
+            timer.skip(gap, snapshot)
+        self._copy_interruptions()
+        for incident in list(self._open.values()):
+            if incident.id not in self._reported and lifecycle.is_uncertain(incident):
+                del self._open[incident.id]  # the first signs of this console's own trouble
+            elif any(problem.ended_at is None for problem in incident.problems):
+                self._append(incident.id, "unobserved", gap)
+        return [report_gap(gap, self._primary, snapshot)] if gap.duration_s >= MIN_REPORTED_GAP_S else []
+
+    def _forget_planned(self, planned: set[str]) -> None:
+        """The lease of another console may be read a moment after the stop that it explains."""
+        for incident in [i for i in self._open.values() if planned and i.id not in self._reported]:
+            if problems := tuple(problem for problem in incident.problems if problem.subject not in planned):
+                self._change(incident.id, problems=problems)
+            else:
+                self.events += self._open.pop(incident.id).entries
+
+    def _advance_timers(self, snapshot: Snapshot) -> Iterable[Problem]:
+        for code, timer in self._timers.items():
+            count = timer.count
+            timer.advance(snapshot)
+            if timer.count != count:
+                self._slots.pop(code, None)
+            if timer.is_running or timer.count != count:
+                answer = snapshot.service.answers[timer.service]
+                yield make_problem(code, snapshot.cluster, snapshot.at, answer.evidence if answer.failing else "")
+
+    def _update_problems(self, problems: Sequence[Problem], snapshot: Snapshot) -> None:
+        current = {problem.key: problem for problem in sorted(problems, key=rank_problem, reverse=True)}
+        for incident in list(self._open.values()):
+            kept = []
+            has_other_cause = any(problem.level < Level.APPLICATION for problem in incident.problems)
+            for known in incident.problems:
+                now = current.get(known.key)
+                if now is None or (known.ended_at and known.level is not Level.NODE):
+                    has_ended = known.ended_at is None and is_over(known, snapshot)
+                    kept.append(replace(known, ended_at=snapshot.at) if has_ended else known)
+                elif now.level >= known.level or not has_other_cause:  # otherwise it was no consequence after all
+                    kept.append(lifecycle.update_problem(known, current.pop(known.key)))
+            self._change(incident.id, problems=tuple(kept))
+        for problem in sorted(current.values(), key=rank_problem):
+            self._add_problem(problem, snapshot)
+
+    def _add_problem(self, problem: Problem, snapshot: Snapshot) -> None:
+        relapsed = (i for i in self._open.values() if lifecycle.is_relapse(problem, i))
+        if incident := next(relapsed, None) or find_incident(problem, self._open.values(), snapshot):
+            problems = {known.key: known for known in incident.problems}
+            problems[problem.key] = lifecycle.update_problem(problems.get(problem.key, problem), problem)
+            self._change(incident.id, problems=tuple(problems.values()))
+            return
+        incident = replace(start_incident(problem), is_start_known=snapshot.at != self._observation.since)
+        while incident.id in self._open or incident.id in self._reported:
+            incident = replace(incident, id=f"{incident.id}-2")
+        self._open[incident.id] = incident
+
+    def _copy_interruptions(self) -> None:
+        owners = {p.code: i.id for i in self._open.values() for p in i.problems if p.ended_at is None}
+        if owners.get("requests-stopped") == owners.get("requests-interrupted"):
+            owners.pop("requests-stopped", None)
+        for code, timer in self._timers.items():
+            if code in owners and self._slots.get(code, ("",))[0] not in self._open:
+                self._append(owners[code], "interruptions", timer.latest)
+                self._slots[code] = owners[code], len(self._open[owners[code]].interruptions) - 1
+            owner, index = self._slots.get(code, ("", 0))
+            if owner in self._open:
+                parts = self._open[owner].interruptions
+                self._change(owner, interruptions=(*parts[:index], timer.latest, *parts[index + 1 :]))
+
+    def _note_primary(self, snapshot: Snapshot, *, is_observed: bool) -> None:
+        if (primary := snapshot.replica_set.primary) is None:
+            return
+        former, self._primary = self._primary, (primary.name, primary.term)
+        owner, _ = self._slots.get("writes-interrupted", ("", 0))
+        if former != self._primary and owner in self._open and is_observed and snapshot.at != self._observation.since:
+            is_same = former is not None and former[0] == primary.name
+            takeover = Takeover(at=snapshot.at, term=primary.term, member=primary.name, is_reelection=is_same)
+            self._append(owner, "takeovers", takeover)
+
+    def _note_events(self, snapshot: Snapshot) -> None:
+        if action := self._open and find_running_action(snapshot):
+            for incident in list(self._open.values()):
+                if all(known.run != action.run for known in incident.actions):
+                    self._append(incident.id, "actions", action)
+        if not (changes := self._changes.advance(snapshot)):
+            return
+        owners = {problem.subject: i.id for i in self._open.values() for problem in i.problems}
+        times = ((p.ended_at or p.started_at, i.id) for i in self._open.values() for p in i.problems)
+        _, latest = max((pair for pair in times if snapshot.at - pair[0] <= CONSEQUENCE_DELAY), default=(None, ""))
+        for entry in (to_timeline_entry(snapshot.at, change) for change in changes):
+            owner = owners.get(entry.node_name) or owners.get(entry.subject.partition("/")[0])
+            if owner := owner or (latest if entry.is_symptom else ""):
+                self._append(owner, "entries", entry)
+            else:
+                self.events.append(entry)
+
+    def _review(self, snapshot: Snapshot) -> Iterable[Incident]:
+        """Close the incidents that are over, and yield all that are to be reported."""
+        for incident in list(self._open.values()):
+            if incident != self._reported.get(incident.id):
+                self._open[incident.id] = name_incident(incident)
+            is_failure = incident.id in self._reported or lifecycle.is_confirmed(incident, snapshot.at)
+            if (end := lifecycle.find_end(incident, snapshot)) is None:
+                yield from [self._open[incident.id]] if is_failure else []
+                continue
+            closed = replace(self._open.pop(incident.id), ended_at=end)
+            if is_failure or closed.takeovers:
+                yield closed if is_failure else lifecycle.to_handover(closed)
+            else:
+                self.events += closed.entries
+
+    def _report(self, incidents: Iterable[Incident]) -> tuple[Incident, ...]:
+        changed = {incident.id: incident for incident in incidents if incident != self._reported.get(incident.id)}
+        self._reported |= changed
+        if (excess := len(self._reported) - MAX_INCIDENTS) > 0:
+            closed = (incident for incident in self._reported.values() if not incident.is_open)
+            for incident in sorted(closed, key=lambda incident: incident.started_at)[:excess]:
+                del self._reported[incident.id]
+        return tuple(changed.values())

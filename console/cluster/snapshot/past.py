@@ -1,0 +1,59 @@
+"""Evidence of the past: when requests failed, and what the members remember. Times are by this machine's clock."""
+
+from datetime import datetime
+
+from console.cluster.base.immutable import Immutable
+
+
+class FailurePeriod(Immutable, kw_only=True):
+    """When one probe or counter showed failed requests. Each end is known to lie between two readings."""
+
+    start: tuple[datetime, datetime]
+    end: tuple[datetime, datetime] | None = None
+    is_measured: bool = True
+    """False if it shows only that a load balancer was down."""
+
+
+class PastElection(Immutable, kw_only=True):
+    """An election that was won. Members are given by their addresses in the configuration."""
+
+    term: int
+    stopped_at: datetime
+    """The last write before it."""
+    resumed_at: datetime
+    winner: str = ""
+    """Empty if no member remembers it."""
+    voters: tuple[str, ...] = ()
+    """The other members that are known to have taken part."""
+    is_handover: bool | None = None
+    """The former Primary stepped down in good order; None if unknown."""
+
+
+class MemberHistory(Immutable, kw_only=True):
+    """The latest start and the latest absence of a member; each time is None if unknown."""
+
+    address: str
+    started_at: datetime | None = None
+    returned_at: datetime | None = None
+    """When the other members reached it again."""
+    lost_at: datetime | None = None
+    """Its last heartbeat, if it is down."""
+
+
+class SetHistory(Immutable, kw_only=True):
+    """What the members of a replica set remember."""
+
+    elections: tuple[PastElection, ...] = ()
+    """The oldest first."""
+    members: tuple[MemberHistory, ...] = ()
+    problem: str = ""
+    """Why elections may be missing."""
+
+
+class AutomaticRestart(Immutable, kw_only=True):
+    """The latest time that a service manager started a service again after it had exited."""
+
+    count: int
+    """All such restarts since it was last started by hand."""
+    exited_at: datetime
+    started_at: datetime
