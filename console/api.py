@@ -44,6 +44,7 @@ from console.cluster.snapshot import (
     WrittenLine as WrittenLine,
 )
 from console.cluster.snapshot.activity import Activity as Activity, Effect as Effect, read_effect as read_effect
+from console.cluster.snapshot.cluster import Stop as Stop
 from console.cluster.text import clean as clean, join_names as join_names, parse_digits as parse_digits
 from console.cluster.views import (
     BalancerView as BalancerView,

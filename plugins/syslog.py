@@ -27,6 +27,7 @@ ESSENTIAL_FIELDS = (
     "event.outcome",
     "user.name",
     "user.sudo",
+    "user.stated",
     "web.login",
     "source.ip",
     "host.name",

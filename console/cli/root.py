@@ -1,5 +1,6 @@
 """The top-level command; each subcommand is in a file of its own, and without one the console opens."""
 
+import os
 import shlex
 from contextlib import suppress
 from importlib import import_module
@@ -49,6 +50,7 @@ class LazyGroup(click.Group):
 @click.group(cls=LazyGroup, invoke_without_command=True, context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(console.__version__, prog_name="watchkeeper")
 @click.option("--read-only", is_flag=True, help="Do not allow changes.")
+@click.option("--operator", metavar="NAME", help="Your name, if the account is shared (default: WATCHKEEPER_OPERATOR).")
 @click.option("--theme", metavar="NAME", help="Color theme of the console.")
 @click.option("--no-mouse", is_flag=True, help="Do not use the mouse; the terminal can select text.")
 @click.option(
@@ -63,6 +65,7 @@ class LazyGroup(click.Group):
 def root(
     context: click.Context,
     read_only: bool,
+    operator: str | None,
     theme: str | None,
     no_mouse: bool,
     ascii_only: bool,
@@ -74,6 +77,8 @@ def root(
     Without a command, the console opens. Without a terminal, the status is printed once.
     """
     context.ensure_object(Settings).read_only |= read_only
+    if operator is not None:
+        os.environ["WATCHKEEPER_OPERATOR"] = operator
     if context.invoked_subcommand is not None:
         return
     full_screen = not plain and can_show_tui()

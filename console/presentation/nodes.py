@@ -35,9 +35,17 @@ def list_components(snapshot: Snapshot) -> dict[str, Sequence[Component]]:
 
 def present_node(snapshot: Snapshot, tier: str, name: str) -> list[Section]:
     """Its own facts, then what others report about it; empty if the tier has nothing of this name."""
+    sections, hold = _present_component(snapshot, tier, name), snapshot.find_hold(name)
+    if sections and hold:
+        title, rows = sections[0]
+        sections[0] = Section(title, [*list_facts({"hold": hold.describe(snapshot.at)}), *rows])
+    return sections
+
+
+def _present_component(snapshot: Snapshot, tier: str, name: str) -> list[Section]:
     match next((part for part in list_components(snapshot)[tier] if part.name == name), None):
         case AppServer() as server:
-            return _present_server(server, snapshot)
+            return _present_server(server)
         case Balancer() as balancer:
             return [_present_balancer(balancer, snapshot)]
         case Member() as member:
@@ -57,9 +65,8 @@ def _collect_facts(part: Component, health_label: str, facts: dict[str, object],
     return Section("Facts", [*first, health, *list_facts({**location, **facts, "last seen": format_age(part.age_s)})])
 
 
-def _present_server(server: AppServer, snapshot: Snapshot) -> list[Section]:
+def _present_server(server: AppServer) -> list[Section]:
     facts: dict[str, object] = {
-        "hold": next((hold.describe(snapshot.at) for hold in snapshot.holds if hold.target == server.name), None),
         "latency": format_number(server.latency_ms, "{:.0f} ms"),
         "database": server.database_health,
     }

@@ -10,6 +10,7 @@ from typing import Any
 from bson.codec_options import CodecOptions
 from bson.errors import BSONError
 from msgspec import to_builtins
+from msgspec.structs import asdict
 from pymongo import ReturnDocument
 from pymongo.asynchronous.collection import AsyncCollection
 from pymongo.errors import PyMongoError, ServerSelectionTimeoutError
@@ -117,8 +118,9 @@ class MongoLease:
     async def hold(self, hold: Hold) -> None:
         fields = {"admin": str(hold.admin), "owner": hold.owner, "reason": hold.reason, "stopped": hold.stopped}
         times = {"since": hold.since, "until": hold.until}
+        stop = {"later_stop": asdict(hold.later_stop)} if hold.later_stop else {}
         async with self._open_collection("holds") as holds:
-            await holds.replace_one({"_id": hold.target}, fields | times, upsert=True)
+            await holds.replace_one({"_id": hold.target}, fields | times | stop, upsert=True)
 
     async def bar(self, address: str, until: datetime | None) -> None:
         async with self._open_collection("bars") as bars:

@@ -110,6 +110,7 @@ def parse_freeze(document: Document) -> api.Bar:
 
 
 def parse_hold(document: Document) -> api.Hold:
+    stop = document.get("later_stop")
     return api.Hold(
         target=str(document["_id"]),
         admin=api.Admin(document["admin"]),
@@ -118,4 +119,5 @@ def parse_hold(document: Document) -> api.Hold:
         since=document["since"],
         until=document["until"],
         stopped=bool(document.get("stopped")),  # absent in documents of older consoles
+        later_stop=api.Stop(owner=stop["owner"], reason=stop["reason"], since=stop["since"]) if stop else None,
     )

@@ -6,7 +6,7 @@ from console.change.engine.lease import HeldLease, LeaseTaken, describe_holder
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
 from console.change.journal.host_lock import HostLock, HostLockTaken
-from console.change.journal.record import identify_writer
+from console.change.journal.record import format_owner as format_owner
 from console.change.model.events import EventKind, join_sentences
 from console.change.model.plan import describe_refusals
 from console.change.planning.planner import check_lease_takeover
@@ -20,11 +20,6 @@ NO_LEASE_HINT = "To continue without it, make sure that no other change is runni
 
 class LockLost(Exception):
     """The run no longer holds the lock and must not send anything; the message gives the reason."""
-
-
-def format_owner() -> str:
-    """The user and host of this console: `ann@bastion1`."""
-    return f"{identify_writer()['user.name']}@{identify_writer()['host.name']}"
 
 
 class ClusterLock:

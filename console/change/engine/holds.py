@@ -1,13 +1,17 @@
-"""Records for all consoles which servers are out of service and why, and which members cannot be elected."""
+"""Records for all consoles which nodes are out of service and why, and which members cannot be elected."""
 
 from datetime import UTC, datetime, timedelta
+
+from msgspec.structs import replace
 
 from console.change.engine.cluster_lock import ClusterLock, LockLost, format_owner
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.model.plan import PlannedHold
 from console.cluster.base.times import format_time
-from console.cluster.snapshot import Admin, Hold
+from console.cluster.snapshot import Admin, Health, Hold
+from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.cluster import Stop
 from console.ports.protocols import LeaseStore, Refused, Unclear
 
 
@@ -21,7 +25,32 @@ async def record_holds(run: Run, cluster: LiveCluster, lock: ClusterLock, *, rol
         cluster.watch.forget_lost_state(run.plan.target)  # a drain that was lost in a reload is no longer wanted
     store = None if lock.without_lease else cluster.lease_store
     message = await _record_hold(run, cluster, lock, store, rolled_back)
+    if store and run.plan.steps and run.plan.hold is None and run.plan.effect in (Effect.STOP, Effect.START):
+        message += await _record_later_stop(run, lock, store, rolled_back)
+    await refresh_holds(cluster, lock)
     return message + await _record_election_blocks(run, lock, store, rolled_back)
+
+
+async def refresh_holds(cluster: LiveCluster, lock: ClusterLock) -> None:
+    """Read the holds now: they are otherwise read in the background, and the next plan depends on them."""
+    if cluster.lease_store and not lock.without_lease:
+        view = await cluster.lease_store.look()
+        if view.health is Health.UP:
+            cluster.watch.set_holds(view.holds)
+
+
+async def _record_later_stop(run: Run, lock: ClusterLock, store: LeaseStore, rolled_back: bool) -> str:
+    """Add a stop to the hold that the server already has, or remove it after a start."""
+    hold = next((hold for hold in (await store.look()).holds if hold.target == run.plan.target), None)
+    if hold is None or rolled_back:
+        return ""
+    stop = Stop(owner=format_owner(), reason=run.confirmation.reason, since=datetime.now(UTC))
+    try:
+        await lock.check_held()
+        await store.hold(replace(hold, later_stop=stop if run.plan.effect is Effect.STOP else None))
+    except (Refused, Unclear, LockLost) as problem:
+        return f"; other consoles will not show this change: {problem}"
+    return ""
 
 
 async def _record_hold(

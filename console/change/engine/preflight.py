@@ -3,6 +3,7 @@
 import shlex
 
 from console.change.engine.cluster_lock import ClusterLock
+from console.change.engine.holds import refresh_holds
 from console.change.engine.lease import describe_holder
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
@@ -18,11 +19,14 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> No
     for other in cluster.journal.list_unfinished():
         if other.blocks_target and (other.cluster, other.target) == (plan.cluster, plan.target) and not other.running:
             raise RunRefused(f"{other.summary}; {RECOVERY_HINT.format(other.run)}")
+    await refresh_holds(cluster, lock)
     snapshot = await cluster.watch.refresh(background=False, nodes=(plan.target,))
     fresh = make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters)
     if fresh.refusals:
         raise RunRefused(describe_refusals(fresh.refusals))
     check_confirmation(run, lock)
+    if run.confirmation.interactive and fresh.held_by not in ("", plan.held_by):
+        raise RunRefused(f"this plan now {fresh.confirmation_reason}. Read it again")
     if run.confirmation.plan_hash is None and fresh.fingerprint_hash == plan.fingerprint_hash:
         # The state is the same and no certain plan was confirmed: details such as the likely successor may differ.
         run.plan = plan = fresh
@@ -39,7 +43,7 @@ def check_confirmation(run: Run, lock: ClusterLock) -> None:
     check_typed_cluster_name(run, lock)
     if plan.confirm_text not in (None, given.typed_name) and not lock.without_lease:
         hint = f"Type {plan.confirm_text} to confirm (`{plan.confirm_option}`)"
-        raise RunRefused(f"this plan is {plan.impact.grade}: {plan.impact.summary}. {hint}")
+        raise RunRefused(f"this plan {plan.confirmation_reason}. {hint}")
 
 
 def check_typed_cluster_name(run: Run, lock: ClusterLock) -> None:

@@ -18,10 +18,12 @@ from console.change.journal.body import to_json_value
 from console.change.journal.process import identify_process
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect, read_effect
+from console.cluster.text import clean
 from console.ports.system.error import OperatorError
 
 SCHEMA_VERSION = 1
 GENESIS_HASH = bytes(32)
+MAX_STATED_NAME_LENGTH = 40
 
 
 class JournalError(OperatorError):
@@ -64,9 +66,20 @@ def identify_operator() -> str:
     return _format_operator(str(identify_writer()["user.name"]), identify_writer())
 
 
+def format_owner() -> str:
+    """The user and host of this console: `ann@bastion1`, or `ops@bastion1 (stated: Ann)`."""
+    writer = identify_writer()
+    return f"{writer['user.name']}@{writer['host.name']}{_format_stated_name(writer)}"
+
+
 def _format_operator(user: str, body: Mapping[str, Any]) -> str:
     login = body.get("web.login") or body.get("user.sudo")
-    return f"{user} ({login})" if login and login != user else user
+    account = f"{user} ({login})" if login and login != user else user
+    return account + _format_stated_name(body)
+
+
+def _format_stated_name(body: Mapping[str, Any]) -> str:
+    return f" (stated: {name})" if (name := body.get("user.stated")) else ""
 
 
 def hash_record(prev: bytes, body: bytes) -> bytes:
@@ -125,6 +138,8 @@ def identify_writer() -> Mapping[str, Any]:
         fields["source.ip"] = connection[0]
     if login := os.environ.get("WATCHKEEPER_WEB_LOGIN"):
         fields["web.login"] = login
+    elif name := os.environ.get("WATCHKEEPER_OPERATOR", "").strip():
+        fields["user.stated"] = clean(name, MAX_STATED_NAME_LENGTH)
     fields = to_json_value(fields)
     return fields
 

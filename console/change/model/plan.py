@@ -132,6 +132,8 @@ class Plan(Immutable, kw_only=True):
     """Facts to know before confirming, such as what a drain does not stop."""
     hold: PlannedHold | None = None
     """None: no hold is recorded."""
+    held_by: str = ""
+    """Another operator, whose stop or hold of the target this plan ends."""
     hash_version: int = 2
     """1 for a plan that Watchkeeper 0.1 has stored."""
 
@@ -175,8 +177,19 @@ class Plan(Immutable, kw_only=True):
     @property
     def confirm_text(self) -> str | None:
         """What must be typed: nothing for a safe plan, the target for a degraded one, the cluster for an unsafe one."""
-        texts = {Grade.SAFE: None, Grade.DEGRADED: self.target, Grade.UNSAFE: self.cluster}
+        texts = {
+            Grade.SAFE: self.target if self.held_by else None,
+            Grade.DEGRADED: self.target,
+            Grade.UNSAFE: self.cluster,
+        }
         return texts[self.impact.grade]
+
+    @property
+    def confirmation_reason(self) -> str:
+        """Completes "This plan …"."""
+        if self.held_by:
+            return f"ends the stop or hold of {self.target} by {self.held_by}"
+        return f"is {self.impact.grade}: {self.impact.summary}"
 
     @property
     def confirm_option(self) -> str:

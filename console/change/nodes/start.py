@@ -36,7 +36,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     """Start the service, wait until the node works, and end the hold of a stop."""
     roles = find_node_to_start(snapshot, target)
     ready_step = roles.server_to_enable and ready.make_step(roles.server_to_enable)
-    start_steps = () if roles.is_running else _make_start_steps(roles, float(parameters["deadline"]))
+    start_steps = () if roles.is_running else tuple(_make_start_steps(roles, float(parameters["deadline"])))
+    has_stop = snapshot.find_stop(target) is not None
+    if has_stop and roles.is_running and not ready_step:  # a reboot has started it
+        description = f"check that {target} runs, and record the end of its stop"
+        start_steps = (make_wait_step(description, HasServiceState(target, ServiceState.RUNNING), 15.0),)
     entries = roles.server.entries if roles.server else ()
     admin_states = ((str(pool.locate_entry(entry)), str(entry.admin)) for entry in entries)
     return Plan(
@@ -46,7 +50,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         impact=_assess_impact(snapshot, roles),
         fingerprint=((f"{target} service", str(roles.node.service)), *admin_states),
         notes=tuple(_list_notes(snapshot, roles)),
-        hold=PlannedHold(admin=Admin.READY) if roles.server_to_enable else None,
+        hold=PlannedHold(admin=Admin.READY) if roles.server_to_enable or (has_stop and not roles.hold) else None,
     )
 
 

@@ -16,8 +16,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     """Drain the server or step down the Primary, then stop the service; nothing if it is stopped already."""
     roles = service.find_roles(snapshot, target)
     stopped = roles.node.service is ServiceState.STOPPED
-    held = any(hold.target == target for hold in snapshot.holds)  # for another reason, which stays
-    needs_hold = roles.server and not stopped and not held
+    held = any(hold.target == target and not hold.stopped for hold in snapshot.holds)  # for another reason, which stays
+    needs_hold = not stopped and not held
     return Plan(
         title=f"Stop {target}",
         checks=() if stopped else check_stop(snapshot, roles, parameters),

@@ -1,11 +1,12 @@
 """Makes the complete plan of an action: with the checks that apply to every action, and the exact commands."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 
 from msgspec.structs import replace
 
 from console.change.model.action import Reversal, Value
 from console.change.model.plan import Check, Plan, PlanError
+from console.change.planning.colleagues import add_hold_warning
 from console.change.planning.registry import find_action
 from console.change.pools import persist
 from console.change.pools.abilities import check_capabilities
@@ -30,7 +31,7 @@ def make_plan(
         raise PlanError(f"{name} needs a target; there are: {', '.join(action.list_targets(snapshot)) or 'none'}")
     plan = action.make_plan(snapshot, target, action.parse_parameters(parameters))
     checks = (*plan.checks, *check_capabilities(snapshot, plan, action.capabilities), *_check_common(snapshot, plan))
-    plan = replace(plan, checks=checks, notes=(*_list_hold_notes(snapshot, plan), *plan.notes))
+    plan = add_hold_warning(snapshot, replace(plan, checks=checks))
     plan = _warn_of_neighbours(snapshot, plan)
     try:
         steps = tuple(replace(step, command=step.op.format_command(plugins)) for step in plan.steps)
@@ -73,13 +74,6 @@ def _warn_of_neighbours(snapshot: Snapshot, plan: Plan) -> Plan:
     label = f"other nodes with the address of {server.name}"
     check = Check(name=label, ok=False, value=fact, limit="none in service", fix=fix, only_warns=True)
     return replace(plan, checks=(*plan.checks, check))
-
-
-def _list_hold_notes(snapshot: Snapshot, plan: Plan) -> Iterator[str]:
-    """Who has taken the target out of service, and why: somebody may be working on it."""
-    for hold in snapshot.holds:
-        if hold.target == plan.target and plan.steps:
-            yield f"{hold.target} is out of service: {hold.describe()}"
 
 
 def check_lease_takeover(holder: Lease | Holder) -> Check:

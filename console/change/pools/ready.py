@@ -5,11 +5,12 @@ from collections.abc import Iterator, Mapping
 from msgspec.structs import replace
 
 from console.change.model.action import Action, Value
-from console.change.model.plan import Plan, PlannedHold, Step
+from console.change.model.plan import Plan, PlannedHold, Step, make_wait_step
 from console.change.pools import persist, reload
 from console.change.pools import servers as pool
 from console.change.pools.checks import check_backends, check_health
 from console.change.pools.down_balancers import skip_down_balancers
+from console.change.pools.proofs import HasAdminState
 from console.cluster.analysis.simulation import with_server_ready
 from console.cluster.analysis.whatif import assess_impact
 from console.cluster.diagnoses.pools import join_backends
@@ -24,6 +25,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     entries = [pool.locate_entry(entry) for entry in server.entries]
     persist_steps = persist.make_steps(snapshot, entries, parameters, lambda line, _: line.ready if line else None)
     step = make_step(server)
+    if step is None and snapshot.find_hold(target):  # a reload has made it ready
+        proof = HasAdminState(tuple((entry, Admin.READY) for entry in entries))
+        step = make_wait_step(f"check that {target} is ready, and end its hold", proof, 15.0)
     return Plan(
         title=f"Make {target} ready",
         checks=(

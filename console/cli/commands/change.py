@@ -29,6 +29,7 @@ from console.cli.common.settings import (
     with_common_options,
 )
 from console.cli.output.plan_text import print_event, print_plan, print_post_change_report
+from console.cluster.analysis.whatif import Grade
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
 from console.cluster.text import clean
@@ -113,7 +114,9 @@ def confirm_from_options(plan: Plan, reason: str, yes: bool, confirm: str | None
             echo(f"{plan.title}: refused: {clean(describe_refusals(plan.refusals), limit=4000)}", err=True)
             raise click.exceptions.Exit(EXIT_CODES[Outcome.REFUSED])
         options = plan.confirm_option if reason.strip() else f"{plan.confirm_option} and --reason TEXT"
-        raise UsageError(f"Not confirmed: give {options}. This plan is {plan.impact.grade}: {plan.impact.summary}")
+        raise UsageError(f"Not confirmed: give {options}. This plan {plan.confirmation_reason}")
+    if plan.held_by and plan.impact.grade is Grade.SAFE and not sys.stdin.isatty():
+        confirm = plan.target  # existing scripts rely on it; they get a warning
     return Confirmation(require_reason(reason), confirm)
 
 

@@ -4,13 +4,17 @@ from msgspec.structs import replace
 
 from console.cluster.diagnoses.finding import DEFAULT_NEXT_STEP, FINDING_TYPES, NextStep
 from console.cluster.diagnoses.steps import suggest_action, suggest_starting_any_node
-from console.cluster.snapshot import Finding, Snapshot
+from console.cluster.snapshot import Finding, Severity, Snapshot
 
 
 def suggest_next_step(finding: Finding, snapshot: Snapshot) -> NextStep:
     """The action that fixes it, a runbook, or else what to do by hand; it names an operator who works on the target."""
     step = _choose_step(finding, snapshot)
-    held = next((hold for hold in snapshot.holds if hold.target == step.target), None)
+    name = step.target or finding.subject
+    suggests_start = step.action == "start" or finding.code in ("member-down", "member-unknown", "balancer-down")
+    if suggests_start and finding.severity is not Severity.CRITICAL and (stop := snapshot.find_stop(name)):
+        return replace(step, label=f"wait until {stop.owner} has finished, then start {name}")
+    held = snapshot.find_hold(step.target)
     if held is None or not step.action:
         return step
     return replace(step, label=f"{step.label} ({held.owner} works on it: {held.reason})")

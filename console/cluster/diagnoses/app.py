@@ -120,6 +120,8 @@ def detect_drained_server(snapshot: Snapshot) -> Iterator[Finding]:
             states = join_names({str(entry.admin) for entry in entries})
             left = "unknown number of sessions" if server.sessions is None else pluralize(server.sessions, "session")
             text = f"{server.name} is out of service ({states}) on {_join_balancers(entries)}: {left} left."
+            if hold := snapshot.find_hold(server.name):
+                text += f" Hold: {hold.describe(snapshot.at)}."
             yield info(server.name, text, f"ready {server.name}")
 
 

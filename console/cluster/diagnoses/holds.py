@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
 from console.cluster.diagnoses.pools import join_backends
-from console.cluster.snapshot import Admin, Finding, Snapshot
+from console.cluster.snapshot import Admin, Finding, Health, ServiceState, Snapshot
 
 MANUAL_SECTION = "Operators"
 
@@ -50,6 +50,21 @@ def detect_violated_hold(snapshot: Snapshot) -> Iterator[Finding]:
             )
             report = critical if hold.admin is Admin.MAINT else warning
             yield report(hold.target, text, f"{hold.admin} {hold.target}")
+
+
+@diagnosis("node-stopped", info=Rank.WAITING + 21, advice="`start NODE` when the work is done")
+def detect_stopped_node(snapshot: Snapshot) -> Iterator[Finding]:
+    """An operator has stopped a node and has not ended the stop; it may run again after a reboot."""
+    for hold in snapshot.holds:
+        name, node, member = hold.target, snapshot.node(hold.target), snapshot.member(hold.target)
+        if node is None or hold.stop is None or snapshot.app_server(name):
+            continue  # server-drained reports a server
+        runs = member.health is Health.UP if member else node.service is ServiceState.RUNNING
+        if runs and snapshot.lease is None:
+            message = f"{name} runs again, but was {hold.describe(snapshot.at)}. Run `start {name}` to end the stop."
+            yield info(name, message, f"start {name}")
+        elif not runs and not (member and member.configured):  # member-down reports a member
+            yield info(name, f"{name} was {hold.describe(snapshot.at)}.", f"start {name}")
 
 
 @diagnosis(

@@ -43,6 +43,7 @@ def detect_member_down(snapshot: Snapshot) -> Iterator[Finding]:
         outside = snapshot.replica_set.known and not member.configured
         if member.health is Health.DOWN and not outside and not find_peers_that_reach_member(snapshot, member):
             message = f"{member.name} is down{_format_reason(member)}{_format_peer_views(member)}."
+            message = _describe_stop(snapshot, member) or message
             if blocked and (waiting := [m.name for m in replica_set.members if m.sync_source == member.address]):
                 effect = f"Writes wait: it is still the sync source of {join_names(waiting)}."
                 yield critical(member.name, f"{message} {effect}")
@@ -81,7 +82,8 @@ def detect_member_unknown(snapshot: Snapshot) -> Iterator[Finding]:
     for member in _list_diagnosable(snapshot):
         unexplained = member.health is Health.UNKNOWN and not member.certificate_expired
         if unexplained and not find_peers_that_reach_member(snapshot, member):
-            yield warning(member.name, f"The state of {member.name} is unknown{_format_reason(member)}.")
+            message = f"The state of {member.name} is unknown{_format_reason(member)}."
+            yield warning(member.name, _describe_stop(snapshot, member) or message)
 
 
 @diagnosis(
@@ -169,6 +171,11 @@ def _list_diagnosable(snapshot: Snapshot) -> list[Member]:
     if snapshot.replica_set.known:
         return list(members)
     return [member for member in members if member.age_s is not None and member.health is not Health.UP]
+
+
+def _describe_stop(snapshot: Snapshot, member: Member) -> str:
+    stop = snapshot.find_stop(member.name)
+    return f"{member.name} was {stop.describe(snapshot.at)}." if stop else ""
 
 
 def _format_reason(member: Member) -> str:

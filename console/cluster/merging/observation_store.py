@@ -20,6 +20,7 @@ from console.cluster.merging.pools import (
     EntryKey,
     LostAdminStates,
     drop_outdated_states,
+    get_entry_key,
     merge_balancers,
     merge_entries,
     update_lost_states,
@@ -28,7 +29,7 @@ from console.cluster.merging.stability import FlapDetector, UptimeCorrector
 from console.cluster.observed import LatestObservations, Observed, get_source_key, judge_health
 from console.cluster.service.requests import judge_requests
 from console.cluster.service.writes import judge_writes
-from console.cluster.snapshot import Answer, ConsoleState, Health, Probe, Service, Snapshot
+from console.cluster.snapshot import Answer, ConsoleState, Health, Hold, Probe, Service, Snapshot
 from console.cluster.text import sanitize
 from console.cluster.views import (
     BalancerView,
@@ -98,6 +99,8 @@ class ObservationStore:
             self._elections.record(view.itself.term, at_s)
             self._handovers.record(view, at_s)
         stored = _carry_over(before.view, view) if before else view
+        if before and isinstance(before.view, LeaseView) and isinstance(stored, LeaseView) and self._lost_states:
+            self._forget_ended_holds(before.view, stored, at_s)
         self._latest.put(key, Observed(stored, at_s, interval_s))
         self._history.sample_if_due(at_s, lambda: self._get_recent_snapshot(at_s))
         return before is None or stored != before.view
@@ -126,6 +129,17 @@ class ObservationStore:
     def forget_lost_admin_states(self, keys: Collection[EntryKey]) -> None:
         """Forget the states that these entries lost in a reload, because an operator has set them again."""
         self._lost_states = {key: admin for key, admin in self._lost_states.items() if key not in keys}
+
+    def set_holds(self, holds: tuple[Hold, ...]) -> None:
+        """Replace only the holds of the shared state."""
+        if shared := self._latest.get_all(LeaseView).get(""):
+            self.put(replace(shared.view, holds=holds), shared.at_s, shared.interval_s)
+
+    def _forget_ended_holds(self, before: LeaseView, after: LeaseView, now_s: float) -> None:
+        """A state that was lost in a reload is no longer wanted once any operator has ended its hold."""
+        for name in {hold.target for hold in before.holds} - {hold.target for hold in after.holds}:
+            if server := self._get_recent_snapshot(now_s).app_server(name):
+                self.forget_lost_admin_states([get_entry_key(entry) for entry in server.entries])
 
     def _get_recent_snapshot(self, now_s: float) -> Snapshot:
         made_s, snapshot = self._newest or (now_s, None)
@@ -183,7 +197,8 @@ def _with_shared_state(snapshot: Snapshot, seen: Observed[LeaseView], now_s: flo
         lease=lease if lease and lease.left_s > 0 and aged.health is Health.UP else None,
         lease_error="" if aged.health is Health.UP else aged.reason,
         expired_lease=view.expired,
-        holds=view.holds,
+        # No action could end the stop of a node that has left the cluster.
+        holds=tuple(h for h in view.holds if not h.stopped or snapshot.node(h.target) or snapshot.app_server(h.target)),
         election_freezes=tuple(bar for bar in view.bars if bar.until > snapshot.at),
         approvals=tuple(approval for approval in view.approvals if snapshot.at - approval.since < MAX_APPROVAL_AGE),
         last_set_change=view.set_change and replace(view.set_change, ago_s=view.set_change.ago_s + age_s),

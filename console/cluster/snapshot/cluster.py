@@ -76,8 +76,20 @@ class SetChange(Immutable, kw_only=True):
     """Seconds since then, both by the clock of the replica set."""
 
 
+class Stop(Immutable, kw_only=True):
+    """Who has stopped the service of a node, why, and when."""
+
+    owner: str
+    reason: str
+    since: datetime
+
+    def describe(self, now: datetime | None = None) -> str:
+        """`stopped by ann@bastion1 at 02:00 UTC: disk swap`; `now` as in `format_time`."""
+        return f"stopped by {self.owner} at {format_time(self.since, 'minutes', now)}: {self.reason}"
+
+
 class Hold(Immutable, kw_only=True):
-    """The note for other operators why a server is out of service, and until when."""
+    """The note for other operators why a node is out of service, and until when."""
 
     target: str
     admin: Admin
@@ -88,12 +100,22 @@ class Hold(Immutable, kw_only=True):
     """When it should be back in service; None: no end."""
     stopped: bool = False
     """Its service was stopped, too: the action `start` ends the hold."""
+    later_stop: Stop | None = None
+    """Its service was stopped during this hold: `start` ends only the stop."""
+
+    @property
+    def stop(self) -> Stop | None:
+        """None if no operator has stopped the service."""
+        return Stop(owner=self.owner, reason=self.reason, since=self.since) if self.stopped else self.later_stop
 
     def describe(self, now: datetime | None = None) -> str:
         """`drain set by ann@bastion1 at 02:00 UTC, until 2026-11-24 02:00 UTC: kernel`; `now` as in `format_time`."""
+        if self.stopped and self.stop:
+            return self.stop.describe(now)
+        stop = f"; {self.later_stop.describe(now)}" if self.later_stop else ""
         since = format_time(self.since, "minutes", now)
         until = f"until {format_time(self.until, 'minutes', now)}" if self.until else "no end time"
-        return f"{self.admin} set by {self.owner} at {since}, {until}: {self.reason or 'no reason given'}"
+        return f"{self.admin} set by {self.owner} at {since}, {until}: {self.reason or 'no reason given'}{stop}"
 
 
 class Bar(Immutable, kw_only=True):
@@ -185,6 +207,14 @@ class Snapshot(Immutable, kw_only=True):
     def backend(self, balancer: str, name: str) -> Backend | None:
         found = self.balancer(balancer)
         return found.find_backend(name) if found else None
+
+    def find_hold(self, name: str) -> Hold | None:
+        return next((hold for hold in self.holds if hold.target == name), None)
+
+    def find_stop(self, name: str) -> Stop | None:
+        """The recorded stop of a node; None if there is none."""
+        hold = self.find_hold(name)
+        return hold.stop if hold else None
 
     def node(self, name: str) -> Node | None:
         return next((node for node in self.nodes if node.name == name), None)

@@ -11,7 +11,7 @@ from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.merging.pools import get_entry_key
 from console.cluster.observed import get_source_key, is_unanswered
-from console.cluster.snapshot import Health, Severity, Snapshot
+from console.cluster.snapshot import Health, Hold, Severity, Snapshot
 from console.cluster.views import BalancerView, View
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
@@ -105,6 +105,10 @@ class Poller:
         self._activity.note_activity()
         if was_idle:
             self._reschedule()
+
+    def set_holds(self, holds: tuple[Hold, ...]) -> None:
+        """Use the holds that a run has just read."""
+        self._store.set_holds(holds)
 
     def forget_lost_state(self, server: str) -> None:
         """Forget the state that this server lost in a reload, because an operator has set it again."""

@@ -175,10 +175,13 @@ def draw_activity(feed: Feed, driver: RunbookDriver, width: int) -> PanelContent
     for server in _list_out_of_service(snapshot) if snapshot else ():
         admins = sorted({str(pool.admin) for pool in server.entries if pool.admin is not Admin.READY})
         message = f"in {' and '.join(admins)}"
-        if hold := holds.get(server.name):
+        if hold := holds.pop(server.name, None):
             held = hold.describe(feed.newest_time)
             message = held if admins == [hold.admin] else f"{message}; {held}"
         lines.append(paragraph(Cell(f" {server.name}  ", BOLD), message, width))
+    for name, hold in holds.items():
+        if hold.stop:
+            lines.append(paragraph(Cell(f" {name}  ", BOLD), hold.describe(feed.newest_time), width))
     if snapshot and any(not pool.known for group in group_by_state(snapshot.app_servers) for pool in group[0].entries):
         lines.append(line(Cell(" ? ", UNKNOWN), "some load balancers do not answer: what is in service is unknown"))
     if snapshot and not snapshot.has_been_read:

@@ -40,10 +40,10 @@ def draw_confirm_hint(plan: Plan, override: Override, width: int) -> Content:
 
 
 def describe_impact(plan: Plan) -> str:
-    """The state of the cluster during or after the change; empty if it is safe."""
+    """The state of the cluster during or after the change, or whose stop it ends; empty if it is safe."""
     grade = plan.impact.grade
     if grade is Grade.SAFE:
-        return ""
+        return f"This {plan.confirmation_reason}." if plan.held_by else ""
     if plan.effect.is_temporary:
         return f"While this runs, the cluster is {grade}."
     return f"This change leaves the cluster {grade}."
