@@ -5,20 +5,20 @@ The modules of changes are imported when they are first needed: reading the clus
 
 import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Mapping
-from contextlib import aclosing, asynccontextmanager
+from contextlib import aclosing, asynccontextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from console.cluster.diagnoses.console_state import report_cluster_file_changed
+from console.cluster.diagnoses.console_state import report_cluster_file_changed, report_not_recording
 from console.cluster.diagnoses.finding import sort_findings
 from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.sizing import Sizing
 from console.cluster.snapshot import Snapshot
-from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.activity import Activity, Effect
 from console.ports.config.clusterfile import ClusterFile, WatchTable
 from console.ports.inspection import logs, raw
 from console.ports.inspection.logs import LogTail
@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from console.change.reports.aftercare import Baseline, PostChangeReport
     from console.change.runbook.progress import Progress
     from console.ports.connections import ConnectionRow
+    from console.recording.recorder import Recorder
 
 DAY_S = 86400.0
 READ_ONCE_INTERVALS = WatchTable(
@@ -71,6 +72,7 @@ class Session:
         self.journal_problem = problem
         """Why changes are not possible; empty if they are."""
         self.run: Run | None = None
+        self.recorder: Recorder | None = None
         self._state_dir = state_dir
         self._file_changed = False
         self._copier = _make_copier(journal, plugins)
@@ -79,10 +81,11 @@ class Session:
     @staticmethod
     @asynccontextmanager
     async def open(
-        file: ClusterFile, state_dir: Path, *, read_only: bool = False, once: bool = False
+        file: ClusterFile, state_dir: Path, *, read_only: bool = False, once: bool = False, record: bool = False
     ) -> "AsyncIterator[Session]":
         """Start watching a cluster; with `once`, it is read only by `refresh`, and nothing will be changed.
 
+        With `record`, it is recorded from the first `refresh` on, with the snapshots of `follow`.
         Raises ClusterFileError; without a writable journal the session is read-only.
         """
         Resolver.install()
@@ -96,7 +99,12 @@ class Session:
                 session = Session(file, plugins, watch, journal, problem, state_dir)
                 if not session.read_only:
                     session.start_write_probe()
-                async with session._copy_journal(), session._watch_file(), session._finish_run_on_exit():
+                async with (
+                    session._copy_journal(),
+                    session._watch_file(),
+                    session._record(state_dir) if record else nullcontext(),
+                    session._finish_run_on_exit(),
+                ):
                     yield session
         finally:
             await plugins.close()
@@ -129,6 +137,12 @@ class Session:
         return self._add_local_state(self.watch.snapshot())
 
     @property
+    def activity(self) -> Activity | None:
+        """The change that this session is running."""
+        plan = self.run.plan if self.run and self.run.outcome is None else None
+        return Activity(plan.action, plan.target, plan.effect) if plan else None
+
+    @property
     def history(self) -> tuple[Sample, ...]:
         """Samples for the charts since this session was opened, oldest first."""
         return self.watch.history
@@ -153,13 +167,19 @@ class Session:
 
     async def refresh(self, *nodes: str) -> Snapshot:
         """Read every source again, within the deadlines; also services and sizes of these nodes."""
-        return self._add_local_state(await self.watch.measure(nodes))
+        snapshot = self._add_local_state(await self.watch.measure(nodes))
+        if self.recorder:
+            await self.recorder.start()
+        return snapshot
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
         """The current snapshot, then each one that differs."""
         async with aclosing(self.watch.follow()) as snapshots:
-            async for snapshot in snapshots:
-                yield self._add_local_state(snapshot)
+            async for observed in snapshots:
+                snapshot = self._add_local_state(observed)
+                if self.recorder:
+                    self.recorder.observe(snapshot)
+                yield snapshot
 
     async def read_raw(self, node: str, tier: str = "") -> RawOutput:
         """Unprocessed output of the programs on a node, or of one tier. Raises OperatorError."""
@@ -276,6 +296,8 @@ class Session:
         findings = [finding for state in self.journal_copies for finding in state.findings]
         if self._file_changed:
             findings += report_cluster_file_changed(self.cluster, self.file.path)
+        if self.recorder and self.recorder.problem:
+            findings += report_not_recording(self.cluster, self.recorder.problem)
         return replace(snapshot, findings=sort_findings((*snapshot.findings, *findings))) if findings else snapshot
 
     def _is_run_dead(self, run: str) -> bool:
@@ -283,6 +305,12 @@ class Session:
         from console.change.journal.host_lock import list_dead_runs
 
         return self._state_dir is not None and run in list_dead_runs(self._state_dir, self.cluster)
+
+    def _record(self, state_dir: Path) -> "aclosing[Recorder]":
+        from console.recording.recorder import Recorder
+
+        self.recorder = Recorder(self, state_dir)
+        return aclosing(self.recorder)
 
     @asynccontextmanager
     async def _copy_journal(self) -> AsyncIterator[None]:

@@ -36,15 +36,22 @@ class Webhook:
 
     async def keep(self, records: Sequence[CopiedRecord]) -> None:
         for record in records:
-            event = msgspec.json.encode(to_cloud_event(record))
-            try:
-                response = await self._client.request("POST", self._url, read_body=False, content=event)
-            except RequestError as problem:
-                raise NotKept(f"{self._host}: {clean(str(problem))}") from None
-            if response.status == HTTP_CONFLICT:
+            if await self._post(msgspec.json.encode(to_cloud_event(record))) == HTTP_CONFLICT:
                 raise Forked(f"{self._host} already has a different event with id {record.id}")
-            if not 200 <= response.status < 300:
-                raise NotKept(f"{self._host} returned HTTP {response.status}")
+
+    async def send_event(self, event: bytes) -> None:
+        """Deliver the CloudEvent of an incident; a conflict means that the receiver has it. Raises NotKept."""
+        await self._post(event)
+
+    async def _post(self, event: bytes) -> int:
+        """The status of a success or a conflict. Raises NotKept."""
+        try:
+            response = await self._client.request("POST", self._url, read_body=False, content=event)
+        except RequestError as problem:
+            raise NotKept(f"{self._host}: {clean(str(problem))}") from None
+        if not 200 <= response.status < 300 and response.status != HTTP_CONFLICT:
+            raise NotKept(f"{self._host} returned HTTP {response.status}")
+        return response.status
 
     async def close(self) -> None:
         await self._client.close()

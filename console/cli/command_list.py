@@ -7,6 +7,7 @@ COMMAND_MODULES = {
     "events": "status",
     "topology": "topology",
     "timeline": "timeline",
+    "record": "record",
     "plan": "change",
     "run": "change",
     "runbook": "runbook",

@@ -34,6 +34,11 @@ class Secret:
         return SECRET_MASK
 
 
+def list_secret_values() -> tuple[str, ...]:
+    """Every secret of this process, to search for them."""
+    return tuple(_SECRET_VALUES)
+
+
 def hide_secrets(message: str, secrets: Collection[str] = _SECRET_VALUES) -> str:
     """The message with `***` for every secret; the longest first, because one may contain another."""
     for secret in sorted(secrets, key=len, reverse=True):

@@ -2,7 +2,7 @@
 
 import re
 import sys
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from enum import Enum
 from functools import partial
@@ -12,7 +12,7 @@ import msgspec
 from msgspec.structs import asdict, replace
 
 from console.cluster.text import make_printable
-from console.ports.secrets import hide_secrets
+from console.ports.secrets import hide_secrets, list_secret_values
 
 if sys.version_info >= (3, 14):
     from compression import zstd
@@ -31,10 +31,10 @@ LONG_FRACTION = re.compile(rb'(":-?\d++\.\d{3})\d++(?=[,}])')
 """Digits after the third decimal are noise, and would double the size of a recording."""
 
 
-def encode(value: object, secrets: Collection[str] = ()) -> bytes:
+def encode(value: object) -> bytes:
     document = msgspec.json.encode(value, enc_hook=str.__str__)
-    if any(msgspec.json.encode(secret)[1:-1] in document for secret in secrets):
-        return encode(_map_texts(value, partial(hide_secrets, secrets=secrets)))
+    if secrets := [secret for secret in list_secret_values() if _escape(secret) in document]:
+        document = msgspec.json.encode(_map_texts(value, partial(hide_secrets, secrets=secrets)), enc_hook=str.__str__)
     return b"".join(LONG_FRACTION.split(document))
 
 
@@ -47,9 +47,9 @@ def decode(document: bytes, kind: type[T]) -> T | None:
     return value if text.isprintable() and "\\" not in text.replace('\\"', "") else _map_texts(value, make_printable)
 
 
-def pack(value: object, secrets: Collection[str] = ()) -> bytes:
+def pack(value: object) -> bytes:
     """One value that can be read without any other."""
-    return zstd.compress(encode(value, secrets))
+    return zstd.compress(encode(value))
 
 
 def unpack(data: bytes, kind: type[T]) -> T | None:
@@ -76,6 +76,11 @@ def decompress_stream(blocks: Iterable[bytes]) -> Iterator[bytes]:
             yield document
 
 
+def _escape(secret: str) -> bytes:
+    """As it would appear in JSON; a secret from the environment may be invalid UTF-8."""
+    return msgspec.json.encode(secret.encode(errors="replace").decode())[1:-1]
+
+
 def _map_texts(value: Any, convert: Callable[[str], str]) -> Any:
     """The same value with each free text converted; the names of fields and states stay."""
     match value:
@@ -86,5 +91,5 @@ def _map_texts(value: Any, convert: Callable[[str], str]) -> Any:
         case tuple() | list():
             return tuple(_map_texts(item, convert) for item in value)
         case dict():
-            return {_map_texts(key, convert): _map_texts(item, convert) for key, item in value.items()}
+            return {key: _map_texts(item, convert) for key, item in value.items()}
     return value

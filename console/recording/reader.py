@@ -11,9 +11,9 @@ from typing import TypeVar
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.events.changes import Change
-from console.cluster.events.timeline import Incident
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.history.samples import SAMPLE_INTERVAL_S, Sample
+from console.cluster.incidents.incident import Incident
 from console.cluster.snapshot import Snapshot
 from console.recording.codec import decode, unpack
 from console.recording.damage import describe_damage
@@ -127,24 +127,26 @@ class Recording:
 
     def read_samples(self, start: datetime, end: datetime) -> list[Sample]:
         """The maxima of each recorded step (see `choose_step_s`), oldest first; `at_s` is in seconds since 1970."""
-        start_s, end_s = start.timestamp(), end.timestamp()
-        step_s = choose_step_s(end_s - start_s)
-        samples: list[Sample | None] = []
-        with self.open() as database:
-            if step_s > SAMPLE_INTERVAL_S:
-                ids = get_summary_ids(int(step_s), start_s, end_s)
-                summaries = list(database.read(Table.SUMMARIES, ids, start_s, end_s))
-                samples += (unpack(row.data, Sample) for row in summaries)
-                start_s = summaries[-1].end_s if summaries else start_s  # the rest has no summary yet
-            for segment in list_segments(database):
-                if segment.end_s >= start_s and segment.start_s <= end_s:
-                    rows = read_documents(database, Table.SAMPLES, segment)
-                    samples += (decode(row.data, Sample) for row in rows if start_s <= row.start_s <= end_s)
+        step_s = choose_step_s((end - start).total_seconds())
         by_step: dict[float, Sample] = {}
-        for sample in filter(None, samples):
+        for sample in self.iter_samples(start, end):
             step = sample.at_s // step_s
             by_step[step] = merge_maxima(by_step.get(step), sample)
         return sorted(by_step.values(), key=attrgetter("at_s"))
+
+    def iter_samples(self, start: datetime, end: datetime) -> Iterator[Sample]:
+        """The stored summaries and samples from which `read_samples` takes its maxima."""
+        start_s, end_s = start.timestamp(), end.timestamp()
+        step_s = choose_step_s((end - start).total_seconds())
+        ids = get_summary_ids(int(step_s), start_s, end_s) if step_s > SAMPLE_INTERVAL_S else range(0)
+        with self.open() as database:
+            summaries = list(database.read(Table.SUMMARIES, ids, start_s, end_s))
+            yield from filter(None, (unpack(row.data, Sample) for row in summaries))
+            start_s = summaries[-1].end_s if summaries else start_s  # the rest has no summary yet
+            for segment in list_segments(database):
+                if segment.end_s >= start_s and segment.start_s <= end_s:
+                    rows = read_documents(database, Table.SAMPLES, segment)
+                    yield from filter(None, (decode(row.data, Sample) for row in rows if start_s <= row.end_s <= end_s))
 
     def find_damage(self, start: datetime | None = None, end: datetime | None = None) -> list[str]:
         """One sentence for each part that is missing. This reads every row of the period."""

@@ -25,13 +25,13 @@ def get_summary_ids(step_s: int, start_s: float, end_s: float) -> range:
     return range(base + int(start_s // step_s), base + int(end_s // step_s) + 1)
 
 
-def add_to_summaries(database: Database, sample: Sample, secrets: tuple[str, ...]) -> None:
+def add_to_summaries(database: Database, sample: Sample) -> None:
     """Raise the stored maxima of each period that contains this sample."""
     for step_s in SUMMARY_STEPS_S:
         ids = get_summary_ids(step_s, sample.at_s, sample.at_s)
         stored = next((unpack(row.data, Sample) for row in database.read(Table.SUMMARIES, ids)), None)
         merged = merge_maxima(stored, sample)
-        database.put(Table.SUMMARIES, [Row(ids.start, merged.at_s, merged.at_s, pack(merged, secrets))])
+        database.put(Table.SUMMARIES, [Row(ids.start, merged.at_s, merged.at_s, pack(merged))])
 
 
 def merge_maxima(earlier: Sample | None, later: Sample) -> Sample:

@@ -5,15 +5,16 @@ import os
 import shutil
 import sqlite3
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from itertools import groupby
+from math import inf
 from pathlib import Path
 from typing import Self
 
 from console.cluster.base.bytesize import format_bytes
-from console.cluster.events.timeline import Incident
 from console.cluster.history.samples import Sample, make_sample
+from console.cluster.incidents.incident import Incident
 from console.cluster.snapshot import Snapshot
 from console.ports.config.recording import RecordingTable
 from console.recording.codec import StreamCompressor, encode, pack
@@ -39,15 +40,12 @@ DAMAGE_CODES = (sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB)
 class RecordingWriter:
     """The only writer of a file. Its methods raise RecordingError, and can be called again afterwards."""
 
-    def __init__(
-        self, path: Path, cluster: str, settings: RecordingTable = DEFAULT_SETTINGS, secrets: Iterable[str] = ()
-    ) -> None:
+    def __init__(self, path: Path, cluster: str, settings: RecordingTable = DEFAULT_SETTINGS) -> None:
         self.path = path
         self.min_interval_s = 0.0
         """The pause that snapshots of this size need."""
         self._cluster = cluster
         self._settings = settings
-        self._secrets = tuple(filter(None, secrets))
         self._lock: int | None = None
         self._database: Database | None = None
         self._inode = 0
@@ -76,7 +74,7 @@ class RecordingWriter:
         """Store a snapshot, the events since the previous one, and new or changed incidents."""
         at_s = snapshot.at.timestamp()
         sample = make_sample(snapshot, at_s)
-        documents = [encode(value, self._secrets) for value in (snapshot, sample)]
+        documents = [encode(value) for value in (snapshot, sample)]
         with self._explain_errors():
             database = self._open(snapshot.environment)
             segment = self._extend_segment(database, at_s)
@@ -90,7 +88,7 @@ class RecordingWriter:
                 for table, block in zip(STREAM_TABLES, blocks, strict=True):
                     database.put(table, [Row(segment.frame_ids[-1], at_s, at_s, block)])
                 self._put_events(database, events)
-                database.put(Table.INCIDENTS, [self._make_incident_row(incident, at_s) for incident in incidents])
+                database.put(Table.INCIDENTS, [self._make_incident_row(incident) for incident in incidents])
                 self._summarize(database, sample)
             self._segment = segment
 
@@ -102,7 +100,7 @@ class RecordingWriter:
         """Never raises: everything but the summary of the last minute is committed."""
         if self._database and self._minute_maxima and self._segment:
             with suppress(*SQLITE_ERRORS), self._database.connection:
-                add_to_summaries(self._database, self._minute_maxima, self._secrets)
+                add_to_summaries(self._database, self._minute_maxima)
         self._disconnect()
         if self._lock is not None:
             os.close(self._lock)
@@ -169,18 +167,18 @@ class RecordingWriter:
 
     def _put_events(self, database: Database, events: Sequence[Event]) -> None:
         for at, group in groupby(events, lambda event: event[0]):
-            at_s, data = at.timestamp(), pack([change for _, change in group], self._secrets)
+            at_s, data = at.timestamp(), pack([change for _, change in group])
             database.put(Table.EVENTS, [Row(database.find_next_id(Table.EVENTS), at_s, at_s, data)])
 
-    def _make_incident_row(self, incident: Incident, now_s: float) -> Row:
+    def _make_incident_row(self, incident: Incident) -> Row:
         number = int.from_bytes(hashlib.sha256(incident.id.encode()).digest()[:7])
-        times_s = (incident.started_at.timestamp(), incident.ended_at.timestamp() if incident.ended_at else now_s)
-        return Row(number, min(times_s), max(times_s), pack(incident, self._secrets))
+        times_s = (incident.started_at.timestamp(), incident.ended_at.timestamp() if incident.ended_at else inf)
+        return Row(number, min(times_s), max(times_s), pack(incident))
 
     def _summarize(self, database: Database, sample: Sample) -> None:
         maxima, step_s = self._minute_maxima, SUMMARY_STEPS_S[0]
         if maxima and maxima.at_s // step_s != sample.at_s // step_s:
-            add_to_summaries(database, maxima, self._secrets)
+            add_to_summaries(database, maxima)
             maxima = None
         self._minute_maxima = merge_maxima(maxima, sample)
 

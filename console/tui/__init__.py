@@ -88,7 +88,7 @@ def run_console(
 async def _open_session(file: ClusterFile, state_dir: Path, read_only: bool) -> "AsyncIterator[Session]":
     """Open a session; its modules are imported in a thread, so that the first frame does not wait."""
     session_class = await asyncio.to_thread(_import_session_class)
-    async with session_class.open(file, state_dir, read_only=read_only) as session:
+    async with session_class.open(file, state_dir, read_only=read_only, record=True) as session:
         yield session
 
 

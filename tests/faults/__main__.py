@@ -13,7 +13,7 @@ from collections.abc import Sequence
 
 from tests.faults.figure import Figure
 
-PARTS = ("parsers", "printed", "catalogue", "operators")
+PARTS = ("parsers", "printed", "catalogue", "operators", "recording")
 """Modules of this package with `measure(seed: int) -> Sequence[Figure]`."""
 
 

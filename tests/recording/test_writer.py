@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from console.cluster.events.changes import diff_snapshots
 from console.ports.config.recording import MIB, RecordingTable
+from console.ports.secrets import Secret
 from console.recording.database import RecordingError
 from console.recording.files import OtherWriterError
 from console.recording.reader import Recording
@@ -45,8 +46,8 @@ def test_only_the_configured_group_may_read(path: Path, is_shared: bool) -> None
 
 @pytest.mark.parametrize("secret", ['pa"ss\\wörd', "up", "admin", "0"])
 def test_a_secret_is_hidden_also_if_it_is_a_word_of_the_format(path: Path, secret: str) -> None:
-    snapshot = pictures.with_member(pictures.primary_lost(), "db1", reason=f"refused {secret}")
-    with RecordingWriter(path, "shop", secrets=[secret]) as writer:
+    snapshot = pictures.with_member(pictures.primary_lost(), "db1", reason=f"refused {Secret(secret).reveal()}")
+    with RecordingWriter(path, "shop") as writer:
         writer.append(snapshot, [(snapshot.at, change) for change in diff_snapshots(CALM, snapshot)])
     assert Recording(path).read_frame(snapshot.at).snapshot.member("db1").reason == "refused ***"
     assert any(change.message.endswith("refused ***") for _, change in Recording(path).read_events())

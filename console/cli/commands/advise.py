@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Sequence
+from datetime import datetime
 from typing import Any
 
 import click
@@ -14,9 +15,14 @@ from console.cli.output.tables import make_text, print_line, print_rows
 from console.cluster import advice
 from console.cluster.advice import Advice
 from console.cluster.advice.headroom import Headroom, measure_headroom
+from console.cluster.base.duration import format_span
 from console.cluster.sizing import Sizing
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Load, Snapshot
 from console.ports.config.clusterfile import ClusterFile
+from console.recording.database import RecordingError
+from console.recording.location import find_recording_path
+from console.recording.peaks import PEAK_PERIOD_S, add_peaks, read_peaks
+from console.recording.reader import Recording
 
 
 @click.command(name="advise")
@@ -34,15 +40,27 @@ from console.ports.config.clusterfile import ClusterFile
     default=15.0,
     show_default=True,
     metavar="DURATION",
-    help="Watch for this long first: the peak is the highest load seen in that time.",
+    help="Watch for this long first.",
+)
+@click.option(
+    "--recorded",
+    "period_s",
+    type=DurationRange(max=3650 * 86400),
+    default=PEAK_PERIOD_S,
+    metavar="DURATION",
+    help="Also use the peaks that were recorded in this last period (default: 7d; 0: none).",
 )
 @with_common_options
-def advise(as_json: bool, users: int | None, seconds: float) -> None:
+def advise(as_json: bool, users: int | None, seconds: float, period_s: float) -> None:
     """Show the headroom with one node lost; advise on scaling out or up."""
-    snapshot, sizing = run_blocking(_watch(get_settings().read_cluster_file(), seconds))
+    file = get_settings().read_cluster_file()
+    watched, sizing = run_blocking(_watch(file, seconds))
+    recorded = _read_recorded_peaks(file, watched.at, period_s)
+    snapshot = add_peaks(watched, recorded)
     proposals, measures = advice.advise(snapshot, sizing, users), measure_headroom(snapshot)
     if as_json:
-        echo_json(make_advice_document(snapshot, measures, proposals))
+        periods = {"watched_s": round(watched.load.window_s, 1), "recorded_s": round(recorded.window_s, 1)}
+        echo_json(make_advice_document(snapshot, measures, proposals) | periods)
     else:
         print_advice(measures, proposals)
 
@@ -90,6 +108,20 @@ def print_advice(measures: Sequence[Headroom], proposals: Sequence[Advice]) -> N
 def _format_headroom(row: Headroom) -> list[Text]:
     enough, style = {True: ("yes", "up"), False: ("no", "down"), None: ("unknown", "unknown")}[row.sufficient]
     return [make_text(row.label), make_text(row.current), make_text(row.after_loss), make_text(enough, style)]
+
+
+def _read_recorded_peaks(file: ClusterFile, end: datetime, period_s: float) -> Load:
+    try:
+        recorded = read_peaks(Recording(find_recording_path(file, get_settings().state_dir)), end, period_s)
+    except RecordingError as error:
+        echo(f"Warning: recorded peaks are not used. {error}", err=True)
+        return Load()
+    if recorded.window_s:
+        echo(
+            f"using the peaks of {format_span(recorded.window_s)} recorded in the last {format_span(period_s)}",
+            err=True,
+        )
+    return recorded
 
 
 async def _watch(file: ClusterFile, seconds: float) -> tuple[Snapshot, Sizing | None]:

@@ -109,7 +109,7 @@ class Prompt:
 
     async def _open(self, file: ClusterFile) -> PromptContext:
         state_dir, read_only = self._settings.state_dir, self._settings.read_only
-        session = await self._stack.enter_async_context(Session.open(file, state_dir, read_only=read_only))
+        session = await self._stack.enter_async_context(Session.open(file, state_dir, read_only=read_only, record=True))
         await session.refresh()
         context = PromptContext(session, state_dir, self._settings.interactive, show_events=self._settings.interactive)
         self._event_task = asyncio.create_task(self._print_events(context))

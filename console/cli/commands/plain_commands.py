@@ -37,7 +37,7 @@ from console.presentation.records import summarize_change
 from console.session import Session
 
 MAX_EVENTS = 500
-EXCLUDED_COMMANDS = frozenset({"demo", "serve"})
+EXCLUDED_COMMANDS = frozenset({"demo", "record", "serve"})
 """Commands that open another console."""
 
 

@@ -71,6 +71,18 @@ def report_cluster_file_changed(cluster: str, path: Path) -> Iterator[Finding]:
 
 
 @diagnosis(
+    "not-recording",
+    warning=Rank.CONSOLE + 30,
+    step="check the disk of the recording",
+    advice="follow the message; recording continues by itself",
+    scope=Scope.CALLER,
+)
+def report_not_recording(cluster: str, problem: str) -> Iterator[Finding]:
+    """This console cannot write its recording. Everything else works."""
+    yield warning(cluster, f"{problem}.")
+
+
+@diagnosis(
     "journal-copy-behind",
     warning=Rank.CONSOLE + 10,
     step="check the receiver of {subject}",

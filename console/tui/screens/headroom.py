@@ -11,13 +11,15 @@ MIN_WIDTH_FOR_FULL_TITLES = 65
 
 
 def draw_headroom(feed: Feed, width: int) -> list[Content]:
-    """The headroom at the peak of the last minutes, then the advice with its reasons."""
+    """The headroom at the highest seen or recorded peak, then the advice with its reasons."""
     snapshot = feed.snapshot
     if snapshot is None or not feed.connected:
         return [line(Cell("connecting…", CHANGING))]
     if not snapshot.has_been_read:
         message = "Reading the state of every node for the first time. The headroom is unknown until then."
         return [heading("HEADROOM", width), paragraph("  ", message, width, CHANGING)]
+    if recorder := feed.session.recorder:
+        snapshot = recorder.peaks.add_to(snapshot)
     enough, now, lost = (13, 10, 15) if width >= MIN_WIDTH_FOR_FULL_TITLES else (12, 8, 10)
     lost_title = "with one lost" if width >= MIN_WIDTH_FOR_FULL_TITLES else "one lost"
     titles = Cell(f"  {'enough':<{enough}}{'now':<{now}}{lost_title:<{lost}}resource", MUTED)

@@ -1,0 +1,117 @@
+"""The command `record`: records without a screen, serves metrics, and reports incidents to a webhook."""
+
+import asyncio
+import gc
+import signal
+from contextlib import AsyncExitStack, aclosing, suppress
+
+import click
+
+from console.cli.common.echo import echo, ignore_output_errors
+from console.cli.common.settings import DurationRange, UsageError, get_settings, with_common_options
+from console.cluster.identity.address import split
+from console.ports.config.clusterfile import ClusterFile
+from console.recording.database import RecordingError
+from console.recording.notifications import IncidentNotifier, make_receiver
+from console.recording.recorder import Recorder
+from console.session import Session
+
+METRICS_HOST, METRICS_PORT = "127.0.0.1", 9478
+GC_THRESHOLD = 10_000
+"""Lower than for short commands, so that the memory of closed connections is freed soon."""
+PROBLEM_INTERVAL_S = 5.0
+
+
+@click.command()
+@click.option(
+    "--metrics",
+    "address",
+    default=f"{METRICS_HOST}:{METRICS_PORT}",
+    show_default=True,
+    metavar="[HOST:]PORT",
+    help="Serve Prometheus metrics at this address, without a login.",
+)
+@click.option("--no-metrics", is_flag=True, help="Do not open a port for metrics.")
+@click.option("--write-probe", is_flag=True, help="Run the write probe too; it needs the operator's database user.")
+@click.option(
+    "--for",
+    "seconds",
+    type=DurationRange(),
+    metavar="DURATION",
+    help="Stop after this time (default: run until Ctrl-C or SIGTERM).",
+)
+@with_common_options
+def record(address: str, no_metrics: bool, write_probe: bool, seconds: float | None) -> None:
+    """Record the cluster without a screen, and serve metrics.
+
+    Read-only credentials are enough. The start and the end of each incident are printed, and sent to the webhook
+    in [recording] if there is one.
+    """
+    listen_address = None if no_metrics else _parse_address(address)
+    file = get_settings().read_cluster_file()
+    if write_probe and (get_settings().read_only or not (file.table.replica_set or {}).get("write_probe")):
+        raise UsageError(
+            "--write-probe needs `write_probe = true` in [replica_set], and does not work with --read-only"
+        )
+    _drop_unused_credentials(file, write_probe)
+    gc.set_threshold(GC_THRESHOLD)
+    with suppress(KeyboardInterrupt, asyncio.CancelledError):
+        asyncio.run(_record(file, listen_address, write_probe, seconds))
+
+
+def _parse_address(address: str) -> tuple[str, int]:
+    host, port = split(address if ":" in address else f"{METRICS_HOST}:{address}")
+    if not host or port is None or port > 65535:
+        raise UsageError(f"--metrics: expected PORT or HOST:PORT, such as 10.0.0.5:{METRICS_PORT}; got '{address}'")
+    return host, port
+
+
+def _drop_unused_credentials(file: ClusterFile, write_probe: bool) -> None:
+    """The recorder can share the cluster file of the operators without access to their secrets."""
+    file.table.journal.clear()
+    if file.table.replica_set and not write_probe:
+        file.table.replica_set.pop("operator", None)
+
+
+async def _record(file: ClusterFile, address: tuple[str, int] | None, write_probe: bool, seconds: float | None) -> None:
+    if task := asyncio.current_task():
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, task.cancel)
+    notifier = IncidentNotifier(file.table.name, make_receiver(file), _log)
+    async with aclosing(notifier), AsyncExitStack() as stack:
+        session = await stack.enter_async_context(
+            Session.open(file, get_settings().state_dir, read_only=True, record=True)
+        )
+        recorder = session.recorder
+        assert recorder is not None
+        recorder.is_enabled = True
+        recorder.listeners.append(notifier.report)
+        recorder.queue.writer.lock()
+        if write_probe:
+            session.start_write_probe()
+        if address:
+            from console.recording.metrics import serve_metrics  # here, because `--help` loads every command
+
+            _log(f"serving metrics at {stack.enter_context(serve_metrics(recorder, *address))}")
+        await session.refresh()
+        _log(f"recording {session.cluster} to {recorder.recording.path}")
+        stack.callback(asyncio.create_task(_log_problems(recorder)).cancel)
+        with suppress(TimeoutError):
+            async with asyncio.timeout(seconds), aclosing(session.follow()) as snapshots:
+                async for _ in snapshots:
+                    pass  # the session gives each one to its recorder
+    if recorder.problem:
+        raise RecordingError(recorder.problem)
+
+
+async def _log_problems(recorder: Recorder) -> None:
+    logged = ""
+    while True:
+        await asyncio.sleep(PROBLEM_INTERVAL_S)
+        if recorder.problem != logged:
+            logged = recorder.problem
+            _log(logged or "recording continues")
+
+
+def _log(message: str) -> None:
+    with ignore_output_errors():
+        echo(message, err=True)

@@ -1,0 +1,128 @@
+"""Reports the start and the end of each incident: in the log, and to a webhook."""
+
+import asyncio
+import time
+from collections import deque
+from collections.abc import Callable
+from typing import Any, Protocol
+from urllib.parse import quote
+
+from console.cluster.base.times import format_time
+from console.cluster.incidents.incident import Incident
+from console.cluster.text import pluralize
+from console.ports.config.clusterfile import ClusterFile, ClusterFileError
+from console.ports.protocols import NotKept
+from console.recording.codec import encode
+
+FIRST_RETRY_S, MAX_RETRY_S = 1.0, 60.0
+MAX_EVENT_AGE_S = 3600.0
+"""An event that the receiver never accepts must not block the later ones for ever."""
+CLOSE_TIMEOUT_S = 5.0
+
+
+class EventReceiver(Protocol):
+    """The plugin `webhook`."""
+
+    async def send_event(self, event: bytes) -> None:
+        """Deliver one CloudEvent in JSON. Raises NotKept."""
+
+    async def close(self) -> None: ...
+
+
+def make_receiver(file: ClusterFile) -> EventReceiver | None:
+    """The webhook of the cluster file, if it has one. Raises ClusterFileError."""
+    settings, key_path = file.table.recording.webhook, "$.recording.webhook"
+    if settings is None:
+        return None
+    if settings.get("plugin", "webhook") != "webhook":
+        raise ClusterFileError(f"{file.path}: {key_path}.plugin: unknown key; delete it")
+    receiver: EventReceiver = file.make_plugin("journal", {**settings, "plugin": "webhook"}, key_path, "webhook", None)
+    return receiver
+
+
+class IncidentNotifier:
+    """Sends events in order, and repeats each until it is accepted."""
+
+    def __init__(self, cluster: str, receiver: EventReceiver | None, log: Callable[[str], None]) -> None:
+        self._cluster = cluster
+        self._receiver = receiver
+        self._log = log
+        self._waiting: deque[tuple[float, bytes]] = deque()
+        """Each event with the monotonic time after which it is given up."""
+        self._task: asyncio.Task[None] | None = None
+
+    def report(self, former: Incident | None, incident: Incident) -> None:
+        for phase in _list_new_phases(former, incident):
+            event = _make_event(self._cluster, phase, incident)
+            self._log(f"incident {phase} at {format_time(event['time'])}: {incident.summary}")
+            if self._receiver:
+                self._waiting.append((time.monotonic() + MAX_EVENT_AGE_S, encode(event)))
+                if self._task is None or self._task.done():
+                    self._task = asyncio.create_task(self._send_all(self._receiver))
+
+    async def aclose(self) -> None:
+        if self._task:
+            await asyncio.wait([self._task], timeout=CLOSE_TIMEOUT_S)
+            self._task.cancel()
+        if self._waiting:
+            self._log(f"webhook: {pluralize(len(self._waiting), 'event')} not delivered")
+        if self._receiver:
+            await self._receiver.close()
+
+    async def _send_all(self, receiver: EventReceiver) -> None:
+        delay_s = FIRST_RETRY_S
+        while self._waiting:
+            deadline_s, event = self._waiting[0]
+            try:
+                await receiver.send_event(event)
+            except NotKept as error:
+                if time.monotonic() < deadline_s:
+                    self._log(f"webhook: {error}; trying again in {delay_s:g} s")
+                    await asyncio.sleep(delay_s)
+                    delay_s = min(MAX_RETRY_S, 2 * delay_s)
+                    continue
+                self._log(f"webhook: {error}; one event is not delivered. Check `webhook` in [recording]")
+            self._waiting.popleft()
+            delay_s = FIRST_RETRY_S
+
+
+def _list_new_phases(former: Incident | None, incident: Incident) -> tuple[str, ...]:
+    """An incident that was over before the recorder saw it is not reported."""
+    if former and former.is_failure:
+        return ("ended",) if former.is_open and not incident.is_open else ()
+    if not incident.is_failure or (incident.is_remembered and not incident.is_open):
+        return ()
+    return ("started",) if incident.is_open else ("started", "ended")
+
+
+def _make_event(cluster: str, phase: str, incident: Incident) -> dict[str, Any]:
+    """A CloudEvent; its keys never change, and `version` is that of its data."""
+    return {
+        "specversion": "1.0",
+        "id": f"{incident.id}:{phase}",
+        "source": f"/watchkeeper/{quote(cluster, errors='replace')}",
+        "type": f"watchkeeper.incident.{phase}",
+        "subject": incident.id,
+        "time": incident.ended_at if phase == "ended" else incident.started_at,
+        "datacontenttype": "application/json",
+        "data": {
+            "version": 1,
+            "cluster": cluster,
+            "title": incident.title,
+            "summary": incident.summary,
+            "cause": incident.cause.code,
+            "subjects": incident.cause.subjects,
+            "started_at": incident.started_at,
+            "ended_at": incident.ended_at,
+            "interruptions": [
+                {
+                    "service": part.service,
+                    "duration_s": part.duration_s,
+                    "measured": part.is_measured,
+                    "partial": part.is_partial,
+                    "at_least": part.is_minimum,
+                }
+                for part in incident.interruptions
+            ],
+        },
+    }

@@ -1,0 +1,138 @@
+"""Follows one session: finds its events and incidents, and stores them with its snapshots."""
+
+import asyncio
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Protocol
+
+from console.cluster.events.changes import ChangeTracker
+from console.cluster.history.samples import SAMPLE_INTERVAL_S
+from console.cluster.incidents.incident import Incident
+from console.cluster.incidents.tracker import IncidentTracker
+from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.activity import Activity
+from console.ports.config.clusterfile import ClusterFile
+from console.ports.watch.polling import METRICS_INTERVAL_S
+from console.recording.database import RecordingError
+from console.recording.location import find_recording_path
+from console.recording.peaks import PeakCache
+from console.recording.reader import Recording
+from console.recording.write_queue import WriteQueue, describe_failure
+from console.recording.writer import MAX_DELAY_S, RecordingWriter
+
+TICK_OFFSET_S = 0.01
+"""A timer must not fire just before the step of the clock that it waits for."""
+LOAD_WAIT_S = 2.0
+"""How long the start of a console waits for the stored incidents."""
+
+
+class RecordedSession(Protocol):
+    """What the recorder needs of a session."""
+
+    file: ClusterFile
+
+    @property
+    def snapshot(self) -> Snapshot: ...
+
+    @property
+    def activity(self) -> Activity | None: ...
+
+
+class Recorder:
+    """None of its failures reaches the session; `problem` describes them."""
+
+    def __init__(self, session: RecordedSession, state_dir: Path) -> None:
+        path, table = find_recording_path(session.file, state_dir), session.file.table
+        self.recording = Recording(path)
+        self.peaks = PeakCache(self.recording)
+        self.queue = WriteQueue(RecordingWriter(path, table.name, table.recording))
+        self.is_enabled = table.recording.console
+        """If not, incidents are still found, but nothing is written."""
+        self.tracker = IncidentTracker()
+        """Replaced when the stored incidents have been read."""
+        self.incidents: tuple[Incident, ...] = ()
+        """Those of the tracker; other threads may read this and `snapshot`."""
+        self.snapshot: Snapshot | None = None
+        self.listeners: list[Callable[[Incident | None, Incident], None]] = []
+        """Called with the former and the new state of each incident that changes."""
+        self._session = session
+        self._changes = ChangeTracker()
+        self._failure = ""
+        self._has_own_incidents = False
+        """The tracker continues the stored incidents, and no other process has written since."""
+        self._ready = asyncio.Event()
+        self._task: asyncio.Task[None] | None = None
+
+    @property
+    def problem(self) -> str:
+        """Why nothing is recorded at present, with the fix; empty if all is well."""
+        return self._failure or self.queue.problem
+
+    async def start(self) -> None:
+        """Call this after the first complete read, whose results are no events; further calls do nothing."""
+        if self._task is None:
+            self._task = asyncio.create_task(self._run())
+            with suppress(TimeoutError):
+                async with asyncio.timeout(LOAD_WAIT_S):
+                    await self._ready.wait()
+
+    def observe(self, snapshot: Snapshot | None = None) -> None:
+        """Take the next snapshot. The session passes on those that it makes anyway, because each takes CPU time."""
+        if not self._ready.is_set():
+            return
+        try:
+            snapshot = self.snapshot = snapshot or self._session.snapshot
+            changed = self.tracker.advance(snapshot, self._session.activity)
+            if self.is_enabled:
+                self.queue.add(snapshot, self._changes.advance(snapshot), changed if self._has_own_incidents else ())
+            if changed:
+                self._publish(changed)
+            self._failure = ""
+        except Exception as error:  # noqa: BLE001 - no failure of the recording may end the console
+            self._failure = describe_failure(error)
+
+    async def aclose(self) -> None:
+        self._ready.clear()
+        if self._task:
+            self._task.cancel()
+        await self.queue.close(self.snapshot if self.is_enabled else None)
+
+    def _publish(self, changed: tuple[Incident, ...]) -> None:
+        former, self.incidents = {incident.id: incident for incident in self.incidents}, self.tracker.incidents
+        for incident in changed:
+            for listener in self.listeners:
+                listener(former.get(incident.id), incident)
+
+    async def _run(self) -> None:
+        """Observe the cluster also while its state stays the same: its numbers change."""
+        await self._load_incidents()
+        self._ready.set()
+        self.observe()
+        while True:
+            is_urgent = any(incident.is_open for incident in self.incidents)
+            interval_s = METRICS_INTERVAL_S if is_urgent else SAMPLE_INTERVAL_S
+            await asyncio.sleep(interval_s - time.time() % interval_s + TICK_OFFSET_S)
+            if self.is_enabled and not self._has_own_incidents and not self.queue.has_other_writer:
+                await self._load_incidents()  # otherwise an open incident of the former writer would be stored twice
+            self.observe()
+
+    async def _load_incidents(self) -> None:
+        is_writer = self.is_enabled and await self.queue.try_lock()
+        try:
+            stored, until = await asyncio.to_thread(self._read_stored)
+        except RecordingError:
+            stored, until = [], None
+        now = datetime.now(UTC)
+        if until and (self.snapshot or not is_writer) and now - until < timedelta(seconds=MAX_DELAY_S):
+            until = now  # the cluster has been observed since its last stored snapshot
+        events, self.tracker = self.tracker.events, IncidentTracker(stored, until)
+        self.tracker.events += events
+        self.incidents, self._has_own_incidents = self.tracker.incidents, is_writer
+
+    def _read_stored(self) -> tuple[list[Incident], datetime | None]:
+        """The incidents, and the time until which the cluster was recorded."""
+        periods = [period for period in self.recording.list_periods() if period.start <= datetime.now(UTC)]
+        return self.recording.read_incidents(), periods[-1].end if periods else None
