@@ -45,6 +45,12 @@ from console.cluster.snapshot import (
 )
 from console.cluster.snapshot.activity import Activity as Activity, Effect as Effect, read_effect as read_effect
 from console.cluster.snapshot.cluster import Stop as Stop
+from console.cluster.snapshot.past import (
+    AutomaticRestart as AutomaticRestart,
+    MemberHistory as MemberHistory,
+    PastElection as PastElection,
+    SetHistory as SetHistory,
+)
 from console.cluster.text import clean as clean, join_names as join_names, parse_digits as parse_digits
 from console.cluster.views import (
     BalancerView as BalancerView,

@@ -27,6 +27,7 @@ from console.cluster.snapshot import (
     SpareMember,
     WriteConcern,
 )
+from console.cluster.snapshot.past import AutomaticRestart
 
 
 class HealthView(Immutable, kw_only=True):
@@ -150,6 +151,7 @@ class ServiceView(Immutable, kw_only=True):
     """The service manager's time limit for a stop, if there is one."""
     restarting: bool = False
     """It has exited, and the service manager will start it again."""
+    automatic_restart: AutomaticRestart | None = None
 
 
 class SizeView(Immutable, kw_only=True):

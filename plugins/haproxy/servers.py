@@ -64,6 +64,8 @@ def parse_pool_members(
             stopping=status.startswith("NOLB"),
             agent=state.agent_enabled if state else bool(row.get("agent_status")) or None,
             changed_s=get_int(row, "lastchg"),
+            failures=(get_int(row, "chkfail") and get_int(row, "chkdown")) or 0,  # maintenance raises only chkdown
+            downtime_s=get_int(row, "downtime") or 0,
         )
 
     return tuple(make_member(n, row) for servers in by_backend.values() for n, row in enumerate(servers))

@@ -12,6 +12,7 @@ from . import uri as uris
 from .client import Client, Login, wait_for_event
 from .discovery import ReplicaSetDiscovery
 from .handover import Follower, format_step_down, prepare_sync_sources, require_primary, step_down
+from .history import read_history
 from .journal_copy import MongoJournalCopy
 from .lease import CALL_TIMEOUT_S as LEASE_TIMEOUT_S
 from .lease import MongoLease
@@ -84,6 +85,10 @@ class MongoDB(ReconfigureMixin):
         if self._prober:
             await self._prober.wait_for_first_result()
         return tuple(self._watches[address].view for address in views)  # the answers of others may explain a failure
+
+    async def read_history(self) -> api.SetHistory:
+        await self.look()
+        return await read_history(self._watches.values(), partial(self._users.connect_monitor, login=True))
 
     def start_write_probe(self) -> None:
         if self._settings.write_probe and self._prober is None:

@@ -40,6 +40,7 @@ from .release import describe_unsupported
 from .rights import AllowedChanges
 from .roles import format_monitor_grant
 from .scheduler import MeasurementScheduler
+from .status_times import add_write_times
 
 BACKOFF_FACTOR = 2.0
 """While nothing changes, the status is read this many times less often; it stays younger than FRESH_S."""
@@ -131,6 +132,7 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         if self._hello is None:
             return self._with_cause(make_failed_view(self.address, *self._explain_no_answer()))
         results = self._scheduler.results
+        set_facts = add_write_times(results.replica_set, self.timed_status, results.write_concern)
         facts = MemberFacts(
             address=self.address,
             hello=self._hello,
@@ -139,7 +141,7 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
             ping_ms=self._ping_ms,
             version=self._version or "",
             measurements=results.member,
-            replica_set=replace(results.replica_set, write_probe=self.write_probe),
+            replica_set=replace(set_facts, write_probe=self.write_probe),
             write_concern=results.write_concern,
             may_change=self.allowed_changes.step_down if self.allowed_changes else None,
             may_reconfigure=self.allowed_changes is None or self.allowed_changes.reconfigure,

@@ -11,6 +11,7 @@ from .client import STREAMING_OPTIONS, Client, Login, Options, make_read_client
 from .configuration import Document
 from .documents import compute_clock_skew_s, get_config_version, get_process_id
 from .errors import AUTHENTICATION_FAILED, INVALID_CONFIG, NOT_YET_INITIALIZED, UNAUTHORIZED
+from .status_times import TimedStatus
 
 
 class MemberReader:
@@ -29,6 +30,7 @@ class MemberReader:
         """By the local clock."""
         self.set_id: object = None
         """The replica set ID, which distinguishes sets of the same name."""
+        self.timed_status: TimedStatus | None = None
         self._options = options
         self._login = login
         self._timeout_s = timeout_s
@@ -117,12 +119,15 @@ class MemberReader:
         client = self._choose_client(hello)
         self._awaits_config = False
         try:
+            sent_at = datetime.now(UTC)
             self._status = await client.admin.command("replSetGetStatus")
+            self.timed_status = TimedStatus(self._status, sent_at, datetime.now(UTC))
         except OperationFailure as error:
             if error.timeout or hello.get("setName"):
                 raise
             # hello shows that it is in no replica set; a member that never was in one has no users either.
-            self._status, self._awaits_config = None, error.code == NOT_YET_INITIALIZED
+            self._status = self.timed_status = None
+            self._awaits_config = error.code == NOT_YET_INITIALIZED
             if error.code != INVALID_CONFIG:
                 return
         version = get_config_version(self._status or {})

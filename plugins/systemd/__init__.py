@@ -7,6 +7,7 @@ from plugins._shared.host.node_commands import CommandRunner, ReadError
 from plugins._shared.host.output import get_first_line
 from plugins._shared.host.sudo import SudoCommand
 
+from .restarts import RESTART_PROPERTIES, RestartReader
 from .sizes import SystemdSize
 from .units import UnitSettings, read_properties
 
@@ -31,12 +32,13 @@ class SystemdService:
     def __init__(self, settings: Settings, context: Context) -> None:
         self._unit = settings.unit
         self._commands = CommandRunner(context, settings.deadline_s, sudo=settings.sudo)
+        self._restarts = RestartReader(self._commands)
 
     async def look(self) -> ServiceView:
         """The state from ActiveState; for a failed unit, with the last line of its log if that is readable."""
         node = self._commands.node
         try:
-            properties = await read_properties(self._commands, self._unit, SERVICE_PROPERTIES)
+            properties = await read_properties(self._commands, self._unit, SERVICE_PROPERTIES, RESTART_PROPERTIES)
             state = SERVICE_STATES.get(properties["ActiveState"], ServiceState.UNKNOWN)
             reason = _describe_state(properties)
             if properties["ActiveState"] == "failed":
@@ -45,7 +47,14 @@ class SystemdService:
         except ReadError as problem:
             return ServiceView(node=node, state=ServiceState.UNKNOWN, reason=str(problem))
         restarting = properties["SubState"].startswith("auto-restart")
-        return ServiceView(node=node, state=state, reason=reason, forbidden=forbidden, restarting=restarting)
+        return ServiceView(
+            node=node,
+            state=state,
+            reason=reason,
+            forbidden=forbidden,
+            restarting=restarting,
+            automatic_restart=await self._restarts.read(properties),
+        )
 
     async def turn(self, verb: Verb) -> None:
         try:

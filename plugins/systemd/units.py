@@ -22,9 +22,11 @@ class UnitSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
             raise ValueError(f"unit {self.unit!r}: expected the name of a unit, such as mongod.service")
 
 
-async def read_properties(commands: CommandRunner, unit: str, names: tuple[str, ...]) -> dict[str, str]:
+async def read_properties(
+    commands: CommandRunner, unit: str, names: tuple[str, ...], optional: tuple[str, ...] = ()
+) -> dict[str, str]:
     """Properties of an existing unit. Raises ReadError."""
-    output = await commands.read(["systemctl", "show", unit, f"--property={','.join(names)}"])
+    output = await commands.read(["systemctl", "show", unit, f"--property={','.join(names + optional)}"])
     properties = dict(line.split("=", 1) for line in output.splitlines() if "=" in line)
     if properties.get("LoadState") in ("not-found", "masked", "error", "bad-setting"):
         state = properties["LoadState"].replace("-", " ")

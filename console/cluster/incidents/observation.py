@@ -2,15 +2,12 @@
 
 from datetime import datetime, timedelta
 
-from console.cluster.base.freshness import is_unread
 from console.cluster.incidents.incident import Cause, Incident, UnobservedPeriod, format_length
 from console.cluster.incidents.naming import make_id
 from console.cluster.service.visibility import is_console_cut_off, is_console_impaired
 from console.cluster.snapshot import Snapshot
 
 MAX_SNAPSHOT_DISTANCE = timedelta(seconds=20)
-FIRST_READ_TIMEOUT = timedelta(seconds=10)
-"""Parts that are unread for longer, such as servers without a health check, are not waited for."""
 NOT_OBSERVED = "not-observed"
 
 
@@ -21,13 +18,11 @@ class Observation:
         self.until = observed_until
         self.since: datetime | None = None
         """The first snapshot after the start, or after the latest unobserved period."""
-        self._first_at: datetime | None = None
         self._obstacle = "no console or recorder was running"
         self._suspension: tuple[datetime, datetime] | None = None
 
     def is_usable(self, snapshot: Snapshot) -> bool:
         """Whether a snapshot shows the cluster, and not the troubles of this console."""
-        self._first_at = self._first_at or snapshot.at
         if suspended_s := snapshot.console.suspended_s:
             if not self._obstacle:
                 self._suspension = snapshot.at - timedelta(seconds=suspended_s), snapshot.at
@@ -37,7 +32,7 @@ class Observation:
         elif is_console_cut_off(snapshot):
             obstacle, self._suspension = "no node answered this console", None
         else:
-            return bool(self.since) or _is_read(snapshot) or abs(snapshot.at - self._first_at) > FIRST_READ_TIMEOUT
+            return True
         self._obstacle = self._obstacle or obstacle
         return False
 
@@ -53,10 +48,6 @@ class Observation:
             return None
         start, end = suspension or (before, now)
         return UnobservedPeriod(started_at=min(max(start, before), end), ended_at=end, reason=reason)
-
-
-def _is_read(snapshot: Snapshot) -> bool:
-    return not any(map(is_unread, (*snapshot.balancers, *snapshot.replica_set.members, *snapshot.app_servers)))
 
 
 def report_gap(gap: UnobservedPeriod, former: tuple[str, int | None] | None, snapshot: Snapshot) -> Incident:

@@ -16,6 +16,7 @@ from console.cluster.incidents.naming import name_incident, start_incident
 from console.cluster.incidents.observation import Observation, report_gap
 from console.cluster.incidents.planned import PlannedStops, find_running_action
 from console.cluster.incidents.problems import is_over, list_problems, make_problem, rank_problem
+from console.cluster.incidents.recall import Recall
 from console.cluster.incidents.timers import RequestTimer, Timer, WriteTimer
 from console.cluster.snapshot import Result, Snapshot
 from console.cluster.snapshot.activity import Activity
@@ -27,7 +28,7 @@ MIN_REPORTED_GAP_S = 2.0
 
 
 class IncidentTracker:
-    """The incidents of one cluster. Feed it each snapshot that differs, and one at least every 5 s."""
+    """The incidents of one cluster. After the first complete read, feed it each new state, at least every 5 s."""
 
     def __init__(self, stored: Iterable[Incident] = (), observed_until: datetime | None = None) -> None:
         """Continue from stored incidents; `observed_until` is the time of the last snapshot that they come from."""
@@ -38,6 +39,7 @@ class IncidentTracker:
         """Also those that are not certain enough to be reported yet."""
         known_until = (i.started_at + timedelta(seconds=i.duration_s) for i in self._open.values())
         self._observation = Observation(observed_until or max(known_until, default=None))
+        self._recall = Recall(observed_until)
         self._changes = ChangeTracker()
         self._planned = PlannedStops()
         self._primary: tuple[str, int | None] | None = None
@@ -61,6 +63,7 @@ class IncidentTracker:
         if not self._observation.is_usable(snapshot):
             return ()
         gap = self._observation.advance(snapshot.at)
+        since = self._observation.since or snapshot.at
         finished = self._skip(gap, snapshot) if gap else []
         problems = list(list_problems(snapshot))
         planned = self._planned.update(snapshot, activity, problems)
@@ -70,6 +73,11 @@ class IncidentTracker:
         self._copy_interruptions()
         self._note_primary(snapshot, is_observed=gap is None)
         self._note_events(snapshot)
+        for incident in self._recall.list_updates(snapshot, since, self._reported, self._open):
+            if incident.id in self._open:
+                self._open[incident.id] = incident
+            else:
+                finished.append(incident)
         return self._report([*finished, *self._review(snapshot)])
 
     def _resume_timers(self, incident: Incident) -> None:
@@ -89,15 +97,17 @@ class IncidentTracker:
         self._change(incident_id, **{field: (*getattr(self._open[incident_id], field)[: MAX_PARTS - 1], part)})
 
     def _skip(self, gap: UnobservedPeriod, snapshot: Snapshot) -> list[Incident]:
+        is_long = gap.duration_s >= MIN_REPORTED_GAP_S
+        self._recall.note_gap(gap.started_at)
         for timer in self._timers.values():
             timer.skip(gap, snapshot)
         self._copy_interruptions()
         for incident in list(self._open.values()):
             if incident.id not in self._reported and lifecycle.is_uncertain(incident):
                 del self._open[incident.id]  # the first signs of this console's own trouble
-            elif any(problem.ended_at is None for problem in incident.problems):
+            elif is_long and any(problem.ended_at is None for problem in incident.problems):
                 self._append(incident.id, "unobserved", gap)
-        return [report_gap(gap, self._primary, snapshot)] if gap.duration_s >= MIN_REPORTED_GAP_S else []
+        return [report_gap(gap, self._primary, snapshot)] if is_long else []
 
     def _forget_planned(self, planned: set[str]) -> None:
         """The lease of another console may be read a moment after the stop that it explains."""

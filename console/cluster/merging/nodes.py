@@ -135,6 +135,7 @@ def _with_service(node: Node, seen: Observed[ServiceView] | None, now_s: float, 
         service_denial_reason=seen.view.forbidden,
         stop_timeout_s=seen.view.stop_s,
         service_restarting=seen.view.restarting,
+        automatic_restart=seen.view.automatic_restart,
         service_age_s=age_s,
     )
 

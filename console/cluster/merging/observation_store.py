@@ -27,9 +27,11 @@ from console.cluster.merging.pools import (
 )
 from console.cluster.merging.stability import FlapDetector, UptimeCorrector
 from console.cluster.observed import LatestObservations, Observed, get_source_key, judge_health
+from console.cluster.service.failure_periods import FailurePeriods
 from console.cluster.service.requests import judge_requests
 from console.cluster.service.writes import judge_writes
 from console.cluster.snapshot import Answer, ConsoleState, Health, Hold, Probe, Service, Snapshot
+from console.cluster.snapshot.past import SetHistory
 from console.cluster.text import sanitize
 from console.cluster.views import (
     BalancerView,
@@ -69,6 +71,8 @@ class ObservationStore:
         self._stability = FlapDetector()
         self._uptimes = UptimeCorrector()
         self._console = ConsoleState()
+        self._request_failures = FailurePeriods()
+        self._set_history: SetHistory | None = None
 
     def put(self, view: View, at_s: float, interval_s: float = 0.0) -> bool:
         """Keep a view seen at a second of the monotonic clock, unless there is a newer one of the same source.
@@ -83,6 +87,7 @@ class ObservationStore:
         if isinstance(view, BalancerView):
             old_view = before.view if before and isinstance(before.view, BalancerView) else None
             view = self._pool_reads.merge(old_view, view, at_s)
+            self._request_failures.add_balancer(view, at_s)
             if old_view:
                 reloaded = _was_reloaded(old_view, view)
                 self._reloads[view.balancer] = self._reloads.get(view.balancer, 0) + reloaded
@@ -92,6 +97,8 @@ class ObservationStore:
                 )
         else:
             view = sanitize(view)
+        if isinstance(view, Probe):
+            self._request_failures.add_probe(view, at_s)
         if isinstance(view, HealthView):
             view = self._stability.judge(view, at_s)
         if isinstance(view, MemberView):
@@ -104,6 +111,9 @@ class ObservationStore:
         self._latest.put(key, Observed(stored, at_s, interval_s))
         self._history.sample_if_due(at_s, lambda: self._get_recent_snapshot(at_s))
         return before is None or stored != before.view
+
+    def put_set_history(self, history: SetHistory) -> None:
+        self._set_history = sanitize(history)
 
     def set_console_state(self, state: ConsoleState) -> None:
         """Note what disturbs this console. Errors counted while it was suspended may be old, so they are ignored."""
@@ -124,7 +134,8 @@ class ObservationStore:
     def make_snapshot(self, now_s: float, at: datetime) -> Snapshot:
         """The snapshot at a second of the monotonic clock; `at` is the same time of day."""
         snapshot = self._merge(now_s, at)
-        return replace(snapshot, load=self._history.compute_load(snapshot))
+        service = replace(snapshot.service, request_failures=self._request_failures.list_recent(now_s, at))
+        return replace(snapshot, service=service, load=self._history.compute_load(snapshot))
 
     def forget_lost_admin_states(self, keys: Collection[EntryKey]) -> None:
         """Forget the states that these entries lost in a reload, because an operator has set them again."""
@@ -169,6 +180,7 @@ class ObservationStore:
             replica_set=replace(
                 replica_set,
                 members=explain_stopped_members(replica_set.members, hosts),
+                history=self._set_history,
                 elections_last_minute=self._elections.count_recent(now_s),
                 primary_gap_s=self._handovers.get_primary_gap_s(replica_set.primary.term)
                 if replica_set.primary

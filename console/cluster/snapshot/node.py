@@ -3,6 +3,7 @@
 from typing import Any
 
 from console.cluster.base.immutable import Immutable, Uncompared
+from console.cluster.snapshot.past import AutomaticRestart
 from console.cluster.snapshot.states import Health, ServiceState
 
 
@@ -65,6 +66,7 @@ class Node(Immutable, kw_only=True):
     """The longest that a stop may take, where its service manager has such a limit."""
     service_restarting: bool = False
     """It has exited, and the service manager will start it again."""
+    automatic_restart: Uncompared[AutomaticRestart | None] = None
     service_age_s: Uncompared[float | None] = None
     has_size: bool = False
     """The cluster file configures its size."""

@@ -71,6 +71,10 @@ class PoolMember(Immutable, kw_only=True):
     """An agent on the server may change its state and weight. False: it is disabled now; None: there is none."""
     changed_s: Uncompared[int | None] = None
     """Seconds since the last change between up and down."""
+    failures: Uncompared[int] = 0
+    """How often it went down since the load balancer started; 0 if it never failed a health check."""
+    downtime_s: Uncompared[int] = 0
+    """The total length of those times."""
     known: bool = True
     """The load balancer answers; otherwise this is its last known state, and does not count as serving."""
 

@@ -4,6 +4,7 @@ from collections.abc import AsyncIterator, Sequence
 from typing import Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot.past import SetHistory
 from console.cluster.views import MemberConfig, MemberView, SpareView
 from console.ports.protocols.declaration import capability
 
@@ -56,6 +57,14 @@ class ProbesWritesOnDemand(Protocol):
 
     async def write_once(self) -> bool:
         """Send one test write now, and return whether it was acknowledged; False if the probe was not started."""
+
+
+@runtime_checkable
+class ReadsHistory(Protocol):
+    """A replica set whose members remember elections."""
+
+    async def read_history(self) -> SetHistory:
+        """Return the latest elections, starts and absences, with a bounded amount of work. Never raises."""
 
 
 @capability("spare members", "replica_set")

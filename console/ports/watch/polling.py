@@ -18,8 +18,9 @@ from console.ports.instances import PluginInstances
 from console.ports.protocols import ReplicaSetPort
 from console.ports.watch.attention import ActivityTracker, BalancerChecks
 from console.ports.watch.dns import list_hosts_to_resolve, resolve_hosts
+from console.ports.watch.history import HistoryReader
 from console.ports.watch.pace import strip_measurements
-from console.ports.watch.source import Source, make_probe_source, make_sources
+from console.ports.watch.source import Source, make_probe_source, make_sources, spread_reads
 from console.ports.watch.starvation import TICK_INTERVAL_S, StallDetector
 
 PUBLISH_INTERVAL_S = 0.05
@@ -40,6 +41,7 @@ REFRESH_TIMEOUT_S = 8.0
 """The time limit of one complete read; a source that has not answered by then keeps its last state."""
 MEASURE_INTERVAL_S, MEASURE_TIMEOUT_S = 1.1, 6.0
 """The interval and the time limit of the further readings that rates need."""
+MIN_PROBE_INTERVAL_S = 1.0
 DNS_INTERVAL_S = 10.0
 """How often host names are resolved while a node cannot be identified without them."""
 PLUGIN_RESTART_DELAY_S = 1.0
@@ -57,6 +59,10 @@ class Poller:
         self._sources = make_sources(plugins, store.layout, intervals, read_only=read_only)
         self._probes = [make_probe_source(prober, intervals.probes_s, self._has_counters) for prober in plugins.probers]
         self._sources += self._probes
+        spread_reads(self._sources, self._probes)
+        self._set_history = HistoryReader(plugins.replica_set, store.put_set_history)
+        self._reads_once = read_only
+        self._requests_fail = False
         self._stalls = StallDetector()
         self._first_read_s: float | None = None
         self._tasks: list[asyncio.Task[None]] = []
@@ -78,6 +84,7 @@ class Poller:
         loops = [*map(self._poll, self._sources), self._resolve_names(), self._detect_suspension()]
         if self._replica_set:
             loops += [self._follow_members(self._replica_set), self._poll_members()]
+            loops += [] if self._reads_once else [self._set_history.follow()]
         self._tasks = [asyncio.create_task(loop) for loop in loops]
         return self
 
@@ -134,6 +141,9 @@ class Poller:
             revision, newest = self._revision, self.snapshot()
             if any(finding.severity is Severity.CRITICAL for finding in newest.findings):
                 self._activity.note_activity()
+            if self._requests_fail != newest.service.requests.failing:
+                self._requests_fail = newest.service.requests.failing
+                self._reschedule()
             self._refresh_health(self._checks.update(newest))
             self._refresh_services(_collect_health(last), _collect_health(newest))
             if newest != last:
@@ -160,6 +170,10 @@ class Poller:
             read_s = time.monotonic()
             snapshot = await self._read(repeated)
         return snapshot
+
+    async def read_set_history(self) -> None:
+        """Read now what the replica set remembers."""
+        await self._set_history.read()
 
     async def _read(self, due: list[Source]) -> Snapshot:
         start_s = time.monotonic()
@@ -196,6 +210,8 @@ class Poller:
             return min(pace.min_interval_s, fast_s) if changed or activity.is_planning(source.node) else pace.interval_s
         if activity.is_changing and not source.background and (changed or not source.server):
             return min(pace.min_interval_s, FAST_POLL_INTERVAL_S)
+        if self._requests_fail and source.phase is not None:  # to time the end of the interruption
+            return pace.min_interval_s if source.reads_counters else max(MIN_PROBE_INTERVAL_S, pace.min_interval_s / 2)
         uncovered = source.server and not self._checks.is_checked_by_balancer(source.server)
         if activity.is_active or uncovered or (source in self._probes and not self._has_counters()):
             return pace.min_interval_s
@@ -281,6 +297,7 @@ class Poller:
         while True:
             with suppress(Exception):  # after a plugin failure, its members become UNKNOWN by age
                 async for view in replica_set.follow():
+                    self._set_history.note_view(view)
                     self._pushed_s[view.address] = time.monotonic()
                     await self._put(view, self._pushed_s[view.address])
             await asyncio.sleep(PLUGIN_RESTART_DELAY_S)

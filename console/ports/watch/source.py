@@ -35,6 +35,7 @@ MIN_SPARE_INTERVAL_S, MAX_SPARE_INTERVAL_S = 2.0, 30.0
 
 BACKGROUND_DELAY_S = 5.0
 """Without a request: logins to hosts need more CPU time than everything else, and would delay the other tiers."""
+MIN_PAUSE_SHARE = 0.1
 READ_TIMEOUT_S = 30.0
 """A read that takes longer is cancelled; plugins have their own, shorter deadlines."""
 
@@ -59,6 +60,8 @@ class Source:
         """The node of a service, a size or a spare, which are waited for only while an action changes that node."""
         self.server = server
         """The application server of a health check."""
+        self.phase: float | None = None
+        """Instead of a jitter: at which part of each interval it is read."""
         self.last_read_s = float("-inf")
         """When the latest finished read began, by the monotonic clock."""
         self._read = read
@@ -66,6 +69,10 @@ class Source:
         """The view that reports a failed read, without the reason."""
         self._requested = False
         self._woken = asyncio.Event()
+
+    @property
+    def reads_counters(self) -> bool:
+        return isinstance(self._unknown, BalancerView) and not self.background
 
     def request_read(self) -> None:
         """Read again as soon as the present read, if any, has ended."""
@@ -101,17 +108,22 @@ class Source:
                 view = replace(view, reason=hidden)  # it may quote an answer
             self.last_read_s = start_s
             yield view, start_s
-            await self._wait(lambda: interval_s(self))
+            await self._wait(lambda: interval_s(self), self.phase)
 
     def _make_failed_view(self, reason: str) -> View:
         if isinstance(self._unknown, SpareView):
             return SpareView(itself=replace(self._unknown.itself, reason=reason))
         return replace(self._unknown, reason=reason)
 
-    async def _wait(self, interval_s: Callable[[], float]) -> None:
+    async def _wait(self, interval_s: Callable[[], float], phase: float | None = None) -> None:
         """Wait until about the interval has passed, or until a read is requested."""
         since_s, jitter = time.monotonic(), random.uniform(0.9, 1.1)
-        while not self._requested and (left_s := since_s + interval_s() * jitter - time.monotonic()) > 0:
+
+        def get_due_s(length_s: float) -> float:
+            share = jitter if phase is None else MIN_PAUSE_SHARE + (phase - since_s / length_s) % 1
+            return since_s + length_s * share
+
+        while not self._requested and (left_s := get_due_s(interval_s()) - time.monotonic()) > 0:
             self._woken.clear()
             with suppress(TimeoutError):
                 async with asyncio.timeout(left_s):
@@ -137,6 +149,14 @@ def make_probe_source(prober: Prober, interval_s: float, has_counters: Callable[
     """The source of a probe; `has_counters` returns whether the load balancers count failed answers."""
     pace = AdaptiveInterval(interval_s, interval_s)
     return Source(lambda: prober.measure(counted=has_counters()), prober.empty_result, pace, background=True)
+
+
+def spread_reads(sources: list[Source], probes: list[Source]) -> None:
+    """Let load balancers and probes take turns: the same number of reads then shows more exactly when requests fail."""
+    balancers, origin = [source for source in sources if source.reads_counters], random.random()
+    for group, offset in ((balancers, 0.0), (probes, 0.5)) if probes else ():
+        for index, source in enumerate(group):
+            source.phase = origin + index / len(group) + offset / max(len(balancers), len(probes))
 
 
 def _make_health_sources(plugins: PluginInstances, layout: Layout, interval_s: float) -> Iterator[Source]:

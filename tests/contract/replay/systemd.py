@@ -15,6 +15,7 @@ class Systemd(ReplayHost):
         self.state, self.result, self.status = "active", "success", 0
         self.memory, self.quota_us = "infinity", 0
         self.starts = True
+        self.restarts, self.exited_us, self.started_us = 0, 0, 5_000_000
         self.quota_decimals = 0
         """Of the saved CPUQuota: 0 in systemd 252, 2 in 257."""
         self.disk_full = False
@@ -54,6 +55,9 @@ class Systemd(ReplayHost):
             "Result": self.result,
             "ExecMainStatus": str(self.status),
             "ControlGroup": GROUP if self.state == "active" else "",
+            "NRestarts": self.restarts,
+            "ActiveExitTimestampMonotonic": self.exited_us,
+            "ActiveEnterTimestampMonotonic": self.started_us,
             "MainPID": "4711",
             "MemoryMax": self.memory,
             "CPUQuotaPerSecUSec": quota if self.quota_us else "infinity",

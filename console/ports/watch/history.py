@@ -1,0 +1,53 @@
+"""Reads what the replica set remembers: after the first screen, and after each election."""
+
+import asyncio
+from collections.abc import Callable
+from contextlib import suppress
+
+from console.cluster.snapshot.past import SetHistory
+from console.cluster.views import MemberView
+from console.ports.protocols import ReadsHistory
+from console.ports.secrets import describe_error, hide_secrets
+
+READ_DELAY_S = 1.5
+READ_TIMEOUT_S = RETRY_DELAY_S = 30.0
+MAX_RETRY_DELAY_S = 3600.0
+
+
+class HistoryReader:
+    """Passes each result to `store`."""
+
+    def __init__(self, plugin: object, store: Callable[[SetHistory], None]) -> None:
+        self._plugin = plugin if isinstance(plugin, ReadsHistory) else None
+        self._store = store
+        self._term = 0
+        self._is_due = asyncio.Event()
+
+    def note_view(self, view: MemberView) -> None:
+        """Read again when a new Primary has acknowledged its first write."""
+        if view.facts.is_commit_point_advancing and (view.itself.term or 0) > self._term:
+            self._term = view.itself.term or 0
+            self._is_due.set()
+
+    async def follow(self) -> None:
+        retry_delay_s = RETRY_DELAY_S
+        while self._plugin:
+            await asyncio.sleep(READ_DELAY_S)
+            self._is_due.clear()
+            problem = (await self.read()).problem
+            with suppress(TimeoutError):
+                async with asyncio.timeout(retry_delay_s if problem else None):
+                    await self._is_due.wait()
+            retry_delay_s = min(MAX_RETRY_DELAY_S, 2 * retry_delay_s) if problem else RETRY_DELAY_S
+
+    async def read(self) -> SetHistory:
+        """Never raises."""
+        try:
+            async with asyncio.timeout(READ_TIMEOUT_S):
+                history = await self._plugin.read_history() if self._plugin else SetHistory()
+        except TimeoutError:
+            history = SetHistory(problem=f"reading them took more than {READ_TIMEOUT_S:g} s")
+        except Exception as error:  # noqa: BLE001 - a plugin may raise anything; it must not end the watch
+            history = SetHistory(problem=hide_secrets(f"the plugin failed: {describe_error(error)}"))
+        self._store(history)
+        return history

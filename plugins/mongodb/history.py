@@ -1,0 +1,109 @@
+"""What the members remember: the oplog has the time of each election, their status the details of the latest."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from datetime import timedelta
+
+from bson.errors import BSONError
+
+from console.api import MALFORMED, Health, MemberHistory, PastElection, SetHistory
+
+from .client import Client
+from .configuration import Document
+from .errors import CALL_ERRORS, get_error_message
+from .member import MemberWatch
+from .oplog_terms import OplogEntry, find_term_changes, read_entry
+from .status_times import TimedStatus
+
+FIRST_CONTACT_S = 10
+"""A member that starts reaches the others within this time, so they have not been away."""
+HANDOVER_REASONS = ("stepUpRequest", "stepUpRequestSkipDryRun", "priorityTakeover")
+TIMEOUT_REASON = "electionTimeout"
+
+
+async def read_history(watches: Iterable[MemberWatch], connect: Callable[[str], Client]) -> SetHistory:
+    """Uses the latest status of each member, and the oplog of the Primary or of another member."""
+    readable = [(w.view, w.timed_status) for w in watches if w.timed_status and w.view.itself.health is Health.UP]
+    if not readable:
+        return SetHistory(problem="no member answers")
+    view, source = max(readable, key=lambda pair: (pair[0].itself.term or 0, pair[0].itself.writable))
+    statuses = [status for _, status in readable]
+    members: tuple[MemberHistory, ...] = ()
+    elections: list[PastElection] = []
+    try:
+        members = tuple(recall_members(statuses))
+        async with connect(view.address) as client:
+            async for last, first in find_term_changes(client):
+                if not view.write_concern or view.write_concern.w != 1:
+                    last = await _read_last_committed(client, source.document, first.term) or last
+                next_term = elections[0].term if elections else None
+                elections.insert(0, recall_election(last, first, next_term, source, statuses))
+    except (BSONError, *CALL_ERRORS, *MALFORMED) as error:
+        problem = f"the oplog of {view.address} cannot be read: {get_error_message(error)}"
+        return SetHistory(elections=tuple(elections), members=members, problem=problem)
+    return SetHistory(elections=tuple(elections), members=members)
+
+
+def _get_metrics(status: Document, term: int | None, role: str = "Candidate") -> Document:
+    metrics: Document = status.get(f"election{role}Metrics", {})
+    return metrics if metrics.get("electionTerm") == term else {}
+
+
+async def _read_last_committed(client: Client, status: Document, term: int) -> OplogEntry | None:
+    """A Primary without a majority goes on writing to its oplog for some seconds, but acknowledges nothing."""
+    position = _get_metrics(status, term).get("lastCommittedOpTimeAtElection", {}).get("ts")
+    entry = await read_entry(client, position) if position and position.time else None
+    return entry if entry and entry.position == position else None
+
+
+def recall_election(
+    last: OplogEntry, first: OplogEntry, next_term: int | None, source: TimedStatus, statuses: Sequence[TimedStatus]
+) -> PastElection:
+    """The election between two entries of the oplog of `source`."""
+    metrics = _get_metrics(source.document, first.term)
+    reason, stopped_at = metrics.get("lastElectionReason"), last.at
+    if last.is_noop and reason in (*HANDOVER_REASONS, TIMEOUT_REASON):
+        # Nobody wrote: the Primary may have worked until its next periodic entry was due.
+        wait = timedelta(milliseconds=metrics["electionTimeoutMillis"] if reason == TIMEOUT_REASON else 0)
+        stopped_at = min(max(last.at, metrics["lastElectionDate"] - wait), last.at + timedelta(seconds=10))
+    resumed_at = metrics.get("wMajorityWriteAvailabilityDate", first.at)
+    votes = {_find_self(s.document)["name"]: _get_metrics(s.document, first.term, "Participant") for s in statuses}
+    winner_ids = [
+        _find_self(source.document)["_id"] if metrics else None,
+        *(vote.get("electionCandidateMemberId") for vote in votes.values() if vote.get("votedForCandidate")),
+        _get_metrics(source.document, next_term).get("priorPrimaryMemberId"),
+    ]
+    names = {member["_id"]: str(member["name"]) for member in source.document["members"]}
+    start, end = source.to_local(min(stopped_at, resumed_at)), source.to_local(resumed_at)
+    if start is None or end is None:
+        raise ValueError("an entry has no time")
+    return PastElection(
+        term=first.term,
+        stopped_at=start,
+        resumed_at=end,
+        winner=next((names[number] for number in winner_ids if number in names), ""),
+        voters=tuple(str(name) for name, vote in votes.items() if vote),
+        is_handover=True if reason in HANDOVER_REASONS else False if reason == TIMEOUT_REASON else None,
+    )
+
+
+def recall_members(statuses: Sequence[TimedStatus]) -> Iterator[MemberHistory]:
+    """`uptime` is the age of the process in a member's own entry, and the age of the contact in the others."""
+    reports: dict[str, list[tuple[TimedStatus, Document]]] = {}
+    for status in statuses:
+        for entry in status.document["members"]:
+            reports.setdefault(str(entry["name"]), []).append((status, entry))
+    for address, seen in reports.items():
+        started_at = next((status.subtract(entry["uptime"]) for status, entry in seen if entry.get("self")), None)
+        contacts = [(status, entry["uptime"]) for status, entry in seen if entry["health"] and not entry.get("self")]
+        returned_at = lost_at = None
+        if contacts:
+            status, contact_s = max(contacts, key=lambda contact: contact[1])
+            if _find_self(status.document)["uptime"] - contact_s > FIRST_CONTACT_S:
+                returned_at = status.subtract(contact_s)
+        elif started_at is None:
+            lost_at = max(filter(None, (s.to_local(entry.get("lastHeartbeatRecv")) for s, entry in seen)), default=None)
+        yield MemberHistory(address=address, started_at=started_at, returned_at=returned_at, lost_at=lost_at)
+
+
+def _find_self(status: Document) -> Document:
+    return next((entry for entry in status["members"] if entry.get("self")), {})

@@ -1,0 +1,69 @@
+"""Finds where terms begin in the oplog, by bisection: the work does not depend on its size."""
+
+from collections.abc import AsyncIterator
+from datetime import datetime
+
+from bson import Timestamp
+
+from console.api import Immutable
+
+from .client import Client
+from .configuration import Document
+
+MAX_AGE_S = 7 * 86400
+MAX_TERMS = 10
+FIELDS = {"_id": 0, "ts": 1, "t": 1, "wall": 1, "op": 1}
+"""No data of the application is read."""
+
+
+class OplogEntry(Immutable):
+    """One write, with its time by the clock of its Primary."""
+
+    position: Timestamp
+    term: int
+    at: datetime
+    is_noop: bool
+
+
+async def read_entry(client: Client, position: Timestamp) -> OplogEntry | None:
+    """The first entry at or after a position; the server seeks to it."""
+    document = await client["local"]["oplog.rs"].find_one({"ts": {"$gte": position}}, FIELDS)
+    return _parse_entry(document) if document else None
+
+
+async def find_term_changes(client: Client) -> AsyncIterator[tuple[OplogEntry, OplogEntry]]:
+    """The last entry of a term and the first of the next, the newest pair first."""
+    document = await client["local"]["oplog.rs"].find_one({}, FIELDS, sort=[("$natural", -1)])
+    if document is None:
+        return
+    newest = _parse_entry(document)
+    oldest = await read_entry(client, Timestamp(max(1, newest.position.time - MAX_AGE_S), 0))
+    for _ in range(MAX_TERMS):
+        if oldest is None or newest.term <= max(1, oldest.term):
+            return
+        newest, first = await _find_term_start(client, oldest, newest)
+        if newest.term >= 1:  # otherwise the set was being initiated
+            yield newest, first
+
+
+async def _find_term_start(client: Client, low: OplogEntry, high: OplogEntry) -> tuple[OplogEntry, OplogEntry]:
+    floor_s, ceiling_s = low.position.time, high.position.time
+    while ceiling_s - floor_s > 1:
+        middle_s = (floor_s + ceiling_s) // 2
+        entry = await read_entry(client, Timestamp(middle_s, 0)) or high
+        if entry.term < high.term:
+            low, floor_s = entry, max(middle_s, entry.position.time)
+        else:
+            high, ceiling_s = entry, middle_s
+    # At most the entries of two seconds are left.
+    pipeline: list[Document] = [
+        {"$match": {"ts": {"$gte": low.position, "$lte": high.position}}},
+        {"$project": FIELDS},
+        {"$group": {"_id": {"$gte": ["$t", high.term]}, "first": {"$first": "$$ROOT"}, "last": {"$last": "$$ROOT"}}},
+    ]
+    groups = {group["_id"]: group async for group in await client["local"]["oplog.rs"].aggregate(pipeline)}
+    return _parse_entry(groups[False]["last"]), _parse_entry(groups[True]["first"])
+
+
+def _parse_entry(document: Document) -> OplogEntry:
+    return OplogEntry(document["ts"], int(document.get("t", 0)), document["wall"], document["op"] == "n")
