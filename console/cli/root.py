@@ -38,7 +38,7 @@ class LazyGroup(click.Group):
             return super().resolve_command(context, args)
         from console.change.planning.registry import ACTIONS  # here, because other commands start faster without it
 
-        actions = [action.name for action in ACTIONS]
+        actions = [*(action.name for action in ACTIONS), "promote"]
         if name in actions:
             raise UsageError(
                 f"No such command '{name}'. To run this action: `{shlex.join(['watchkeeper', 'run', *args])}`"

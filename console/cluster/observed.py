@@ -6,6 +6,7 @@ from typing import Any, Generic, TypeVar
 
 from console.cluster.base.freshness import NOT_READ_YET
 from console.cluster.base.immutable import Immutable
+from console.cluster.base.reason import Reason, ReasonCode
 from console.cluster.identity import NodeIndex
 from console.cluster.identity import split as split  # released plugins import it from here
 from console.cluster.layout import Layout, NodeLine
@@ -108,7 +109,7 @@ def judge_health(
         return HealthWithAge(health=Health.UNKNOWN, reason=NOT_READ_YET, age_s=None)
     age_s = observed.age_s(now_s)
     if observed.is_stale(now_s, stale_after_s):
-        return HealthWithAge(health=Health.UNKNOWN, reason=f"last seen {age_s:.0f} s ago", age_s=age_s)
+        health, reason = Health.UNKNOWN, Reason(f"last seen {age_s:.0f} s ago", ReasonCode.OUTDATED)
     return HealthWithAge(health=health, reason=reason, age_s=age_s)
 
 

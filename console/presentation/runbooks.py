@@ -46,13 +46,13 @@ def present_stages(
     rows = []
     for position, stage in enumerate(stages, 1):
         number = f"{prefix}{position}"
-        name = "" if stage.name == stage.check else f"{stage.name}: "  # many checks are named like their condition
+        name = "" if stage.name in (stage.check, stage.wait, describe_stage(stage)) else f"{stage.name}: "
         chosen = fill_placeholders(stage.only, values)
         only = f", only {chosen}" if chosen and not PLACEHOLDER.search(chosen) else ""
         details = [make_remark(fill_placeholders(stage.says, values))] if stage.says else []
         details += results.get(number, ())
         if not any(row.status == DRY_RUN_STATUS["left out"] for row in details):
-            details += present_stages(stage.stages, {**values, TARGET_PARAMETER: "each target"}, results, f"{number}.")
+            details += present_stages(stage.stages, {**values, TARGET_PARAMETER: "the node"}, results, f"{number}.")
         rows.append(Row(number, fill_placeholders(f"{name}{describe_stage(stage)}{only}", values), details=details))
     return rows
 
@@ -70,7 +70,7 @@ def group_dry_run_results(stages: Iterable[DryRunStage]) -> dict[str, list[Row]]
     for stage in stages:
         row = _present_dry_stage(stage)
         if stage.status == "asked" and "/" in stage.key:
-            row = row._replace(value="for each target")  # the question is in the row above
+            row = row._replace(value="for each node")  # the question is in the row above
         results.setdefault(format_stage_number(stage.key), {})[row] = None
     return {number: list(rows) for number, rows in results.items()}
 

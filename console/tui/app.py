@@ -135,7 +135,11 @@ class Console(NavigationApp):
         if self.feed.connected and self.feed.snapshot is not None:
             for name in list_successors(self.feed.snapshot):
                 callback = partial(self.open_plan, "step-down", "", {"to": name})
-                yield f"make {name} Primary (step-down)", f"Step down the Primary in favour of {name}", callback
+                yield (
+                    f"make {name} Primary (promote {name}, step-down)",
+                    f"Step down the Primary in favour of {name}",
+                    callback,
+                )
             for action in self.feed.session.actions:
                 for target in action.list_targets(self.feed.snapshot):
                     yield f"{action.name} {target}", action.description, partial(self.open_plan, action.name, target)

@@ -4,6 +4,8 @@ import re
 import shlex
 from collections.abc import Sequence
 
+from console.change.members.promote import PROMOTE
+from console.change.members.step_down_to import list_successors
 from console.change.model.action import Value
 from console.change.planning.registry import find_action
 from console.cluster.snapshot import Snapshot
@@ -40,6 +42,7 @@ def get_commands_by_title() -> dict[str, Command]:
 def list_completions(session: Session, snapshot: Snapshot, themes: Sequence[str]) -> list[str]:
     """All valid inputs in the current state of the cluster."""
     actions = [f"{action.name} {target}" for action in session.actions for target in action.list_targets(snapshot)]
+    actions += [f"{PROMOTE} {name}" for name in list_successors(snapshot)]
     return [*actions, *get_commands_by_title(), *(f"theme {theme}" for theme in themes)]
 
 
@@ -50,7 +53,7 @@ def parse_command(text: str, session: Session, faults: Sequence[str] = ()) -> Co
     """
     verb, _, rest = text.partition(" ")
     actions = [action.name for action in session.actions]
-    verbs = (*actions, "theme", "cluster", *faults)
+    verbs = (*actions, PROMOTE, "theme", "cluster", *faults)
     matches = [name for name in verbs if name.startswith(verb)] if rest else []
     if verb in verbs or len(matches) == 1:
         verb = verb if verb in verbs else matches[0]

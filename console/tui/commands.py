@@ -18,13 +18,14 @@ KEY_NAMES = {
     "pageup": "PgUp",
 }
 
-PRIORITY_ACTIONS = ("screen.filter", "screen.command")
-"""Actions that run before the next key is handled: the text typed after them belongs to the prompt that they open."""
+PRIORITY_ACTIONS = ("screen.filter", "screen.command", "screen.actions")
+"""Actions that run before the next key is handled: the text typed after them belongs to what they open."""
 SORT_HELP = "Sort by the column that starts with this letter; press again to reverse, a third time to reset"
 RAW_HELP = "Show raw output from HAProxy, nginx or MongoDB"
 LOGS_HELP = "Show the last lines of the service log"
 TO_DASHBOARD_HELP = "Return to the dashboard"
-PREVIOUS_FIELD_HELP = "Go to the previous field or button"
+NEXT_FIELD_HELP = "Go to the next field or button; in a field also with Down"
+PREVIOUS_FIELD_HELP = "Go to the previous field or button; in a field also with Up"
 BACK_HELP = "Return to the previous screen"
 CANCEL_HELP = "Close without changing anything"
 
@@ -117,7 +118,7 @@ COMMANDS = (
         "view.faults", "exclamation_mark", "faults", "Show only rows with problems", "screen.toggle_problems", False
     ),
     Command("view.copy", "c", "copy", "Copy to your terminal's clipboard (OSC 52)", "app.copy", False),
-    Command("detail.actions", "a", "actions", "Choose an action", "screen.open_page('actions')"),
+    Command("detail.actions", "a", "actions", "Choose an action", "screen.actions"),
     Command("detail.raw", "y", "raw", RAW_HELP, "screen.open_page('raw')"),
     Command("detail.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')"),
     Command("detail.back", "escape", "back", BACK_HELP, "screen.back"),
@@ -137,9 +138,15 @@ COMMANDS = (
     Command("logs.wrap", "w", "wrap", "Wrap long lines, or scroll sideways", "screen.wrap"),
     Command("logs.again", "ctrl+r", "refresh", "Read it again now", "screen.reload"),
     Command("logs.back", "escape", "back", BACK_HELP, "screen.back"),
-    Command("menu.choose", "enter", "plan", "Show the plan; nothing is changed yet", "screen.choose"),
+    Command(
+        "menu.choose",
+        "enter",
+        "plan",
+        "Show the plan of the selected or typed action; nothing is changed yet",
+        "screen.choose",
+    ),
     Command("menu.back", "escape", "back", CANCEL_HELP, "screen.back"),
-    Command("plan.next", "tab", "next field", "Go to the next field or button", NEXT_FIELD),
+    Command("plan.next", "tab", "next field", NEXT_FIELD_HELP, NEXT_FIELD),
     Command("plan.previous", "shift+tab", "previous field", PREVIOUS_FIELD_HELP, PREVIOUS_FIELD, False),
     Command("plan.again", "ctrl+r", "refresh", "Plan again from the current state of the cluster", "screen.reload"),
     Command("plan.copy", "c", "copy", "Copy the shell command that does the same", "app.copy", False),
@@ -193,7 +200,7 @@ COMMANDS = (
     Command("runbooks.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
     Command("reading.page-down", "pagedown", "page down", "Show the next page", "screen.scroll_pages(1)"),
     Command("reading.page-up", "pageup", "page up", "Show the previous page", "screen.scroll_pages(-1)", False),
-    Command("reading.next", "tab", "next field", "Go to the next field or button", NEXT_FIELD),
+    Command("reading.next", "tab", "next field", NEXT_FIELD_HELP, NEXT_FIELD),
     Command("reading.previous", "shift+tab", "previous field", PREVIOUS_FIELD_HELP, PREVIOUS_FIELD, False),
     Command(
         "reading.again", "ctrl+r", "refresh", "Repeat the dry run on the current state of the cluster", "screen.reload"

@@ -12,6 +12,7 @@ from textual.widgets import Button
 from console.ports.system.error import OperatorError
 from console.tui.failsafe import FailSafeApp
 from console.tui.feed import Feed
+from console.tui.field_keys import FIELD_BINDINGS, move_focus
 from console.tui.keymap import Keymap
 from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.text import HelpScreen
@@ -27,7 +28,6 @@ if TYPE_CHECKING:
     from console.change.model.action import Value
     from console.cluster.snapshot import Finding
     from console.fleet import Fleet
-    from console.tui.nodes_view import NodesView
     from console.tui.screens.findings import FindingsScreen
     from console.tui.screens.runbooks.library import RunbooksScreen
     from console.tui.screens.runbooks.preview import RunbookPreviewScreen
@@ -45,6 +45,8 @@ SERVICE_READ_TIMEOUT_S = 2.0
 
 class NavigationApp(FailSafeApp):
     """Navigation between the screens of one cluster."""
+
+    BINDINGS = FIELD_BINDINGS
 
     def __init__(self, cluster: str, state_dir: Path, config_dir: Path, themes: ThemeLibrary) -> None:
         super().__init__()
@@ -77,6 +79,9 @@ class NavigationApp(FailSafeApp):
 
     def open_plans(self, action: str, targets: tuple[str, ...], values: "Mapping[str, Value] | None" = None) -> None:
         """Show the plan for one target, or a runbook that plans several targets one after the other."""
+        from console.change.members.promote import resolve_promote
+
+        action, targets, values = resolve_promote(action, targets, values or {})
         if len(targets) < 2:
             self.open_plan(action, next(iter(targets), ""), values)
             return
@@ -148,17 +153,14 @@ class NavigationApp(FailSafeApp):
 
         def open_chosen(action: str | None) -> None:
             if action is not None:
-                self.open_plans(action, *menu.get_plan_arguments(action))
+                self.open_plans(action, names)
 
         if self.feed.connected:
-            menu = ActionMenu(self.feed, names)
-            self.push_screen(menu, open_chosen)
+            self.push_screen(ActionMenu(self.feed, names), open_chosen)
 
     def on_row_action_requested(self, message: RowActionRequested) -> None:
         """Open the screen that was requested for a row."""
-        if message.page == "actions":
-            self.open_actions((message.name,))
-        elif message.page == "detail":
+        if message.page == "detail":
             from console.tui.screens.node.screen import DetailScreen
 
             self.push_screen(DetailScreen(self.feed, message.tier, message.name, self.journal_folder))
@@ -192,9 +194,6 @@ class NavigationApp(FailSafeApp):
     def action_help(self) -> None:
         if not isinstance(self.screen, HelpScreen):
             self.push_screen(HelpScreen(self.keymap, self.feed))
-
-    def on_nodes_view_actions_requested(self, message: "NodesView.ActionsRequested") -> None:
-        self.open_actions(message.names)
 
     def on_findings_screen_next_step_requested(self, message: "FindingsScreen.NextStepRequested") -> None:
         """Open the next step of a finding."""
@@ -290,6 +289,9 @@ class NavigationApp(FailSafeApp):
         """Remove the marks after an action has started, so that the next one does not apply to these rows again."""
         for table in (table for screen in self.screen_stack for table in screen.query(Table)):
             table.marks = frozenset()
+
+    def action_move_field(self, step: int) -> None:
+        move_focus(self.screen, step)
 
     def on_key(self, event: Key) -> None:
         """Go from button to button with the arrow keys."""

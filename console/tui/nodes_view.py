@@ -1,21 +1,11 @@
 """The base of views that list nodes: selected and marked rows, and the commands for them."""
 
-from dataclasses import dataclass
-
-from textual.message import Message
-
 from console.tui.view import View
 from console.tui.widgets.common import RowActionRequested
 
 
 class NodesView(View[None]):
     """A view with one table for each tier; the id of a table is the tier."""
-
-    @dataclass
-    class ActionsRequested(Message):
-        """The user requests the actions for one or more rows."""
-
-        names: tuple[str, ...]
 
     @property
     def selected_node(self) -> tuple[str, str] | None:
@@ -31,7 +21,7 @@ class NodesView(View[None]):
     def action_actions(self) -> None:
         """Request the actions for the marked rows, or for the selected one."""
         if names := self.marked_names or (self.selected_node[1:] if self.selected_node else ()):
-            self.post_message(self.ActionsRequested(names))
+            self.open_menu(names)
 
     def action_mark(self) -> None:
         if self.current_table is not None:

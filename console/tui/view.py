@@ -21,6 +21,12 @@ class CompletionSource(Protocol):
         ...
 
 
+class MenuOpener(Protocol):
+    """What a view needs from the app to open the menu."""
+
+    def open_actions(self, names: tuple[str, ...]) -> None: ...
+
+
 class View(Screen[ScreenResultType]):
     """A full screen that can be opened from any other; its own keys override those of all views."""
 
@@ -56,6 +62,10 @@ class View(Screen[ScreenResultType]):
     def clipboard_text(self) -> str:
         """The text for the clipboard; by default the selected name."""
         return (self.current_table.selected_key or "") if self.current_table else ""
+
+    def open_menu(self, names: tuple[str, ...]) -> None:
+        """Open the menu at once, not by a message: the next keys belong to it."""
+        cast(MenuOpener, self.app).open_actions(names)
 
     def action_filter(self) -> None:
         """Open the prompt for a filter of this table."""

@@ -15,7 +15,6 @@ from console.change.planning.registry import ACTIONS
 from console.cli.commands.plain_commands import PLAIN_COMMANDS, PromptContext, parse_line
 from console.session import Session
 from console.tui.commands import COMMANDS, Command
-from console.tui.screens.node.actions import IGNORE_ENTER_AFTER_SORT_S
 from plugins.memory import WORLDS, World
 from tests.change.engine.test_interrupted import sent, tell, whole, written
 from tests.cli.effects import Screens, by_keys, by_lines
@@ -157,7 +156,6 @@ def test_a_view_and_its_line_show_the_same_and_a_change_is_the_same(
     async def use(screens: Screens) -> None:
         await screens.press("a")
         await screens.until(lambda: bool(screens.app.screen.query(OptionList)))
-        await asyncio.sleep(IGNORE_ENTER_AFTER_SORT_S)
         options = screens.app.screen.query_one(OptionList)
         options.highlighted = options.get_option_index("drain")
         await screens.press("enter")

@@ -91,7 +91,7 @@ def test_a_runbook_is_shown_with_its_purpose_and_limits(tmp_path: Path) -> None:
     _, out, _ = watchkeeper(tmp_path, "runbook", "show", "rolling-patch")
     assert "  will not: patch the load balancers" in out
     assert "  4: application servers, one at a time: for each app server, one at a time" in out
-    assert "\n    4.1: stop: stop each target\n" in out
+    assert "\n    4.1: stop: stop the node\n" in out
 
 
 def test_manual_work_is_shown_in_the_lines_in_which_it_is_written(tmp_path: Path, memory: str) -> None:

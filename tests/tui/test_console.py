@@ -175,7 +175,7 @@ async def test_the_palette_lists_every_command_of_the_dashboard_and_every_action
         assert {f"{command.title} ({keys})" for keys, command in told} <= set(found)
         assert {f"drain {name}" for name in ("app1", "app2", "app3")} <= set(found)
         assert "theme watchkeeper-light" in found
-        assert {"make db2 Primary (step-down)", "make db3 Primary (step-down)"} <= set(found)
+        assert {"make db2 Primary (promote db2, step-down)", "make db3 Primary (promote db3, step-down)"} <= set(found)
         await pilot.press("ctrl+p", *"drain", "space", *"app3")
         await pilot.pause(0.5)
         assert isinstance(pilot.app.screen, CommandPalette)

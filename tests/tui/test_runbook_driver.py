@@ -320,7 +320,7 @@ async def test_a_problem_is_shown_with_its_choices_and_the_stage_can_be_retried_
         await yes(pilot, console)
         assert console.runbook_driver.question is not None
         assert console.runbook_driver.question.kind == "problem"
-        assert "2 of 3, not db3" in shown(pilot, "text")
+        assert "2 of 3; missing: db3" in shown(pilot, "text")
         assert "Read the cluster again" in shown(pilot, "state")
         world.revive("db3")
         await pilot.press("r")

@@ -63,7 +63,7 @@ async def test_the_tour_is_above_the_key_bar_of_every_screen_and_can_be_hidden()
         await pilot.press("a")
         await pilot.pause(TOUR_CHECK_INTERVAL_S)
         box, script = (app.screen.query_one(part).region for part in ("#box", "#script"))
-        assert (script.height, script.bottom) == (2, box.bottom - 1), "the menu's command is seen whole"
+        assert (script.height, script.bottom) == (6, box.bottom - 1), "the menu's command is seen whole"
         await pilot.press("escape")
         await pilot.press("f")
         await pilot.pause(TOUR_CHECK_INTERVAL_S)

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from console.change.model.plan import Check
 from console.cluster.analysis import oplog
 from console.cluster.base.duration import format_span
-from console.cluster.base.freshness import describe_age
+from console.cluster.base.freshness import describe_reading
 from console.cluster.diagnoses.progress import format_data_size
 from console.cluster.observed import split
 from console.cluster.snapshot import Health, Member, ReplicaSet, SpareMember
@@ -56,11 +56,11 @@ def _check_active_votes(members: list[Member]) -> Check:
 
 
 def _check_health(spare: SpareMember) -> Check:
-    reason = f": {spare.reason}" if spare.reason else ""
+
     return Check(
         name=f"health of {spare.name}",
         ok=spare.health is Health.UP and spare.age_s is not None and spare.age_s <= MAX_SPARE_AGE_S,
-        value=f"{spare.health}, {describe_age(spare.age_s)}{reason}",
+        value=describe_reading(spare.health, spare.age_s, spare.reason),
         limit=f"up, seen within {MAX_SPARE_AGE_S:g} s",
     )
 

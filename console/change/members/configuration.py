@@ -14,7 +14,7 @@ from console.cluster.analysis.reachability import applies_writes, describe_split
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.analysis.whatif import Grade, Impact
 from console.cluster.analysis.write_concern import LOWER_DEFAULT_COMMAND, SET_DEFAULT_COMMAND, find_default_change
-from console.cluster.base.freshness import MAX_AGE_S, describe_age, is_fresh
+from console.cluster.base.freshness import MAX_AGE_S, describe_age, describe_reading, is_fresh
 from console.cluster.configuration import MemberConfigs, list_changed_addresses, list_member_configs
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet, Snapshot
 from console.cluster.text import join_names, pluralize
@@ -170,13 +170,13 @@ def check_reconfig_permission(replica_set: ReplicaSet) -> tuple[Check, ...]:
 
 def check_state(member: Member, states: Sequence[MemberState]) -> Check:
     """The member answered recently and is in one of these states."""
-    reason = f": {member.reason}" if member.reason else ""
+    state = member.state if member.health is Health.UP else member.health
     wanted = " or ".join(states)
     return Check(
         name=f"state of {member.name}",
         ok=member.health is Health.UP and is_fresh(member.age_s) and member.state in states,
-        value=f"{member.health}, {member.state}, {describe_age(member.age_s)}{reason}",
-        limit=f"up, {wanted}, seen within {MAX_AGE_S:g} s",
+        value=describe_reading(state, member.age_s, member.reason),
+        limit=f"{wanted}, seen within {MAX_AGE_S:g} s",
     )
 
 

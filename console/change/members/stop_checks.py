@@ -8,7 +8,6 @@ from console.cluster.analysis.reachability import describe_broken_links
 from console.cluster.analysis.redundancy import measure_quorum, measure_redundancy
 from console.cluster.analysis.simulation import with_member_down
 from console.cluster.analysis.whatif import can_catch_up, check_oplog_window
-from console.cluster.base.freshness import describe_age, is_fresh
 from console.cluster.snapshot import Member, Snapshot
 from console.cluster.text import join_names, pluralize
 
@@ -17,16 +16,15 @@ def check_member_can_stop(snapshot: Snapshot, member: Member, absence_s: float) 
     """The other members are up, can accept writes without it, and keep enough oplog for it to catch up."""
     voters, behind = list_other_voters(snapshot, member.name), list_unready_voters(snapshot, member.name)
     after, later = measure_redundancy(with_member_down(snapshot, member.name)), without_transient_lag(snapshot)
-    works = members.check_state(member, members.HEALTHY_STATES).ok
-    age = "" if is_fresh(member.age_s) else f", {describe_age(member.age_s)}"
+    state = members.check_state(member, members.HEALTHY_STATES)
     quorum = _format_quorum(after.votes_up, after.data_voters_up, after.electable)
     return [
         members.check_primary(snapshot.replica_set),
         Check(
             name=f"state of {member.name}",
-            ok=works or is_lost(member),
-            value=f"{member.state}, {member.health}{age}",
-            limit="PRIMARY, SECONDARY or ARBITER, up, or no answer to any other member",
+            ok=state.ok or is_lost(member),
+            value=state.value,
+            limit="PRIMARY, SECONDARY or ARBITER, or no answer to any other member",
         ),
         Check(
             name="other voting members",

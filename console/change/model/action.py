@@ -145,7 +145,7 @@ class Action(Immutable, kw_only=True):
     read_settings: Callable[[Snapshot, str, Mapping[str, Value]], CurrentSettings] = lambda snapshot, target, given: {}
     """What it changes on a target, with the given parameters; empty if that is unknown, or if it needs no value."""
     is_fix_for: Callable[[Snapshot, str], bool] = lambda snapshot, target: False
-    """Whether it repairs the current state of a target, as `ready` does for a drained server: first in menus."""
+    """Whether it repairs a target, as `ready` does for a drained server: preselected in menus."""
     is_destructive: bool = False
     """Removes or forces something: last in menus, and never preselected."""
     repairs_replica_set: bool = False

@@ -34,5 +34,4 @@ ACTION = Action(
     check_resume=check_resume,
     parameters=service.PARAMETERS,
     list_targets=service.list_targets,
-    is_fix_for=service.is_down,
 )

@@ -113,7 +113,8 @@ def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
 
 
 def _may_be_stopped(snapshot: Snapshot, roles: NodeToStart) -> bool:
-    return roles.is_stopped or (not roles.is_running and is_down(snapshot, roles.node.name))
+    """A service that was last seen running may have stopped since: services are read rarely."""
+    return roles.is_stopped or is_down(snapshot, roles.node.name)
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from console.change.model.plan import Check
 from console.change.pools.down_balancers import find_skipped_balancers
 from console.cluster.analysis.serving import BackendKey, ServerEntry, group_by_backend, is_serving, list_standby_backups
-from console.cluster.base.freshness import MAX_AGE_S, describe_age, get_reason, is_fresh
+from console.cluster.base.freshness import MAX_AGE_S, describe_age, describe_reading, get_reason, is_fresh
 from console.cluster.snapshot import Admin, AppServer, Balancer, Health, PoolMember, Snapshot
 from console.cluster.text import join_names
 
@@ -40,7 +40,7 @@ def check_health(server: AppServer | Balancer) -> Check:
     return Check(
         name=f"health of {server.name}",
         ok=_is_healthy(server),
-        value=f"{server.health}, {describe_age(server.age_s)}" + (f": {server.reason}" if server.reason else ""),
+        value=describe_reading(server.health, server.age_s, server.reason),
         limit=f"up, seen within {MAX_AGE_S:g} s",
     )
 

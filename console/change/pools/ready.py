@@ -14,7 +14,7 @@ from console.change.pools.proofs import HasAdminState
 from console.cluster.analysis.simulation import with_server_ready
 from console.cluster.analysis.whatif import assess_impact
 from console.cluster.diagnoses.pools import join_backends
-from console.cluster.snapshot import Admin, AppServer, Snapshot
+from console.cluster.snapshot import Admin, AppServer, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import SetsAdmin
 
@@ -61,7 +61,9 @@ def _list_notes(server: AppServer) -> Iterator[str]:
 
 
 def _is_out_of_service(snapshot: Snapshot, target: str) -> bool:
-    return any(entry.admin is not Admin.READY for entry in pool.find_server(snapshot, target).entries)
+    """A server that is down must be started first."""
+    server = pool.find_server(snapshot, target)
+    return server.health is not Health.DOWN and bool(server.admin_states - {Admin.READY})
 
 
 ACTION = Action(

@@ -23,7 +23,7 @@ def _check_servers(snapshot: Snapshot) -> Check:
     return Check(
         name="application servers in service",
         ok=bool(servers) and len(healthy) == len(servers),
-        value=f"{len(healthy)} of {len(servers)}" + (f", not {unhealthy}" if unhealthy else ""),
+        value=f"{len(healthy)} of {len(servers)}" + (f"; missing: {unhealthy}" if unhealthy else ""),
         limit=f"all, seen within {MAX_AGE_S:g} s",
     )
 
@@ -43,7 +43,7 @@ def _check_members(snapshot: Snapshot) -> Check:
     return Check(
         name="members that are PRIMARY or up to date",
         ok=bool(members) and len(healthy) == len(members),
-        value=f"{len(healthy)} of {len(members)}" + (f", not {unhealthy}" if unhealthy else ""),
+        value=f"{len(healthy)} of {len(members)}" + (f"; missing: {unhealthy}" if unhealthy else ""),
         limit=f"all, lag at most {LAG_LIMIT_S:g} s",
     )
 
@@ -87,7 +87,7 @@ def _check_balancers(snapshot: Snapshot) -> Check:
     return Check(
         name="load balancers that answer",
         ok=bool(snapshot.balancers) and not unhealthy,
-        value=f"not {', '.join(unhealthy)}" if unhealthy else f"all {len(snapshot.balancers)}",
+        value=f"missing: {', '.join(unhealthy)}" if unhealthy else f"all {len(snapshot.balancers)}",
         limit=f"all, seen within {MAX_AGE_S:g} s",
     )
 

@@ -14,6 +14,7 @@ import click
 from msgspec.structs import replace
 
 from console.change.engine.run import Confirmation, Run
+from console.change.members.promote import PROMOTE
 from console.change.model.action import Action, Parameter, Value
 from console.change.model.events import Event, Outcome
 from console.change.model.plan import Plan, describe_refusals
@@ -84,6 +85,10 @@ class ActionGroup(click.Group):
 
     def resolve_command(self, context: click.Context, args: list[str]) -> Any:
         """The action's command. Raises PlanError with the nearest name."""
+        if args[:1] == [PROMOTE]:
+            if len(args) < 2 or args[1].startswith("-"):
+                raise UsageError("Give the member first: `promote MEMBER` is short for `step-down --to MEMBER`")
+            args = ["step-down", "--to", *args[1:]]
         if args and not args[0].startswith("-"):
             find_action(args[0])
         return super().resolve_command(context, args)

@@ -7,6 +7,7 @@ from rich.console import Console
 from rich.table import Table
 from rich.text import Text
 
+from console.cluster.analysis.weights import find_unusual_weights, format_weight
 from console.cluster.assessment.next_step import suggest_next_step
 from console.cluster.assessment.verdict import judge_cluster
 from console.cluster.base.row_filter import make_matcher
@@ -42,7 +43,7 @@ def use_plain_lines() -> None:
 
 def print_snapshot(snapshot: Snapshot) -> None:
     """Print the three tiers, how many nodes can be lost, and the findings."""
-    environment = f" ({snapshot.environment})" if snapshot.environment else ""
+    environment = f" ({snapshot.environment})" if snapshot.environment not in ("", snapshot.cluster) else ""
     print_line(make_text(f"{snapshot.cluster}{environment} at {format_time(snapshot.at)}"))
     print_line(make_text(f"tolerates the loss of: {snapshot.tolerance.description}"))
     print_service(snapshot)
@@ -66,7 +67,8 @@ def print_service(snapshot: Snapshot) -> None:
 
 def print_tier(snapshot: Snapshot, tier: str, pattern: str = "") -> None:
     """Print the table of a tier; only matching rows if a pattern is given."""
-    servers = map(_format_server, snapshot.app_servers)
+    show_weight = bool(find_unusual_weights(snapshot))
+    servers = (_format_server(server, show_weight) for server in snapshot.app_servers)
     members = map(_format_member, snapshot.replica_set.members)
     tables = {
         "app": ("application server", ["health", "pools", "sessions", "ms", "seen"], servers),
@@ -113,9 +115,11 @@ def print_line(line: Text) -> None:
     stdout.print(line, soft_wrap=True)
 
 
-def _format_server(server: AppServer) -> list[Text]:
+def _format_server(server: AppServer, show_weight: bool) -> list[Text]:
     by_balancer = groupby(server.entries, lambda entry: entry.balancer)
     pools = [f"{balancer} {_format_entries(list(entries))}" for balancer, entries in by_balancer]
+    if show_weight and server.known_entries:
+        pools.append(f"weight {format_weight(server)}")
     sessions, latency = format_number(server.sessions, "{}", "-"), format_number(server.latency_ms, "{:.0f}", "")
     return _list_cells(server, ", ".join(pools) or "in no pool", sessions, latency)
 

@@ -108,7 +108,7 @@ def _judge_without_findings(snapshot: Snapshot) -> Verdict:
         return Verdict(Condition.DEGRADED, f"{missing.name} is {missing.health}")
     message = "all nodes are up"
     if out:
-        message = f"{len(out)} of {pluralize(len(servers), 'application server')} out of service by plan"
+        message = f"{len(out)} of {pluralize(len(servers), 'application server')} taken out of service"
     warnings = sum(finding.severity is not Severity.INFO for finding in snapshot.findings)
     message = f"{message}, {pluralize(warnings, 'warning')}" if warnings else message
     return Verdict(Condition.HEALTHY, message, noteworthy=bool(out or warnings))

@@ -37,3 +37,12 @@ def is_fresh(age_s: float | None) -> bool:
 def describe_age(age_s: float | None) -> str:
     """`seen 0.3 s ago`, or `never seen`."""
     return "never seen" if age_s is None else f"seen {age_s:.1f} s ago"
+
+
+def describe_reading(state: str, age_s: float | None, reason: str = "") -> str:
+    """`down, seen 0.3 s ago: connection refused`, or `not read yet`."""
+    if age_s is None:
+        return reason or NOT_READ_YET
+    if classify(reason).code is ReasonCode.OUTDATED:
+        return f"{state}: {reason}"
+    return f"{state}, {describe_age(age_s)}" + (f": {reason}" if reason else "")

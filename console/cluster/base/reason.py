@@ -9,6 +9,7 @@ class ReasonCode(StrEnum):
     """The kinds of failure that the console distinguishes."""
 
     OTHER = auto()
+    OUTDATED = auto()
     NOT_READ = auto()
     UNRESOLVED_NAME = auto()
     CONNECTION_REFUSED = auto()

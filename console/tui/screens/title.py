@@ -19,13 +19,15 @@ def draw_title(title: str, feed: Feed, width: int, run: str = "") -> Content:
     """A title with cluster and environment."""
     if not feed.connected:
         return line(Cell(f" {title}", "bold"))
-    cluster, badge = f"   {feed.session.cluster}  ", format_environment(feed.session.environment)
+    cluster, badge = f"   {feed.session.cluster}  ", format_environment(feed.session.environment, feed.session.cluster)
     tail = f"   run {run}" if run and width >= 100 else ""
     room = max(10, width - len(cluster) - len(badge.text) - len(tail) - 2)
     return line(f" {clean(title, room)}{cluster}", badge, tail)
 
 
-def format_environment(name: str) -> Cell:
-    """The environment; production is highlighted."""
+def format_environment(name: str, cluster: str = "") -> Cell:
+    """The environment; production is highlighted, and another one is left out if it repeats the cluster's name."""
     production = name.lower().startswith(("prod", "live"))
+    if name == cluster and not production:
+        return Cell("")
     return Cell(f" {name.upper()} " if production else name, ALERT if production else KEY_STYLE)

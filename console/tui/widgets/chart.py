@@ -50,7 +50,7 @@ def draw_trend(
     rows = (_plot_braille if braille else _plot_blocks)(ranges, _find_axis_max(series), height)
     value = format_latest_value(series)
     title = f"{series.title:<{max(1, width - len(value.text))}}"[: max(0, width - len(value.text))]
-    peak = f"most {format_number(max(values))}" if values else "no data yet"
+    peak = f"max {_format_with_unit(round(max(values), 1), series.unit)}" if values else "no data yet"
     return [
         [Cell(title, MUTED), value],
         *([Cell(row, "$primary")] for row in rows),

@@ -36,7 +36,7 @@ NOTICE_PREFIXES = {"information": Cell(" ► ", CHANGING), "warning": Cell(" ▲
 
 @dataclass
 class RowActionRequested(Message):
-    """The user requests the `detail`, `actions`, `raw` output or `logs` of one row."""
+    """The user requests the `detail`, `raw` output or `logs` of one row."""
 
     page: str
     tier: str

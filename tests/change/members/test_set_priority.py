@@ -98,13 +98,13 @@ def test_an_unfreeze_has_no_rollback() -> None:
 
 
 def test_the_primary_is_not_frozen() -> None:
-    assert "state of db1: up, PRIMARY" in refusal(freeze(calm(), "db1"))
+    assert "state of db1: PRIMARY" in refusal(freeze(calm(), "db1"))
 
 
 def test_a_member_that_does_not_answer_is_not_frozen() -> None:
     words = refusal(freeze(with_member(calm(), "db2", health=Health.UNKNOWN, reason="no answer")))
-    assert "state of db2: unknown, SECONDARY, seen 0.2 s ago: no answer" in words
-    assert "up, RECOVERING" in refusal(freeze(with_member(calm(), "db2", state=MemberState.RECOVERING)))
+    assert "state of db2: unknown, seen 0.2 s ago: no answer" in words
+    assert "RECOVERING" in refusal(freeze(with_member(calm(), "db2", state=MemberState.RECOVERING)))
 
 
 def test_the_impact_does_not_count_a_frozen_member_as_electable() -> None:

@@ -189,7 +189,7 @@ def test_a_member_that_answers_nobody_can_be_restarted() -> None:
 
 def test_a_member_that_answers_others_is_not_stopped_blindly() -> None:
     seen = hung(sees=Health.UP)
-    assert "state of db2: UNKNOWN, unknown" in refusal(plan(seen, "restart", "db2"))
+    assert "state of db2: unknown" in refusal(plan(seen, "restart", "db2"))
     assert MemberCanStop("db2").evaluate(seen, MAX_AGE_S).no_data
     old = with_member(hung(), "db3", age_s=9.0)
     assert MemberCanStop("db2").evaluate(old, MAX_AGE_S).no_data

@@ -134,7 +134,7 @@ def test_the_results_of_the_checks_with_one_name(command: str, snapshot: Snapsho
     ("command", "snapshot", "name", "value"),
     [
         ("resize db2 cpus=2", NODE(size=None), "size of", "unknown"),
-        ("freeze db2", CALM, "state of", "up, SECONDARY, seen 0.2 s ago"),
+        ("freeze db2", CALM, "state of", "SECONDARY, seen 0.2 s ago"),
         (ADD, with_spare(DB2(process_id=""), process_id=""), "identity", "unknown, db4 does not report it"),
         ("drain app2", IN_MAINT, "other servers", "not needed, app2 is not in service"),
         ("drain app1", with_pools(IN_MAINT, "app2", saturated=True), "other servers", "1"),

@@ -357,7 +357,7 @@ def test_connections_are_not_proved_without_any_member() -> None:
 
 def test_a_hold_is_noted_only_in_plans_that_change_its_server() -> None:
     plans = (make_plan(with_spares(CALM), command) for command in ("maint app2", "maint app1", "ready app2"))
-    assert [any("kernel update" in note for note in plan.notes) for plan in plans] == [True, False, False]
+    assert [any("kernel update" in note for note in plan.notes) for plan in plans] == [True, False, True]
 
 
 def test_the_likely_successor_is_one_that_can_take_over_now() -> None:

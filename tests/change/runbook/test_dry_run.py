@@ -110,7 +110,8 @@ async def test_each_stage_is_planned_on_the_result_of_the_previous_one(tmp_path:
     assert "2 of 3 application servers stay in service" in stages[1].message
     assert "1 of 3 application servers stays in service" in stages[2].message
     assert (
-        stages[3].message == "application servers in service: 1 of 3, not app1, app2 (expected: all, seen within 5 s)"
+        stages[3].message
+        == "application servers in service: 1 of 3; missing: app1, app2 (expected: all, seen within 5 s)"
     )
 
 

@@ -196,7 +196,7 @@ async def test_a_failed_check_stops_the_run_with_its_value_and_limit(tmp_path: P
         world.kill("app2")
         _, moments = await gone(session, Says())
         [says] = told(moments, "stopped")
-        assert says.startswith("all is well: application servers in service: 2 of 3, not app2 (expected: all")
+        assert says.startswith("all is well: application servers in service: 2 of 3; missing: app2 (expected: all")
 
 
 @pytest.mark.parametrize("path", sorted(Path("console/runbooks").glob("*.toml")), ids=lambda path: path.stem)

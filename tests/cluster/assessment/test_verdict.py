@@ -69,7 +69,7 @@ def one_member_left(others: Health, *, primary: bool = False) -> Snapshot:
         (replace(calm(), app_servers=begun().app_servers), Condition.READING, "reading the application servers"),
         (before_one_balancer(), Condition.READING, "reading 1 node"),
         (calm(), Condition.HEALTHY, "all nodes are up"),
-        (draining(), Condition.HEALTHY, "1 of 3 application servers out of service by plan"),
+        (draining(), Condition.HEALTHY, "1 of 3 application servers taken out of service"),
         (crowd(), Condition.DEGRADED, "app48 "),
         (with_balancer(calm(), "lb2", health=Health.DOWN), Condition.DEGRADED, "lb2 "),
         (all_down(), Condition.NOT_SERVING, "No "),

@@ -187,7 +187,7 @@ def draw_activity(feed: Feed, driver: RunbookDriver, width: int) -> PanelContent
     if snapshot and not snapshot.has_been_read:
         lines.append(line(Cell(" reading…", CHANGING)))
     if not lines:
-        lines = [line(Cell(" ● ", UP), "nothing is running, nothing is out of service by plan")]
+        lines = [line(Cell(" ● ", UP), "nothing is running, nothing was taken out of service")]
     return "NOW", [row for text in lines for row in text.split("\n")]  # the panel's height is their number
 
 

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable
 
 from console.cluster.analysis.oplog import get_window_s
 from console.cluster.analysis.serving import group_by_state
+from console.cluster.analysis.weights import find_unusual_weights, format_weight
 from console.cluster.snapshot import AppServer, Balancer, Health, Member, Node, Snapshot, SpareMember
 from console.presentation.states import classify_member
 from console.tui.widgets.chart import draw_bar
@@ -32,11 +33,12 @@ def make_server_table(snapshot: Snapshot) -> TableData:
     serving = sum(len(group) for group in groups if group[0].serving)
     with_spares = (*servers, *snapshot.spare_servers)
     stale = [server.name for server in with_spares if _is_stale(server)]
-    show_age = bool(stale)
+    show_age, reweighted = bool(stale), find_unusual_weights(snapshot)
 
     def make_row(index: int) -> Row:
         server = with_spares[index]
-        return Row(server.name, (*_make_server_cells(server, balancers), *_format_age(server, show_age)))
+        weight = [Cell(format_weight(server), WARN if server.name in reweighted else "")] if reweighted else []
+        return Row(server.name, (*_make_server_cells(server, balancers), *weight, *_format_age(server, show_age)))
 
     # The cells of servers in the same state differ only in numbers.
     unusual = [group for group in groups if Row("", tuple(_make_server_cells(group[0], balancers))).is_unusual]
@@ -50,12 +52,13 @@ def make_server_table(snapshot: Snapshot) -> TableData:
             *(Column(balancer, 9, 14) for balancer in balancers),
             Column("sess", align_right=True, priority=5),
             Column("ms", 2, align_right=True, priority=3),
+            *([Column("weight", align_right=True, priority=7)] if reweighted else []),
             *_make_age_column(show_age),
         ),
         LazyRows([server.name for server in with_spares], make_row),
         "no application servers configured",
         hide_normal_rows=len(servers) >= MIN_SERVERS_FOR_GRID,
-        unusual_keys=frozenset(unusual_keys),
+        unusual_keys=frozenset(unusual_keys | reweighted),
     )
 
 

@@ -45,7 +45,7 @@ def draw_header(feed: Feed, width: int, read_only_reason: str, driver: RunbookDr
         return Content("")
     cells = [Cell(" "), Cell(f"{snapshot.cluster}  ", BOLD)]
     if snapshot.environment:
-        cells.append(format_environment(snapshot.environment))
+        cells.append(format_environment(snapshot.environment, snapshot.cluster))
     if feed.paused:
         cells += [Cell("  "), Cell(f" PAUSED {feed.paused_for_s:.0f} s ", ALERT), Cell(" p resumes", WARN)]
     if read_only_reason:

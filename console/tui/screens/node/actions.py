@@ -1,49 +1,45 @@
 """The actions for the selected rows, with the reason if one is unavailable."""
 
 import asyncio
-import time
-from collections.abc import Mapping
-from itertools import accumulate
-from types import MappingProxyType
 from typing import ClassVar
 
-from msgspec.structs import replace
 from textual.app import ComposeResult
 from textual.containers import Vertical
 from textual.content import Content
+from textual.events import Key
 from textual.screen import ModalScreen
 from textual.widgets import OptionList
 from textual.widgets.option_list import Option
 
-from console.change.members.step_down_to import list_successors
-from console.change.model.action import Action, Value
+from console.change.members.promote import resolve_promote
+from console.change.model.action import Action
+from console.change.planning.data_wait import DataWait
 from console.change.planning.registry import find_action
-from console.change.runbook.batch import make_batch_runbook
-from console.change.runbook.dry_run import dry_run
 from console.ports.system.error import OperatorError
-from console.session import Session
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
+from console.tui.screens.node.offers import find_refusal, get_label, list_offers, match_offers
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import BOLD, MUTED, WARN, Cell, line, paragraph
 
-MAX_MENU_WIDTH = 96
-"""The maximum width of the box; as in console.tcss."""
-IGNORE_ENTER_AFTER_SORT_S = 0.5
-"""After the order has changed, Enter is ignored for this time: it was meant for another action."""
-FREEZE_ORDER_AFTER_S = 1.0
-"""After this time, the user may have read the list and decided, so its order stays."""
-MAX_REPEATED_REASON_LENGTH = 30
-"""A shorter reason is written for every action that it prevents."""
 MAX_NAMES_IN_TITLE = 4
-
-STEP_DOWN_ACTION = "step-down"
-"""Offered for the Primary, and for a secondary to make it Primary."""
+MAX_TYPED_LENGTH = 30
+EXPLANATION_HEIGHT = 3
+FRAME_HEIGHT = 10
+"""The lines around the list: border, title and footer, as in console.tcss."""
+LIST_ACTIONS = {
+    "down": "cursor_down",
+    "up": "cursor_up",
+    "pagedown": "page_down",
+    "pageup": "page_up",
+    "home": "first",
+    "end": "last",
+}
 
 
 class ActionMenu(ModalScreen[str | None]):
-    """Returns the name of an action to plan; this changes nothing."""
+    """Returns the name of an action to plan; this changes nothing. Only keys change the list and the selection."""
 
     BINDINGS = make_bindings("menu")
     key_scope: ClassVar[str] = "menu"
@@ -54,104 +50,101 @@ class ActionMenu(ModalScreen[str | None]):
         self._targets = targets
         self._refusals: dict[str, str] = {}
         """Why an action is unavailable, or empty, for the actions checked so far."""
-        can_be_primary = len(targets) == 1 and targets[0] in list_successors(feed.session.snapshot)
-        self._successor = targets[0] if can_be_primary else ""
-        """The secondary that `step-down` makes Primary here; empty for other rows."""
-        self._offered = self._actions = [*list_common_actions(feed.session, targets), *self._list_step_down()]
+        self._offers = self._listed = list_offers(feed.session, targets)
+        self._data_waits = {action.name: DataWait(feed.session.plan_on_snapshot) for action in self._offers}
+        self._typed = ""
+        self._cluster_changed = asyncio.Event()
         if len(targets) == 1:
             self._check_actions()
-        self._actions = sorted(self._offered, key=self._rank)
-        self._preselected = self._preselect(0)
-        self._moved = False
-        """Whether the user has moved the selection; then the list keeps its order."""
-        self._sorted_s = float("-inf")
-        """When the order of the list was last changed."""
-        self._enter_ignored = False
-        """Whether Enter was ignored because of that."""
-        self._cluster_changed = asyncio.Event()
+        self._options = OptionList(*self._make_options(), compact=True)
+        self._options.can_focus = False  # this screen handles all keys, in the order in which they were typed
+        self._options.highlighted = self._preselected = self._preselect()
 
     def compose(self) -> ComposeResult:
         with Vertical(id="box"):
             yield TextBlock(self._draw_title, id="asks", fixed=True)
-            if not self._actions:
-                yield TextBlock(lambda _: [line(Cell("no actions available", MUTED))])
-            options = OptionList(*self._make_options(), compact=True)
-            options.highlighted = self._preselected
-            yield options
-            yield TextBlock(self._draw_footer, id="script")
+            yield self._options
+            yield TextBlock(self._draw_footer, id="script", fixed=True)
         yield KeyBar("menu")
 
     def on_mount(self) -> None:
         """Follow the cluster: it decides which actions are available."""
-        for name in ("scroll_y", "virtual_size"):
-            self.watch(self.query_one(OptionList), name, self._redraw_footer)
+        self._arrange()
+        for name in ("scroll_y", "virtual_size", "highlighted"):
+            self.watch(self._options, name, self._redraw_footer)
         if len(self._targets) > 1:
             self._feed.change_signal.subscribe(self, lambda _: self._cluster_changed.set())
             self.run_worker(self._check_in_thread())
         else:
             self._feed.change_signal.subscribe(self, lambda _: self._check_actions())
-            # Services are read rarely, but decide which actions are available.
-            self.run_worker(self._read_and_sort())
+            self.run_worker(self._read_and_check())
 
     def on_resize(self) -> None:
-        """Wrap the texts for the new width."""
-        self._show()
         self._arrange()
 
     def on_key_bar_height_changed(self) -> None:
-        """Keep the equivalent command visible."""
         self._arrange()
 
-    def on_option_list_option_highlighted(self, event: OptionList.OptionHighlighted) -> None:
-        """Show the equivalent command of the selected action."""
-        self._moved = self._moved or event.option_index != self._preselected
-        redraw_blocks(self, "script")
-        self._arrange()
-
-    def on_option_list_option_selected(self, event: OptionList.OptionSelected) -> None:
-        """Return the action selected by Enter or by the mouse."""
-        if time.monotonic() - self._sorted_s < IGNORE_ENTER_AFTER_SORT_S:
-            self._enter_ignored = True
-            redraw_blocks(self, "asks")
+    async def on_key(self, event: Key) -> None:
+        """Move the selection, or narrow the list to a typed name."""
+        if event.key == "enter":
+            self.action_choose()
+        elif event.key in LIST_ACTIONS:
+            await self._options.run_action(LIST_ACTIONS[event.key])
+        elif event.key == "backspace":
+            self._filter(self._typed[:-1])
+        elif event.is_printable and (self._typed or event.key not in self.active_bindings):
+            self._filter(f"{self._typed}{event.character}"[:MAX_TYPED_LENGTH])
         else:
-            self.dismiss(event.option_id)
+            return
+        event.stop()
+        event.prevent_default()
+
+    def on_option_list_option_selected(self) -> None:
+        """Return the action that was clicked."""
+        self.action_choose()
 
     def action_choose(self) -> None:
-        """Do nothing: the list handles Enter."""
+        """Return the selected action; a second Enter may already be queued."""
+        if (chosen := self._options.highlighted_option) and self.app.screen is self:
+            self.dismiss(chosen.id)
 
     def action_back(self) -> None:
         """Close without selecting an action."""
         self.dismiss(None)
 
-    def get_plan_arguments(self, action: str) -> tuple[tuple[str, ...], dict[str, Value]]:
-        """The targets and the parameters for the plan of an action."""
-        if action == STEP_DOWN_ACTION and self._successor:
-            return ("",), {"to": self._successor}  # whichever member is the Primary then
-        return self._targets, {}
-
-    def _list_step_down(self) -> list[Action]:
-        description = f"Make {self._successor} Primary: the current Primary steps down in its favour"
-        return [replace(find_action(STEP_DOWN_ACTION), description=description)] if self._successor else []
+    def _filter(self, typed: str) -> None:
+        self._typed, self._listed = typed, match_offers(self._offers, typed)
+        self._options.set_options(self._make_options())
+        self._options.highlighted = 0 if typed else self._preselected
+        redraw_blocks(self, "asks", "script")
 
     def _draw_title(self, _: int) -> list[Content]:
-        warning = "▲ The order has changed. Press Enter again." if self._enter_ignored else ""
-        return [line(Cell(f"Actions for {format_targets(self._targets)}", "bold")), line(Cell(warning, WARN))]
+        hint = Cell("Type a name, or select with Up and Down", MUTED)
+        if not self._offers:
+            hint = Cell("no actions available", MUTED)
+        elif not self._listed:
+            hint = Cell(f"No action '{self._typed}' here; press Backspace", WARN)
+        elif self._typed:
+            hint = Cell(f"name: {self._typed}")
+        return [line(Cell(f"Actions for {format_targets(self._targets)}", "bold")), line(hint)]
 
     def _draw_footer(self, width: int) -> list[Content]:
-        """The number of actions below the visible ones, and the equivalent command of the selected action."""
-        options = self.query_one(OptionList)
-        more = line(Cell(f"▼ {below} more", BOLD) if (below := self._count_below(options)) else "")
-        chosen = options.highlighted_option
-        if chosen is None or chosen.id is None:
+        """The number of actions below the visible ones, and the selected action with its equivalent command."""
+        options = self._options
+        below = options.option_count - options.scroll_offset.y - self._list_height
+        more = line(Cell(f"▼ {below} more", BOLD) if below > 0 else "")
+        if options.highlighted is None:
             return [more]
-        targets, values = self.get_plan_arguments(chosen.id)
-        args = [f"--{name}={value}" for name, value in values.items()] or self._make_example_option(chosen.id)
-        return [more, shell.draw_wrapped(shell.format_plan(chosen.id, list(filter(None, targets)), args), width)]
-
-    def _count_below(self, options: OptionList) -> int:
-        """How many actions are not completely visible, and follow the visible ones."""
-        ends = accumulate(1 + str(option.prompt).count("\n") for option in options.options)
-        return sum(end > options.scroll_offset.y + options.size.height for end in ends) if options.size else 0
+        chosen = self._listed[options.highlighted]
+        refusal = self._refusals.get(chosen.name)
+        text = f"{chosen.description}." + (f" Unavailable: {refusal}" if refusal else "")
+        rows = paragraph((), text, width - 2).split("\n")
+        if len(rows) > EXPLANATION_HEIGHT:  # the plan shows all of it
+            rows[EXPLANATION_HEIGHT - 1 :] = [Content.assemble(rows[EXPLANATION_HEIGHT - 1], " …")]
+        action, targets, values = resolve_promote(chosen.name, self._targets, {})
+        args = [f"--{name}={value}" for name, value in values.items()] or self._make_example_option(action)
+        return [more, *rows, shell.draw_wrapped(shell.format_plan(action, list(filter(None, targets)), args), width)]
 
     def _make_example_option(self, action: str) -> list[str]:
         """The option for the first value that the action changes, with the current one as an example."""
@@ -164,88 +157,66 @@ class ActionMenu(ModalScreen[str | None]):
         name = next((name for name, setting in settings.items() if setting.value != ""), None)
         return [f"--{name}={by_name[name].format_value(settings[name].value)}"] if name else []
 
+    @property
+    def _list_height(self) -> int:
+        room = self.app.size.height - sum(bar.line_count for bar in self.query(KeyBar)) - FRAME_HEIGHT
+        return max(1, min(len(self._offers), room))
+
     def _arrange(self) -> None:
-        """Limit the height of the list, so that the equivalent command is complete."""
-        width = min(MAX_MENU_WIDTH, self.size.width * 8 // 10)
-        height = (self.size.height - self.query_one(KeyBar).line_count) * 9 // 10
-        rows = sum(1 + row.plain.count("\n") for row in self._draw_footer(width - 4))
-        self.query_one(OptionList).styles.max_height = max(3, height - 4 - rows)
+        """Limit the height of the list, so that the footer is visible."""
+        self._options.styles.height = self._list_height
         self._redraw_footer()
 
     def _redraw_footer(self) -> None:
-        """Draw the number of actions that follow, when the list has its new height."""
-        self.call_after_refresh(self.query_one("#script", TextBlock).redraw_text)
+        for footer in self.query("#script").results(TextBlock):  # none while the menu opens or closes
+            footer.redraw_text()
 
-    def _rank(self, action: Action) -> int:
-        """What repairs the rows, other actions, those that remove or force something, and unavailable ones."""
-        session = self._feed.session
-        if not action.is_destructive and all(action.is_fix_for(session.snapshot, target) for target in self._targets):
-            return 0
-        return 3 if self._refusals.get(action.name) else 2 if action.is_destructive else 1
+    def _preselect(self) -> int | None:
+        """The action that returns the rows to service, or else the first; never one that removes or forces."""
+        snapshot = self._feed.session.snapshot
+        harmless = [action for action in self._offers if not action.is_destructive]
+        fixes = [action for action in harmless if all(action.is_fix_for(snapshot, name) for name in self._targets)]
+        return self._offers.index((fixes or harmless)[0]) if harmless else None
 
-    def _preselect(self, index: int) -> int | None:
-        """The action to preselect; None if it removes or forces something."""
-        return None if not self._actions or self._actions[index].is_destructive else index
-
-    async def _read_and_sort(self) -> None:
-        """Read the service again; then sort the actions, and preselect the first available one.
-
-        Both only if the user has not moved the selection, and has not had the time to read it: an action must not move
-        while it is being selected.
-        """
-        began_s = time.monotonic()
+    async def _read_and_check(self) -> None:
+        """Services and spares are read rarely, but decide which actions are available."""
         await self._feed.session.watch.refresh(background=False, nodes=self._targets)
         self._check_actions()
-        if self._moved or time.monotonic() - began_s > FREEZE_ORDER_AFTER_S:
-            return
-        before, self._actions = self._actions, sorted(self._offered, key=self._rank)
-        if self._actions != before:
-            self._sorted_s = time.monotonic()
-        available = (n for n, action in enumerate(self._actions) if not self._refusals[action.name])
-        self._preselected = self._preselect(next(available, 0))
-        options = self.query_one(OptionList)
-        options.set_options(self._make_options())
-        options.highlighted = self._preselected
-        redraw_blocks(self, "script")
 
     def _make_options(self) -> list[Option]:
-        return [Option(self._draw_action(action), id=action.name) for action in self._actions]
+        return [Option(self._draw_action(action), id=action.name) for action in self._listed]
 
     def _check_actions(self) -> None:
         """Check every action for one target."""
-        self._refusals = {action.name: self._find_refusal(action) for action in self._actions}
+        self._refusals = {action.name: self._find_refusal(action) for action in self._offers}
         self._show()
 
     async def _check_in_thread(self) -> None:
         """Check the actions in a thread, one round at a time: each target needs its own plan."""
         while True:
             self._cluster_changed.clear()
-            for action in self._actions:
+            for action in self._offers:
                 self._refusals[action.name] = await asyncio.to_thread(self._find_refusal, action)
                 self._show()
             await self._cluster_changed.wait()
 
     def _find_refusal(self, action: Action) -> str:
-        return find_refusal(self._feed.session, action.name, *self.get_plan_arguments(action.name))
+        request = resolve_promote(action.name, self._targets, {})
+        return find_refusal(self._feed.session, *request, self._data_waits[action.name])
 
     def _show(self) -> None:
         for options in self.query(OptionList):  # none while the menu closes
-            for action in self._actions:
+            for action in self._listed:
                 if options.get_option(action.name).prompt != (prompt := self._draw_action(action)):
                     options.replace_option_prompt(action.name, prompt)
+        self._redraw_footer()
 
     def _draw_action(self, action: Action) -> Content:
-        refusal = self._refusals.get(action.name, "checking…")
-        width = min(MAX_MENU_WIDTH, self.app.size.width * 8 // 10) - 8
-        margin = max(len(other.name) for other in self._actions) + 2
-        head = Cell(action.name.ljust(margin), MUTED if refusal else BOLD)
-        lines = [paragraph(head, action.description, width, MUTED if refusal else "")]
-        if refusal:
-            first = next((other for other in self._actions if self._refusals.get(other.name) == refusal), action)
-            is_repeated = first is not action and len(refusal) >= MAX_REPEATED_REASON_LENGTH
-            reason = f"same reason as {first.name}" if is_repeated else refusal
-            lines.append(paragraph(" " * margin, f"unavailable: {reason}", width, MUTED))
-        return Content("\n").join(lines)
+        """One line, which the list cuts."""
+        label = get_label(action).ljust(max(len(get_label(other)) for other in self._offers) + 2)
+        if refusal := self._refusals.get(action.name):
+            return line(Cell(f"{label}unavailable: {refusal}", MUTED))
+        return line(Cell(label, BOLD), "checking…" if refusal is None else action.description)
 
 
 def format_targets(targets: tuple[str, ...]) -> str:
@@ -254,32 +225,3 @@ def format_targets(targets: tuple[str, ...]) -> str:
         return targets[0]
     more = " …" if len(targets) > MAX_NAMES_IN_TITLE else ""
     return f"{len(targets)} marked: {', '.join(targets[:MAX_NAMES_IN_TITLE])}{more}"
-
-
-def list_common_actions(session: Session, targets: tuple[str, ...]) -> list[Action]:
-    """The actions that all targets support."""
-    return [action for action in session.actions if set(targets) <= set(action.list_targets(session.snapshot))]
-
-
-def find_refusal(
-    session: Session, action: str, targets: tuple[str, ...], values: Mapping[str, Value] = MappingProxyType({})
-) -> str:
-    """The first reason why an action is unavailable for these targets; empty when it is available."""
-    if session.read_only:
-        return session.journal_problem or "this session is read-only"
-    try:
-        current = [find_action(action).with_current_values(session.snapshot, target, values) for target in targets]
-        if len(targets) == 1 or any(current):
-            plans = [session.make_plan(action, target, values) for target, values in zip(targets, current, strict=True)]
-            refused = next((check for plan in plans for check in plan.refusals), None)
-            if refused is not None:
-                return refused.describe()
-            # An action with settings asks for a new value on the next screen.
-            return "" if any(current) or plans[0].steps else "no change needed"
-        runbook = make_batch_runbook(session.snapshot, action, targets)
-        stages = dry_run(runbook, runbook.resolve_values({}), session.snapshot, session.plan_on_snapshot)
-    except OperatorError as error:
-        return str(error)
-    if all(stage.status == "so already" for stage in stages):
-        return "no change needed"
-    return next((f"{stage.title}: {stage.message}" for stage in stages if stage.status == "refused"), "")

@@ -81,8 +81,11 @@ class DetailScreen(View[None]):
         """Read the journal again: there may be new records."""
         self.run_worker(self._read_journal(), group="journal", exclusive=True)
 
+    def action_actions(self) -> None:
+        self.open_menu((self._node_name,))
+
     def action_open_page(self, page: str) -> None:
-        """Open the actions, the raw output or the log."""
+        """Open the raw output or the log."""
         self.post_message(RowActionRequested(page, self._tier, self._node_name))
 
     @property

@@ -15,6 +15,7 @@ from textual.widgets import Button, Input
 from console.change.engine.run import Confirmation, Run
 from console.change.model.action import Value
 from console.change.model.plan import Plan, PlanError
+from console.change.planning.data_wait import DataWait
 from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import Grade
 from console.cluster.snapshot import Snapshot
@@ -29,13 +30,14 @@ from console.tui.screens.text import is_large_enough
 from console.tui.screens.title import draw_title
 from console.tui.screens.verdict import VerdictLine
 from console.tui.widgets.common import KeyBar, TextBlock, redraw_blocks
-from console.tui.widgets.styled_text import ALERT, BOLD, DOWN, WARN, Cell, paragraph
+from console.tui.widgets.styled_text import ALERT, BOLD, CHANGING, DOWN, WARN, Cell, paragraph
 from console.tui.widgets.text_field import TextField
 
 PLAN_EXPIRY_S = 120.0
 """A plan older than this must be read again before it can be confirmed."""
 CONFIRM_DELAY_S = 0.3
 """Enter is ignored for this time after the button or the confirmation field gets the focus."""
+WAITING_TEXT = "Waiting for fresh data; the plan is shown when it has arrived"
 PRESS_AGAIN_PREFIX = "Press Enter again: "
 
 
@@ -131,6 +133,9 @@ class PlanScreen(Form[Run | None]):
         """Whether the plan could be started at any time since this screen was opened."""
         self._started = False
         self._reviewed = self._latest = self._parameters.make_plan()
+        self._data_wait = DataWait(feed.session.plan_on_snapshot)
+        self._is_waiting = self._data_wait.is_waiting(self._latest, feed.session.snapshot)
+        """There is no result to show yet."""
         self._override = find_override(feed.session, self._reviewed)
 
     def compose(self) -> ComposeResult:
@@ -157,7 +162,10 @@ class PlanScreen(Form[Run | None]):
         self._expiry_timer = self.set_timer(PLAN_EXPIRY_S, self._expire)
         self._feed.session.forget_lost_drain(self._reviewed)
         self._show()
-        if not self._feed.session.read_only and not self._parameters.focus_first_setting() and not self._blocker:
+        if self._is_waiting:
+            self.run_worker(self._read_and_recheck())
+        may_start = self._blocker in ("", WAITING_TEXT)
+        if not self._feed.session.read_only and not self._parameters.focus_first_setting() and may_start:
             self.set_focus(self._get_field("reason"))
 
     def on_input_changed(self, event: Input.Changed) -> None:
@@ -212,6 +220,8 @@ class PlanScreen(Form[Run | None]):
         session = self._feed.session
         if session.read_only:
             return f"No changes possible: {session.journal_problem or 'this session is read-only'}"
+        if self._is_waiting:
+            return WAITING_TEXT
         failed = len(self._latest.refusals)
         if not failed and (reason := find_lease_problem(session)) and find_action(self._latest.action).needs_lease:
             return f"Not possible without the lease: {reason}"
@@ -221,10 +231,18 @@ class PlanScreen(Form[Run | None]):
     def _stale_reason(self) -> str:
         return find_stale_reason(self._reviewed, self._latest, expired=self._expired)
 
+    async def _read_and_recheck(self) -> None:
+        self._recheck_plan(await self._feed.session.watch.refresh(background=False, nodes=(self._latest.target,)))
+
     def _recheck_plan(self, _: Snapshot) -> None:
         if not self._error:
             try:
-                self._latest = self._parameters.make_plan()
+                plan = self._parameters.make_plan()
+                if self._data_wait.is_waiting(plan, self._feed.session.snapshot):
+                    return  # the previous result stays
+                if self._is_waiting:
+                    self._reviewed, self._is_waiting = plan, False
+                self._latest = plan
                 safer = self._latest.hash == self._reviewed.hash and self._latest.impact.grade is Grade.SAFE
                 if self._reviewed.refusals or safer:  # what was read was refused, or a warning that is no longer true
                     self._reviewed = self._latest
@@ -235,6 +253,7 @@ class PlanScreen(Form[Run | None]):
     def _make_plan(self) -> None:
         try:
             self._reviewed = self._latest = self._parameters.make_plan()
+            self._is_waiting = self._data_wait.is_waiting(self._latest, self._feed.session.snapshot)
             self._error = ""
         except PlanError as error:  # a form has fields, not options
             self._error = f"{error.parameter}: {error.problem}" if error.parameter else error.problem
@@ -270,7 +289,7 @@ class PlanScreen(Form[Run | None]):
         confirm_text = self._override.confirm_text
         can_start = not self._blocker and not self._stale_reason
         # A field must not appear or vanish while someone types: text would go to another one.
-        self._was_startable |= self._blocker in ("", self._error, self._parameters.missing_value_hint)
+        self._was_startable |= self._blocker in ("", WAITING_TEXT, self._error, self._parameters.missing_value_hint)
         self.query_one("#field-reason").display = self._was_startable
         self.query_one("#field-confirm").display = self._was_startable and confirm_text is not None
         self.query_one("#go", Button).display = can_start
@@ -284,6 +303,8 @@ class PlanScreen(Form[Run | None]):
         self._can_start = can_start
 
     def _draw_page(self, width: int) -> list[Content]:
+        if self._is_waiting:
+            return [paragraph(Cell("  ◎ READING  ", CHANGING), "the nodes that this plan depends on", width)]
         incomplete = bool(self._parameters.missing_value_hint)
         return draw_plan_page(self._latest, width, self.clipboard_text, incomplete=incomplete)
 
@@ -293,7 +314,7 @@ class PlanScreen(Form[Run | None]):
         return [draw_title(title, self._feed, width)]
 
     def _draw_status(self, width: int) -> list[Content]:
-        if self._blocker and self._blocker == self._parameters.missing_value_hint:
+        if self._blocker and self._blocker in (WAITING_TEXT, self._parameters.missing_value_hint):
             return [paragraph(Cell(" ► ", BOLD), self._blocker, width, BOLD)]
         if self._blocker:
             return [paragraph(Cell(" ■ ", DOWN), self._blocker, width, DOWN)]

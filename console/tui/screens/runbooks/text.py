@@ -185,7 +185,7 @@ def draw_status(screen: Screen[Any], driver: RunbookDriver, stale_reason: str, w
         *paused,
         paragraph((Cell(" INPUT NEEDED ", ALERT), Cell(" ")), question.task.title, width, BOLD),
         *(
-            paragraph((Cell(f"   {keys}  ", KEY_STYLE), Cell(f"{command.title:<11}", BOLD)), command.help, width)
+            paragraph((Cell(f"   {keys}  ", KEY_STYLE), Cell(f"{command.title:<14}", BOLD)), command.help, width)
             for keys, command in get_keymap(screen.app).list_commands("guided")
             if command.action.startswith("screen.answer") and is_enabled(screen, command)
         ),

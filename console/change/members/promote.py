@@ -1,0 +1,20 @@
+"""promote MEMBER: another name for `step-down --to MEMBER`, which front ends accept."""
+
+from collections.abc import Mapping
+
+from console.change.model.action import Value
+from console.change.model.plan import PlanError
+
+PROMOTE = "promote"
+PROMOTE_DESCRIPTION = "Promote this secondary: the Primary steps down in its favour"
+
+
+def resolve_promote(
+    action: str, targets: tuple[str, ...], values: Mapping[str, Value]
+) -> tuple[str, tuple[str, ...], Mapping[str, Value]]:
+    """The action to plan, with its targets and values; other actions are unchanged. Raises PlanError."""
+    if action != PROMOTE:
+        return action, targets, values
+    if len(targets) != 1:
+        raise PlanError("promote needs exactly one member: promote MEMBER")
+    return "step-down", ("",), {**values, "to": targets[0]}  # whichever member is the Primary then

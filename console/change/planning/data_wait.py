@@ -1,0 +1,76 @@
+"""Distinguishes a plan that only waits for fresh data from one that the state of the cluster prevents."""
+
+import time
+from collections.abc import Callable, Mapping
+from typing import TypeVar
+
+from msgspec.structs import replace
+
+from console.change.model.action import Value
+from console.change.model.plan import Plan, PlanError
+from console.cluster.analysis.whatif import Grade
+from console.cluster.base.freshness import is_fresh, is_unread
+from console.cluster.snapshot import AppServer, Balancer, Member, ServiceState, Snapshot, SpareMember
+
+MAX_WAIT_S = 10.0
+"""Longer than one complete read; after this time, old data counts as a failed check."""
+
+Planner = Callable[[Snapshot, str, str, Mapping[str, Value]], Plan]
+Part = TypeVar("Part", AppServer, Balancer, Member, SpareMember)
+
+
+class DataWait:
+    """Follows one plan on screen. It only delays what is shown: a run repeats all checks on fresh data."""
+
+    def __init__(self, planner: Planner) -> None:
+        self._planner = planner
+        self._since_s: float | None = None
+
+    def is_waiting(self, plan: Plan, snapshot: Snapshot) -> bool:
+        """Whether the result of this plan should not be shown yet."""
+        if not (_has_unread_parts(plan, snapshot) or self._depends_on_age(plan, snapshot)):
+            self._since_s = None
+            return False
+        self._since_s = self._since_s or time.monotonic()
+        return time.monotonic() - self._since_s < MAX_WAIT_S
+
+    def _depends_on_age(self, plan: Plan, snapshot: Snapshot) -> bool:
+        if plan.impact.grade is Grade.SAFE and not plan.has_warnings:
+            return False
+        renewed = replace(
+            snapshot,
+            app_servers=_reset_ages(snapshot.app_servers),
+            spare_servers=_reset_ages(snapshot.spare_servers),
+            balancers=_reset_ages(snapshot.balancers),
+            spare_members=_reset_ages(snapshot.spare_members),
+            replica_set=replace(snapshot.replica_set, members=_reset_ages(snapshot.replica_set.members)),
+            nodes=tuple(replace(n, size_age_s=0.0) if n.name == plan.target else n for n in snapshot.nodes),
+        )
+        try:
+            fresh = self._planner(renewed, plan.action, plan.target, plan.parameters)
+        except PlanError:
+            return False
+        return not fresh.refusals and _summarize(fresh) != _summarize(plan)
+
+
+def _summarize(plan: Plan) -> tuple[bool, Grade, bool]:
+    return bool(plan.refusals), plan.impact.grade, plan.has_warnings
+
+
+def _reset_ages(parts: tuple[Part, ...]) -> tuple[Part, ...]:
+    return tuple(part if part.age_s is None or is_fresh(part.age_s) else replace(part, age_s=0.0) for part in parts)
+
+
+def _has_unread_parts(plan: Plan, snapshot: Snapshot) -> bool:
+    """A refusal may be caused by something whose first read has not ended."""
+    if not plan.refusals:
+        return False
+    if node := snapshot.node(plan.target):
+        if node.has_service and node.service is ServiceState.UNKNOWN and node.service_age_s is None:
+            return True
+        if node.has_size and node.size is None and node.size_age_s is None:
+            return True
+    targets = (snapshot.app_servers, snapshot.spare_servers, snapshot.spare_members)
+    if any(is_unread(part) for tier in targets for part in tier if part.name == plan.target):
+        return True
+    return any(is_unread(part) for tier in (snapshot.balancers, snapshot.replica_set.members) for part in tier)

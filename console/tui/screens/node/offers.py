@@ -1,0 +1,74 @@
+"""What the menu offers for some rows, in which order, and why an action is unavailable."""
+
+from collections.abc import Mapping, Sequence
+from types import MappingProxyType
+
+from msgspec.structs import replace
+
+from console.change.members.promote import PROMOTE, PROMOTE_DESCRIPTION
+from console.change.model.action import Action, Value
+from console.change.planning.data_wait import DataWait
+from console.change.planning.registry import find_action
+from console.change.runbook.batch import make_batch_runbook
+from console.change.runbook.dry_run import dry_run
+from console.ports.system.error import OperatorError
+from console.session import Session
+
+
+def list_offers(session: Session, targets: tuple[str, ...]) -> list[Action]:
+    """The actions that all targets support, always in the same order; those that remove or force something last."""
+    snapshot, offers = session.snapshot, []
+    member = snapshot.member(targets[0]) if len(targets) == 1 else None
+    for action in session.actions:
+        if set(targets) <= set(action.list_targets(snapshot)):
+            offers.append(action)
+        elif action.name == "step-down" and member and member.configured and not member.arbiter:
+            offers.append(replace(action, name=PROMOTE, description=PROMOTE_DESCRIPTION))
+    return sorted(offers, key=lambda action: action.is_destructive)
+
+
+def get_label(action: Action) -> str:
+    return "make Primary" if action.name == PROMOTE else action.name
+
+
+def match_offers(offers: Sequence[Action], typed: str) -> list[Action]:
+    """The actions with this text in their name: an exact match first, then those that begin with it."""
+
+    def normalize(text: str) -> str:
+        return text.lower().replace(" ", "-")
+
+    def rank(action: Action) -> tuple[bool, ...]:
+        names, text = (action.name, normalize(get_label(action))), normalize(typed)
+        return text in names, any(name.startswith(text) for name in names), any(text in name for name in names)
+
+    return sorted((action for action in offers if any(rank(action))), key=rank, reverse=True)
+
+
+def find_refusal(
+    session: Session,
+    action: str,
+    targets: tuple[str, ...],
+    values: Mapping[str, Value] = MappingProxyType({}),
+    data_wait: DataWait | None = None,
+) -> str:
+    """The first reason why an action is unavailable for these targets; empty if it is available or waits for data."""
+    if session.read_only:
+        return session.journal_problem or "this session is read-only"
+    try:
+        current = [find_action(action).with_current_values(session.snapshot, target, values) for target in targets]
+        if len(targets) == 1 or any(current):
+            plans = [session.make_plan(action, target, values) for target, values in zip(targets, current, strict=True)]
+            plan = next((plan for plan in plans if plan.refusals), plans[0])
+            if data_wait and data_wait.is_waiting(plan, session.snapshot):
+                return ""
+            if plan.refusals:
+                return plan.refusals[0].describe()
+            # An action with settings asks for a new value on the next screen.
+            return "" if any(current) or plan.steps else "no change needed"
+        runbook = make_batch_runbook(session.snapshot, action, targets)
+        stages = dry_run(runbook, runbook.resolve_values({}), session.snapshot, session.plan_on_snapshot)
+    except OperatorError as error:
+        return str(error)
+    if all(stage.status == "so already" for stage in stages):
+        return "no change needed"
+    return next((f"{stage.title}: {stage.message}" for stage in stages if stage.status == "refused"), "")
