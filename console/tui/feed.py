@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     from console.change.model.action import Reversal
     from console.cluster.assessment.verdict import Verdict
     from console.cluster.events.changes import ChangeTracker
+    from console.cluster.incidents.tracker import IncidentTracker
     from console.cluster.snapshot import Snapshot
     from console.session import Session
     from console.tui.reversals import ReversalStack
@@ -56,6 +57,8 @@ class Feed:
         """When this state began; None if it began before this console started."""
         self.newest_snapshot: Snapshot | None = None
         """The snapshot of the verdict."""
+        self.tracker: IncidentTracker | None = None
+        """The incidents; the recorder of the session feeds it."""
         self._tracker: ChangeTracker | None = None
         self._published_s = float("-inf")
         self._session: Session | None = None
@@ -117,6 +120,8 @@ class Feed:
         for change in self._tracker.advance(snapshot):
             if self.is_recording:
                 self.events.appendleft((snapshot.at, change))
+        if self._session and self._session.recorder:
+            self.tracker = self._session.recorder.tracker
         current = judge_cluster(snapshot)
         if self.verdict is None or current.condition is not self.verdict.condition:
             is_transition = self.verdict is not None and self.verdict.condition is not Condition.READING

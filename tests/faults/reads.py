@@ -23,7 +23,7 @@ from console.change.reports.timeline_document import render_markdown
 from console.change.runbook.format import Runbook
 from console.change.runbook.progress import list_runbook_runs
 from console.change.runbook.report_reader import read_report
-from console.cluster.events.timeline import group_incidents
+from console.cluster.incidents.timeline import build_timeline
 from console.cluster.snapshot import Health
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.file import list_secret_references
@@ -193,7 +193,7 @@ def journal(bodies: Sequence[Any]) -> object:
     runs, runbooks = list_unfinished_runs(records), list_runbook_runs(records)
     reports = [read_report(records, run.id) for run in runbooks]
     changes = [list_changes_to(records, "lab", target) for target in {str(record.target) for record in records}]
-    text = render_markdown("lab", group_incidents(timeline), records[0].at, "") if records else ""
+    text = render_markdown("lab", build_timeline((), timeline), records[0].at, "") if records else ""
     return [run.summary for run in (*runs, *runbooks)], reports, changes, text
 
 

@@ -7,12 +7,12 @@ import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from tests.outages import dangerous_plans, false_alarms, request_faults, safe_plans, write_faults
+from tests.outages import dangerous_plans, false_alarms, incidents, request_faults, safe_plans, write_faults
 from tests.outages.fault import Fault
 from tests.outages.machine import UnavailableError
 from tests.outages.results import Count, Measure, Result
 
-Case = Fault | safe_plans.SafePlan | dangerous_plans.DangerousPlan | false_alarms.HealthyPeriod
+Case = Fault | safe_plans.SafePlan | dangerous_plans.DangerousPlan | false_alarms.HealthyPeriod | incidents.Case
 FAULTS = {fault.name: fault for fault in request_faults.FAULTS + write_faults.FAULTS}
 DEFAULT_PARTS = ("requests", "writes", "warnings", "safe-plans", "dangerous-plans")
 
@@ -24,6 +24,7 @@ def list_parts(minutes: float, starts: int) -> dict[str, list[Case]]:
         "warnings": [fault for fault in FAULTS.values() if not fault.harmful],
         "safe-plans": [*safe_plans.PLANS],
         "dangerous-plans": [*dangerous_plans.PLANS],
+        "incidents": [*incidents.CASES],
         "false-alarms": [*false_alarms.list_periods(minutes, starts)],
     }
 

@@ -64,13 +64,13 @@ class Cluster:
         send = partial(clients.request, ca_file=self.machine.authority.ca_file, timeout_s=timeout_s)
         return self.machine.cleanup.enter_context(clients.repeat(lambda: send(next(urls)), REQUESTS_PER_S))
 
-    def send_writes(self) -> list[Attempt]:
+    def send_writes(self, per_second: float = WRITES_PER_S) -> list[Attempt]:
         """Write until the cluster ends."""
         if self.setup.new_connections:
             send = partial(clients.connect_and_write, self.members.uri)
         else:
             send = partial(clients.write, self.machine.cleanup.enter_context(clients.connect(self.members.uri)))
-        return self.machine.cleanup.enter_context(clients.repeat(send, WRITES_PER_S))
+        return self.machine.cleanup.enter_context(clients.repeat(send, per_second))
 
     def _describe_nodes(self, names: Sequence[str], role: str, port: int | None) -> Iterator[str]:
         addresses = self.pool.addresses | self.members.addresses

@@ -40,10 +40,11 @@ async def follow(cluster_file: Path, state_dir: Path) -> None:
 
     plugins = PluginLoader((find_bundled_dir("plugins"), cluster_file.parent / "watchkeeper" / "plugins"))
     async with (
-        Session.open(ClusterFile.read(cluster_file, plugins), state_dir) as session,
+        Session.open(ClusterFile.read(cluster_file, plugins), state_dir, record=True) as session,
         asyncio.TaskGroup() as tasks,
     ):
         tasks.create_task(report_rest())
+        tasks.create_task(session.refresh())
         async for snapshot in session.follow():
             report(describe(snapshot))
 

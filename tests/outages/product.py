@@ -92,6 +92,13 @@ def run_command(cluster_file: Path, *arguments: str) -> tuple[int, dict[str, Any
     return process.returncode, json.loads(output)
 
 
+def read_timeline(cluster_file: Path) -> list[dict[str, Any]]:
+    with start_command(cluster_file, "timeline") as process:
+        output, _ = process.communicate(timeout=COMMAND_DEADLINE_S)
+    assert process.returncode == 0, f"`timeline` exited with {process.returncode}"
+    return [json.loads(line) for line in output.splitlines()]
+
+
 @contextmanager
 def _start(cluster_file: Path, module: str, *arguments: str | Path) -> Iterator[subprocess.Popen[str]]:
     folder = cluster_file.parent

@@ -79,6 +79,9 @@ class ReplicaSet:
             self.run(member, "replSetStepUp")
         return False
 
+    def find_primary(self, but: str = "") -> str:
+        return next(name for name in MEMBERS if name != but and self.run(name, "hello")["isWritablePrimary"])
+
     def lock(self, *members: str) -> None:
         for name in members:
             self.run(name, "fsync", lock=True)

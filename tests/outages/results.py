@@ -17,6 +17,9 @@ class Measure(Enum):
     FAILED_REQUESTS = "failed requests during plans graded safe", 0
     DANGEROUS_PLAN = "dangerous plans with too good a grade or no warning", 0
     FALSE_ALARM = "readings with a false alarm", 0
+    WRONG_INCIDENT_COUNT = "timelines with too many or too few incidents", 0
+    WRONG_TITLE = "incidents whose title does not name the cause", 0
+    WRONG_DURATION = "interruptions that differ too much from the clients'", 0
     CONSOLE_FINDING = "readings with a finding about the console itself", None
 
     def __init__(self, label: str, limit_percent: int | None) -> None:

@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 from textual.pilot import Pilot
 
+from console.cluster.analysis.simulation import with_member_down
+from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.snapshot import Snapshot
 from console.tui.app import Console
 from console.tui.screens.timeline import TimelineScreen
@@ -21,11 +23,12 @@ def later(snapshot: Snapshot, seconds: float) -> Snapshot:
     return replace(snapshot, at=calm().at + timedelta(seconds=seconds))
 
 
-ELECTION = (later(primary_lost(), 3), later(calm(), 7.5))
+TAKEN_OVER = with_member_down(calm(), "db1")
+ELECTION = (calm(), later(primary_lost(), 1), later(primary_lost(), 4), later(TAKEN_OVER, 11))
 SCREENS: dict[str, tuple[tuple[Snapshot, ...], FixedJournal, tuple[str, ...]]] = {
     "timeline": (ELECTION, journal(), ()),
     "timeline-incident": (ELECTION, journal(), ("enter",)),
-    "timeline-filter": (ELECTION[:1], journal(), ("slash", "d", "b", "1", "enter")),
+    "timeline-filter": (ELECTION[:3], journal(), ("slash", "d", "b", "1", "enter")),
     "timeline-done-only": ((), journal(), ()),
     "timeline-empty": ((), FixedJournal(), ()),
     "timeline-loading": ((), SlowJournal(), ()),
@@ -39,7 +42,9 @@ async def test_the_timeline_is_as_approved(name: str, as_approved: Gallery, tmp_
 
     async def before(pilot: Pilot[int]) -> None:
         assert isinstance(pilot.app, Console)
+        pilot.app.feed.tracker = tracker = IncidentTracker()
         for picture in pictures:
+            tracker.advance(picture)
             pilot.app.feed.publish(picture)
         await pilot.press("3")
         screen = pilot.app.screen

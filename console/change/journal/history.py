@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from console.change.journal import Journal, PastChange, Record, list_past_changes, read_newest_records
-from console.cluster.events.timeline import TimelineEntry
+from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.snapshot.activity import Activity
 from console.cluster.text import clean
 

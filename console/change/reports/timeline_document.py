@@ -7,13 +7,10 @@ from pathlib import Path
 from console.change.journal.files import write_atomically
 from console.change.runbook.markdown_report import escape
 from console.cluster.base.times import format_clock, format_time
-from console.cluster.events.timeline import Incident
+from console.cluster.incidents.incident import Incident
 from console.cluster.text import clean
 
-CLOCK_NOTE = (
-    "All times are by the clock of the host that runs this console, at the moment when it read a change. The clocks of "
-    "other hosts are not used."
-)
+CLOCK_NOTE = "All times are by the clock of the host that runs this console."
 
 
 def render_markdown(cluster: str, incidents: Sequence[Incident], now: datetime, since: str) -> str:
@@ -35,15 +32,28 @@ def export_timeline(
 
 
 def _render_incident(incident: Incident) -> Iterator[str]:
-    yield f"## {format_time(incident.started_at)}, {incident.duration_s:.1f} s: {escape(clean(incident.title))}"
+    length = "not ended" if incident.is_open else f"{incident.duration_s:.1f} s"
+    yield f"## {format_time(incident.started_at)}, {length}: {escape(clean(incident.title))}"
     yield ""
-    if len(incident.entries) > 1:
-        yield escape(clean(incident.summary, limit=1000))
+    if incident.impact:
+        yield f"{'; '.join(incident.impact).capitalize()}."
         yield ""
-    yield "| t+ s | UTC | tier | node | event | details |"
-    yield "|---:|---|---|---|---|---|"
-    for entry in incident.entries:
-        cells = entry.tier, entry.subject, f"{entry.kind} {entry.after or ''}".strip(), entry.message
-        row = " | ".join(escape(clean(cell, limit=400)) for cell in cells)
-        yield f"| {incident.get_offset_s(entry):.1f} | {format_clock(entry.at, 'milliseconds', zone=False)} | {row} |"
-    yield ""
+    if incident.is_failure:
+        rows = [
+            (incident.started_at, incident.cause.evidence or incident.cause.text),
+            *((part.at, part.text) for part in incident.consequences),
+            *((action.at, action.describe()) for action in incident.actions),
+            *(
+                (gap.started_at, f"not observed for {gap.duration_s:.0f} s: {gap.reason}")
+                for gap in incident.unobserved
+            ),
+        ]
+    else:
+        rows = [(entry.at, entry.message) for entry in incident.entries]
+    if rows:
+        yield "| t+ s | UTC | event |"
+        yield "|---:|---|---|"
+        for at, text in sorted(rows, key=lambda row: row[0]):
+            clock = format_clock(at, "milliseconds", zone=False)
+            yield f"| {incident.get_offset_s(at):.1f} | {clock} | {escape(clean(text, limit=400))} |"
+        yield ""

@@ -13,11 +13,10 @@ import msgspec
 import console
 from console.change.engine.cluster_lock import format_owner
 from console.change.journal import JournalError, read_recent_changes
-from console.change.journal.history import read_timeline
 from console.cli.command_list import COMMAND_MODULES
 from console.cli.commands.change import follow_run
 from console.cli.commands.status import run_blocking
-from console.cli.commands.timeline import format_incident
+from console.cli.commands.timeline import format_timeline, read_rows
 from console.cli.commands.topology import print_topology
 from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError
@@ -27,7 +26,6 @@ from console.cluster.base.duration import format_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_clock
 from console.cluster.events.changes import Change
-from console.cluster.events.timeline import group_incidents, to_timeline_entry
 from console.cluster.history.samples import Sample
 from console.cluster.history.series import NOUN_BY_TIER, make_row_series
 from console.cluster.snapshot import Snapshot
@@ -126,12 +124,7 @@ def _switch_events(context: PromptContext, args: list[str]) -> None:
 
 
 def _show_timeline(context: PromptContext, args: list[str]) -> None:
-    changes = read_timeline(context.session.journal, context.state_dir, context.session.cluster)
-    groups = group_incidents([*(to_timeline_entry(at, change) for at, change in context.events), *changes])
-    for incident in groups:
-        print_lines(format_incident(incident))
-    if not groups:
-        print_lines(["no events since this console was opened, and no changes in the journal"])
+    print_lines(format_timeline(read_rows(context.session.file, context.state_dir)))
 
 
 def _follow(context: PromptContext, args: list[str]) -> int:
@@ -174,9 +167,7 @@ PLAIN_COMMANDS = (
         "Show the headroom with one node lost, and whether to scale out or up",
         short_for="advise --for 0",
     ),
-    PlainCommand(
-        "timeline", "", "Show changes from the journal, and events since this console was opened", _show_timeline
-    ),
+    PlainCommand("timeline", "", "Show incidents with their cause and impact, and changes", _show_timeline),
     PlainCommand("events", "on|off", "Print events as they happen, or stop printing them", _switch_events),
     PlainCommand("plan", "ACTION TARGET", "Show what an action would do, without changing anything", short_for="plan"),
     PlainCommand(

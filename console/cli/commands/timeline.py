@@ -1,23 +1,45 @@
-"""The command `timeline`: changes from the journal, and events observed while it runs."""
+"""The command `timeline`: incidents from the recording and from the servers, and changes from the journal."""
 
+import asyncio
+from collections.abc import Iterable, Sequence
+from contextlib import aclosing, suppress
 from datetime import UTC, datetime
+from pathlib import Path
 
 import click
 
 from console.change.journal.history import read_timeline
 from console.change.reports.timeline_document import render_markdown
-from console.cli.commands.status import open_session, run_blocking, watch_changes
+from console.cli.commands.status import open_session, run_blocking
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import DurationRange, get_settings, with_common_options
-from console.cluster.base.times import format_clock, format_time
-from console.cluster.events.timeline import Incident, TimelineEntry, group_incidents, to_timeline_entry
+from console.cluster.base.times import format_time
+from console.cluster.incidents.incident import Incident
+from console.cluster.incidents.timeline import build_timeline
+from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.text import clean
 from console.ports.config.clusterfile import ClusterFile
+from console.ports.system.error import OperatorError
+from console.presentation.incidents import (
+    NO_ROWS,
+    SOURCES,
+    describe_history_problem,
+    incident_to_json,
+    present_events,
+    present_incident,
+)
+from console.recording.location import find_recording_path
+from console.recording.reader import Recording
+from console.recording.writer import MAX_DELAY_S
+from console.session import Session
+
+TICK_INTERVAL_S = 1.0
 
 
 @click.command()
 @click.option("--json", "as_json", is_flag=True, help="Print one JSON object per incident, newest first.")
 @click.option("--markdown", "as_markdown", is_flag=True, help="Print a Markdown document.")
+@click.option("--events", "with_events", is_flag=True, help="Also print every single event of an incident.")
 @click.option(
     "--for",
     "seconds",
@@ -26,63 +48,93 @@ from console.ports.config.clusterfile import ClusterFile
     help="Watch the cluster for this long first (default: do not watch).",
 )
 @with_common_options
-def timeline(as_json: bool, as_markdown: bool, seconds: float | None) -> None:
-    """Show what happened, grouped into incidents.
+def timeline(as_json: bool, as_markdown: bool, with_events: bool, seconds: float | None) -> None:
+    """Show what happened: each incident with its cause and impact, and each change.
 
-    Changes made with Watchkeeper come from the journal. Other events are known only if --for is given.
+    Incidents come from the recording, and from what the servers remember. Changes come from the journal.
     """
-    file = get_settings().read_cluster_file()
-    since = datetime.now(UTC)
-    observed = run_blocking(_watch(file, seconds)) if seconds else []
-    groups = group_incidents([*observed, *read_timeline(None, get_settings().state_dir, file.table.name)])
+    file, state_dir = get_settings().read_cluster_file(), get_settings().state_dir
+    rows = read_rows(file, state_dir, seconds)
     if as_markdown:
-        note = f"All events since {format_clock(since)}; before that, only changes from the journal."
-        note = note if seconds else "Only changes from the journal; the cluster was not watched."
-        echo(render_markdown(file.table.name, groups, datetime.now(UTC), note), nl=False)
+        echo(render_markdown(file.table.name, rows, datetime.now(UTC), SOURCES), nl=False)
     elif as_json:
-        for incident in groups:
-            echo_json(make_incident_document(incident))
+        for row in rows:
+            echo_json(incident_to_json(row))
     else:
-        for line in (line for incident in groups for line in format_incident(incident)):
+        for line in format_timeline(rows, with_events=with_events):
             echo(clean(line, limit=1000))
-        if not groups:
-            echo("the journal has no changes; `timeline --for SECONDS` also shows other events")
 
 
-def make_incident_document(incident: Incident) -> dict[str, object]:
-    """One incident of `timeline --json`."""
-    return {
-        "begin": incident.started_at.isoformat(),
-        "lasted_s": incident.duration_s,
-        "kind": incident.kind,
-        "says": incident.summary,
-        "entries": [
-            {
-                "at": entry.at.isoformat(),
-                "after_s": incident.get_offset_s(entry),
-                "tier": entry.tier,
-                "subject": entry.subject,
-                "kind": entry.kind,
-                "before": entry.before,
-                "after": entry.after,
-                "who": entry.operator or None,
-                "run": entry.run or None,
-                "says": entry.message,
-            }
-            for entry in incident.entries
-        ],
-    }
+def read_rows(file: ClusterFile, state_dir: Path, seconds: float | None = None) -> tuple[Incident, ...]:
+    """The timeline after watching for that long. Raises OperatorError."""
+    try:
+        tracker = run_blocking(_observe(file, state_dir, seconds))
+    except OperatorError as error:
+        if seconds:
+            raise
+        _warn(f"Only stored incidents and changes are shown, because the cluster cannot be read: {error}")
+        tracker = _load_tracker(file, state_dir)
+    return build_timeline(tracker.incidents, [*tracker.events, *read_timeline(None, state_dir, file.table.name)])
 
 
-async def _watch(file: ClusterFile, seconds: float) -> list[TimelineEntry]:
-    """The events observed in that time, oldest first."""
-    async with open_session(file) as session:
-        return [to_timeline_entry(at, change) async for at, change in watch_changes(session, seconds)]
+def format_timeline(rows: Sequence[Incident], *, with_events: bool = False) -> Iterable[str]:
+    """Each row with its details below it."""
+    for row in rows:
+        yield f"{format_time(row.started_at)}: {row.summary}"
+        events = present_events(row) if with_events or not row.is_failure else []
+        for detail in (*present_incident(row), *events):
+            if detail.value != row.summary:
+                yield f"  {detail.label:<12}  {detail.value}"
+    if not rows:
+        yield NO_ROWS
 
 
-def format_incident(incident: Incident) -> list[str]:
-    """One incident as text, with its entries below."""
-    head = f"{format_time(incident.started_at)}, {incident.duration_s:.1f} s: {incident.summary}"
-    if len(incident.entries) == 1:
-        return [f"{format_time(incident.started_at)}: {incident.entries[0].message}"]
-    return [head, *(f"  t+{incident.get_offset_s(entry):.1f} s {entry.message}" for entry in incident.entries)]
+async def _observe(file: ClusterFile, state_dir: Path, seconds: float | None) -> IncidentTracker:
+    async with open_session(file, once=not seconds) as session:
+        await session.refresh(*session.plugins.services)
+        await session.watch.read_set_history()
+        if problem := describe_history_problem(session.snapshot):
+            _warn(problem)
+        tracker = session.recorder.tracker if session.recorder else _load_tracker(file, state_dir)
+        if session.recorder:  # that of the plain prompt
+            await asyncio.sleep(seconds or 0)
+            session.recorder.observe()
+            return tracker
+        tracker.advance(session.snapshot)
+        if seconds:
+            echo(f"watching {session.cluster} for {seconds:g} s", err=True)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(seconds):
+                    await asyncio.gather(_follow(session, tracker), _tick(session, tracker))
+        if tracker.obstacle:
+            _warn(f"The latest incidents may be missing: {tracker.obstacle}.")
+        return tracker
+
+
+async def _follow(session: Session, tracker: IncidentTracker) -> None:
+    async with aclosing(session.follow()) as snapshots:
+        async for snapshot in snapshots:
+            tracker.advance(snapshot)
+
+
+async def _tick(session: Session, tracker: IncidentTracker) -> None:
+    while True:
+        await asyncio.sleep(TICK_INTERVAL_S)
+        tracker.advance(session.snapshot)
+
+
+def _load_tracker(file: ClusterFile, state_dir: Path) -> IncidentTracker:
+    recording, now = Recording(find_recording_path(file, state_dir)), datetime.now(UTC)
+    try:
+        if not recording.exists():
+            return IncidentTracker()
+        until = max((period.end for period in recording.list_periods() if period.start <= now), default=None)
+        is_running = until is not None and (now - until).total_seconds() < MAX_DELAY_S
+        return IncidentTracker(recording.read_incidents(), now if is_running else until)
+    except OperatorError as error:
+        _warn(f"Recorded incidents are missing: {error}")
+        return IncidentTracker()
+
+
+def _warn(message: str) -> None:
+    echo(clean(message, limit=1000), err=True)

@@ -18,13 +18,15 @@ class Observation:
         self.until = observed_until
         self.since: datetime | None = None
         """The first snapshot after the start, or after the latest unobserved period."""
-        self._obstacle = "no console or recorder was running"
+        self.obstacle = ""
+        """Why the latest snapshot was not usable."""
+        self._gap_reason = "no console or recorder was running"
         self._suspension: tuple[datetime, datetime] | None = None
 
     def is_usable(self, snapshot: Snapshot) -> bool:
         """Whether a snapshot shows the cluster, and not the troubles of this console."""
         if suspended_s := snapshot.console.suspended_s:
-            if not self._obstacle:
+            if not self._gap_reason:
                 self._suspension = snapshot.at - timedelta(seconds=suspended_s), snapshot.at
             obstacle = "this console was suspended"
         elif is_console_impaired(snapshot) and not snapshot.service.failing:
@@ -32,14 +34,15 @@ class Observation:
         elif is_console_cut_off(snapshot):
             obstacle, self._suspension = "no node answered this console", None
         else:
+            self.obstacle = ""
             return True
-        self._obstacle = self._obstacle or obstacle
+        self.obstacle, self._gap_reason = obstacle, self._gap_reason or obstacle
         return False
 
     def advance(self, now: datetime) -> UnobservedPeriod | None:
         """Note the time of a usable snapshot; return the unobserved period that it ends."""
-        before, reason, suspension = self.until, self._obstacle, self._suspension
-        self.until, self._obstacle, self._suspension = now, "", None
+        before, reason, suspension = self.until, self._gap_reason, self._suspension
+        self.until, self._gap_reason, self._suspension = now, "", None
         if not reason and before and now - before > MAX_SNAPSHOT_DISTANCE:
             reason = "this console did not run, or its clock was set forward"
         if reason:

@@ -58,6 +58,11 @@ class IncidentTracker:
         """Failures, elections and unobserved periods, the newest first."""
         return tuple(sorted(self._reported.values(), key=lambda incident: incident.started_at, reverse=True))
 
+    @property
+    def obstacle(self) -> str:
+        """Why the cluster is not observed at present; empty if it is."""
+        return self._observation.obstacle
+
     def advance(self, snapshot: Snapshot, activity: Activity | None = None) -> tuple[Incident, ...]:
         """Return the incidents that are new or have changed; `activity` is the change that this console runs."""
         if not self._observation.is_usable(snapshot):

@@ -10,17 +10,33 @@ from textual.content import Content
 from console.change.journal import JournalError
 from console.change.journal.history import read_timeline
 from console.change.reports.timeline_document import export_timeline
-from console.cluster.base.times import format_clock, format_time
-from console.cluster.events.timeline import Incident, TimelineEntry, group_incidents, to_timeline_entry
+from console.cluster.base.times import format_time
+from console.cluster.events.timeline_entry import TimelineEntry
+from console.cluster.incidents.incident import Incident
+from console.cluster.incidents.observation import NOT_OBSERVED
+from console.cluster.incidents.timeline import build_timeline
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import pluralize
+from console.presentation.incidents import NO_ROWS, SOURCES, describe_history_problem, present_events, present_incident
+from console.presentation.rows import Section
 from console.tui.commands import make_bindings
-from console.tui.feed import MAX_EVENTS, Feed
+from console.tui.feed import Feed
 from console.tui.list_view import ListView
 from console.tui.screens.text import TextScreen
 from console.tui.screens.title import compose_header
 from console.tui.widgets.common import TextBlock, redraw_blocks
-from console.tui.widgets.styled_text import DOWN, INACTIVE, MUTED, WARN, Cell, format_duration, heading, paragraph
+from console.tui.widgets.rows import draw_rows, draw_sections
+from console.tui.widgets.styled_text import (
+    DOWN,
+    INACTIVE,
+    MUTED,
+    UNKNOWN,
+    WARN,
+    Cell,
+    format_duration,
+    heading,
+    paragraph,
+)
 from console.tui.widgets.symbols import format_outcome
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
@@ -49,6 +65,7 @@ class TimelineScreen(ListView[Incident]):
         self._problem = "reading the journal…"
         self._run_state: object = None
         """The progress of the run when the journal was last read."""
+        self._sources: object = None
         self._incidents: tuple[Incident, ...] = ()
 
     def compose(self) -> ComposeResult:
@@ -66,17 +83,18 @@ class TimelineScreen(ListView[Incident]):
     def action_detail(self) -> None:
         """Open the complete incident or change, with each of its events."""
         if incident := self.selected_item:
-            lines = _describe_incident(incident)
-            draw = lambda width: [paragraph(" ", text, width, indent=4) for text in lines]  # noqa: E731
-            self.app.push_screen(TextScreen(incident.title, draw, self._feed, "\n".join([incident.title, *lines])))
+            sections = [Section(format_time(incident.started_at), present_incident(incident))]
+            sections += [Section("events", present_events(incident))] if incident.entries else []
+            text = "\n".join([incident.title, *(f"{row.label}  {row.value}" for _, rows in sections for row in rows)])
+            self.app.push_screen(
+                TextScreen(incident.title, lambda width: draw_sections(sections, width), self._feed, text)
+            )
 
     async def action_export(self) -> None:
         """Export the timeline as Markdown to the directory of the journal."""
         now = self._feed.snapshot.at if self._feed.snapshot else None
         try:
-            path = await asyncio.to_thread(
-                export_timeline, self._folder, self._cluster, self._incidents, now, self._describe_period()
-            )
+            path = await asyncio.to_thread(export_timeline, self._folder, self._cluster, self._incidents, now, SOURCES)
         except OSError as error:
             self.notify(f"Export failed: {error.strerror} ({self._folder})", severity="error", markup=False)
         else:
@@ -106,58 +124,49 @@ class TimelineScreen(ListView[Incident]):
         self._fill_table()
 
     def _fill_table(self) -> None:
-        changes = [to_timeline_entry(at, change) for at, change in self._feed.events.changes]
-        self._incidents = group_incidents([*reversed(changes), *self._journal_entries])
+        tracker = self._feed.tracker
+        incidents, events = (tracker.incidents, tuple(tracker.events)) if tracker else ((), ())
+        if (sources := (incidents, (*events, *self._journal_entries))) != self._sources:
+            self._sources, self._incidents = sources, build_timeline(*sources)
         today = self._feed.snapshot.at if self._feed.snapshot else None
-        self.items = {f"{item.started_at.timestamp()} {item.run}": item for item in self._incidents}
+        self.items = {item.id: item for item in self._incidents}
         rows = tuple(Row(key, _make_cells(item, today)) for key, item in self.items.items())
-        empty_text = "no events since this console was started, and no changes in the journal"
-        if self._problem:
-            empty_text = "no events since this console was started; the journal cannot be read"
+        empty_text = "no incidents are known; the journal has not been read" if self._problem else NO_ROWS
         failures = pluralize(sum(item.is_failure for item in self._incidents), "incident")
-        changed = pluralize(sum(bool(item.change) for item in self._incidents), "change")
+        changed = pluralize(sum(item.kind == "change" for item in self._incidents), "change")
         summary = Cell(f"{failures}, {changed}", MUTED) if rows else Cell("")
         self.query_one(Table).show(TableData("TIMELINE", summary, COLUMNS, rows, empty_text))
         redraw_blocks(self, "since")
         self.on_table_moved()
 
     def draw_item(self, item: Incident, width: int) -> list[Content]:
-        """Its start, and its complete message."""
-        return [heading(format_time(item.started_at), width), paragraph("  ", item.summary, width)]
-
-    def _describe_period(self) -> str:
-        since = self._feed.recording_since
-        if since is None:
-            return "Not connected yet: only changes from the journal are shown."
-        is_full = len(self._feed.events.changes) >= MAX_EVENTS
-        limit_note = f" Only the newest {MAX_EVENTS} events are kept." if is_full else ""
-        return f"Events since {format_clock(since)}; before that, only changes from the journal.{limit_note}"
+        """Its start, its complete title, and its details."""
+        title = paragraph("  ", item.title, width)
+        return [heading(format_time(item.started_at), width), title, *draw_rows(present_incident(item), width)]
 
     def _draw_period(self, width: int) -> list[Content]:
-        lines = [paragraph(Cell(" ", MUTED), f"{self._describe_period()} Times use this host's clock.", width, MUTED)]
-        return [*lines, paragraph(Cell(" ▲ ", WARN), self._problem, width, WARN)] if self._problem else lines
+        tracker = self._feed.tracker
+        obstacle = f"Not observed at present: {tracker.obstacle}." if tracker and tracker.obstacle else ""
+        sources = SOURCES if self._feed.snapshot else "Not connected yet: only changes from the journal are shown."
+        problems = filter(None, (self._problem, obstacle, describe_history_problem(self._feed.snapshot)))
+        warnings = (paragraph(Cell(" ▲ ", WARN), problem, width, WARN) for problem in problems)
+        return [paragraph(Cell(" ", MUTED), sources, width, MUTED), *warnings]
 
 
-def _make_cells(incident: Incident, today: datetime | None) -> tuple[Cell, ...]:
-    style = DOWN if incident.is_failure and incident.unrecovered_text else ""
+def _make_cells(incident: Incident, now: datetime | None) -> tuple[Cell, ...]:
     return (
-        Cell(format_time(incident.started_at, now=today, zone=False)),
-        Cell(format_duration(incident.duration_s), MUTED),
+        Cell(format_time(incident.started_at, now=now, zone=False)),
+        Cell("open" if incident.is_open else format_duration(incident.duration_s), MUTED),
         _format_kind(incident),
-        Cell(incident.short_summary, style),
+        Cell(incident.summary, DOWN if incident.is_open else ""),
     )
 
 
 def _format_kind(incident: Incident) -> Cell:
-    if incident.change:
-        return format_outcome(incident.change.outcome)
+    if incident.kind == "change":
+        return format_outcome(next(entry.outcome for entry in incident.entries if entry.operator))
+    if incident.cause.code == NOT_OBSERVED:
+        return Cell("? gap", UNKNOWN)
     if not incident.is_failure:
         return Cell("· event", INACTIVE)
-    return Cell("■ INCIDENT", DOWN) if incident.unrecovered_text else Cell("○ incident", WARN)
-
-
-def _describe_incident(incident: Incident) -> list[str]:
-    """The main events, then every single one."""
-    facts = (*incident.milestones, incident.recovery_text, incident.unrecovered_text, incident.write_outage_text)
-    events = (f"t+{incident.get_offset_s(entry):<7.1f} {entry.message}" for entry in incident.entries)
-    return [f"Began at {format_time(incident.started_at)}.", *filter(None, facts), "", "All events:", *events]
+    return Cell("■ INCIDENT", DOWN) if incident.is_open else Cell("○ incident", WARN)

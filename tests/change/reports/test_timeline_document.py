@@ -6,7 +6,8 @@ import pytest
 from console.change.journal import Journal
 from console.change.journal.history import read_timeline
 from console.change.reports.timeline_document import export_timeline, render_markdown
-from console.cluster.events.timeline import Incident, group_incidents
+from console.cluster.incidents.incident import Incident
+from console.cluster.incidents.timeline import build_timeline
 
 AT = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
 
@@ -17,7 +18,7 @@ def found(tmp_path: Path) -> tuple[Incident, ...]:
     journal.append_now("plan.confirmed", run="a3f2", action="drain", target="app2", reason="kernel | update")
     journal.append_now("step.intent", run="a3f2", action="drain", target="app2", step=1)
     journal.close()
-    return tuple(group_incidents(read_timeline(None, tmp_path, "prod")))
+    return tuple(build_timeline((), read_timeline(None, tmp_path, "prod")))
 
 
 def test_texts_cannot_break_the_tables(found: tuple[Incident, ...]) -> None:

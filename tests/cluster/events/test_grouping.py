@@ -2,14 +2,13 @@
 
 from dataclasses import replace
 from datetime import timedelta
-from itertools import pairwise
 from typing import Any
 
 from console.cluster.analysis.simulation import with_member_down
 from console.cluster.events.changes import diff_snapshots
 from console.cluster.events.grouping import EventLog, group_changes
-from console.cluster.events.timeline import group_incidents
-from console.cluster.events.timeline_entry import to_timeline_entry
+from console.cluster.incidents.timeline import build_timeline
+from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.merging.observation_store import judge_snapshot
 from console.cluster.snapshot import Admin, Health, Lease, MemberState, Snapshot
 from tests.cluster.diagnoses.test_holds import HOLD
@@ -64,12 +63,10 @@ def test_a_restart_by_another_console_is_no_failure_although_the_member_starts_a
     lease = Lease(owner="ann@bastion1", run="1a2b", says="Restart db2: step 1", reason="kernel", fence=1, left_s=30.0)
     down, removed = with_member(calm(), "db2", **LOST), with_member(calm(), "db2", state=MemberState.REMOVED)
     for snapshots in ((calm(), down, removed, calm()), (calm(), removed, calm())):
-        entries = [
-            to_timeline_entry(AT + timedelta(seconds=second), change)
-            for second, (before, after) in enumerate(pairwise(snapshots))
-            for change in diff_snapshots(before, replace(after, lease=lease))
-        ]
-        assert [incident.kind for incident in group_incidents(entries)] == ["event"]
+        tracker = IncidentTracker()
+        for number, snapshot in enumerate(snapshots):
+            tracker.advance(replace(snapshot, lease=lease, at=AT + timedelta(seconds=3 * number)))
+        assert [row.kind for row in build_timeline(tracker.incidents, tracker.events)] == ["event"]
 
 
 def test_an_election_is_one_event() -> None:

@@ -128,6 +128,7 @@ class Dashboard(NodesView):
         await self.query_one("#before").remove()
         side = Container(Panel(id="now"), Panel(id="events"), id="side")
         await self.mount(
+            TextBlock(id="incident", fixed=True),
             Container(*(Table(tier, mark_changes=True) for tier in TIERS), id="tiers"),
             Panel(id="grid"),
             Panel(id="findings"),
@@ -157,12 +158,15 @@ class Dashboard(NodesView):
         if not self._is_built or snapshot is None:
             return
         from console.tui.screens.dashboard.panels import fill_panels, measure_grid_height
+        from console.tui.screens.dashboard.recent_incident import draw_recent_incident
         from console.tui.screens.dashboard.text import FindingsText
 
         now_s = get_time()
         tables = {tier: self.query_one(f"#{tier}", Table).full_height for tier in (*TIERS, "node")}
         lines = {tier: self._stabilizer.get_height(tier, needed, now_s) for tier, needed in tables.items()}
-        room = self.size.height - 2 - self.query_one(KeyBar).line_count
+        incident = draw_recent_incident(self._feed, self.size.width)
+        self.query_one("#incident", TextBlock).show(lambda _: incident)
+        room = self.size.height - 2 - len(incident) - self.query_one(KeyBar).line_count
         text = FindingsText(snapshot, self.size.width - 2)
         findings_height = len(text.draw_panel(room)[1]) if snapshot.findings else 0
         findings = self._stabilizer.get_height("findings", findings_height, now_s)
@@ -172,7 +176,7 @@ class Dashboard(NodesView):
         else:
             focused = self.focused if isinstance(self.focused, Table) else self._prompt_table
             heights = compute_narrow_layout(room, lines, findings, grid, (focused and focused.id) or "")
-        for name, height in heights.items():
+        for name, height in (heights | {"incident": len(incident)}).items():
             part = self.query_one(f"#{name}")
             part.display = height > 0
             part.styles.height = height

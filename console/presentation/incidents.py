@@ -1,0 +1,131 @@
+"""What people and scripts read about a row of the timeline."""
+
+from collections.abc import Iterable
+from datetime import datetime, timedelta
+
+from console.cluster.base.times import format_clock, format_time
+from console.cluster.incidents.incident import Incident, describe_interruptions, format_length
+from console.cluster.snapshot import Snapshot
+from console.presentation.rows import Row
+
+SOURCES = "Sources: the recording, the journal, and what the servers remember."
+NO_ROWS = "no incidents are known, and the journal has no changes"
+RECENT_PERIOD = timedelta(days=1)
+SAME_TIME = timedelta(minutes=10)
+
+
+def present_incident(incident: Incident) -> list[Row]:
+    """Impact, cause, consequences, who did what, and what is not known."""
+
+    def add_time(at: datetime, text: str) -> str:
+        return f"{format_time(at, now=incident.started_at, zone=False)}  {text}"
+
+    rows = [Row("impact", add_time(part.started_at, describe_interruptions(part))) for part in incident.interruptions]
+    if incident.is_failure:
+        is_observed = incident.is_start_known and not incident.is_remembered
+        rows = rows or [Row("impact", "no failed requests or writes were seen" if is_observed else "unknown")]
+        rows.append(Row("cause", incident.cause.evidence or incident.cause.text))
+    rows += (Row("then", add_time(part.at, part.text)) for part in incident.consequences)
+    if incident.kind != "change":
+        rows += (Row("operators", add_time(action.at, action.describe())) for action in incident.actions)
+    for gap in incident.unobserved:
+        rows.append(Row("not observed", add_time(gap.started_at, f"for {format_length(gap.duration_s)}: {gap.reason}")))
+    if incident.is_failure:
+        end = incident.ended_at
+        rows.append(Row("end", add_time(end, f"recovered after {describe_length(incident)}") if end else "not yet"))
+    if incident.is_remembered:
+        rows.append(Row("source", "not observed at its start; read from the servers afterwards"))
+    elif not incident.is_start_known:
+        rows.append(Row("start", "unknown: it was found at this time, and began earlier"))
+    return rows
+
+
+def describe_length(incident: Incident) -> str:
+    """The time from the fault to the recovery of a closed incident, as exact as it is known."""
+    end = incident.ended_at
+    ended_unseen = any(end and timedelta() <= end - gap.ended_at < timedelta(seconds=5) for gap in incident.unobserved)
+    if ended_unseen and not incident.is_start_known:
+        return "an unknown time"
+    bound = "at most" if ended_unseen else "about" if incident.is_start_known else "at least"
+    return f"{bound} {format_length(incident.duration_s)} (estimated)"
+
+
+def present_events(incident: Incident) -> list[Row]:
+    return [Row(f"t+{incident.get_offset_s(entry.at):.1f} s", entry.message) for entry in incident.entries]
+
+
+def describe_history_problem(snapshot: Snapshot | None) -> str:
+    history = snapshot.replica_set.history if snapshot else None
+    return f"Past elections may be missing: {history.problem}" if history and history.problem else ""
+
+
+def describe_recent_incident(incidents: Iterable[Incident], now: datetime) -> tuple[str, int]:
+    """The line for the dashboard, and the number of other recent incidents; the findings show what is still wrong."""
+    recent = [i for i in incidents if i.is_failure and now - (i.ended_at or now) <= RECENT_PERIOD]
+    if not (candidates := [incident for incident in recent if incident.ended_at or incident.interruptions]):
+        return "", 0
+    newest = max(incident.started_at for incident in candidates)
+    shown = max(candidates, key=lambda i: (bool(i.interruptions) and newest - i.started_at <= SAME_TIME, i.started_at))
+    formatter = format_clock if now - shown.started_at < RECENT_PERIOD else format_time
+    state = ", recovered" * (not shown.interruptions)
+    return f"{formatter(shown.started_at, 'minutes', zone=False)} {shown.summary}{state}", len(recent) - 1
+
+
+def incident_to_json(incident: Incident) -> dict[str, object]:
+    """One line of `timeline --json`."""
+    cause = incident.cause
+    return {
+        "id": incident.id,
+        "begin": incident.started_at.isoformat(),
+        "end": incident.ended_at and incident.ended_at.isoformat(),
+        "lasted_s": incident.duration_s,
+        "kind": incident.kind,
+        "title": incident.title,
+        "says": incident.summary,
+        "begin_known": incident.is_start_known,
+        "from_servers": incident.is_remembered,
+        "cause": {"code": cause.code, "subjects": list(cause.subjects), "evidence": cause.evidence},
+        "consequences": [{"at": part.at.isoformat(), "says": part.text} for part in incident.consequences],
+        "interruptions": [
+            {
+                "service": part.service,
+                "begin": part.started_at.isoformat(),
+                "end": part.ended_at and part.ended_at.isoformat(),
+                "lasted_s": part.duration_s,
+                "measured": part.is_measured,
+                "partial": part.is_partial,
+                "at_least": part.is_minimum,
+            }
+            for part in incident.interruptions
+        ],
+        "actions": [
+            {
+                "at": action.at.isoformat(),
+                "who": action.operator,
+                "title": action.title,
+                "run": action.run or None,
+                "reason": action.reason,
+                "outcome": action.outcome or None,
+            }
+            for action in incident.actions
+        ],
+        "unobserved": [
+            {"begin": gap.started_at.isoformat(), "end": gap.ended_at.isoformat(), "reason": gap.reason}
+            for gap in incident.unobserved
+        ],
+        "entries": [
+            {
+                "at": entry.at.isoformat(),
+                "after_s": incident.get_offset_s(entry.at),
+                "tier": entry.tier,
+                "subject": entry.subject,
+                "kind": entry.kind,
+                "before": entry.before,
+                "after": entry.after,
+                "who": entry.operator or None,
+                "run": entry.run or None,
+                "says": entry.message,
+            }
+            for entry in incident.entries
+        ],
+    }
