@@ -195,6 +195,8 @@ class LeaseView(Immutable, kw_only=True):
     set_change: SetChange | None = None
     expired: Lease | None = None
     """The last lease, if it has expired without a release."""
+    is_read_only: bool = False
+    """It was read although `health` is not UP; `reason` says why this console cannot write it."""
 
 
 class NamesView(Immutable, kw_only=True):

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 MEMBERS = list_initial_nodes("member")
 USER_ROLES: dict[str, list[tuple[str, str]]] = {
-    "monitor": [("clusterMonitor", "admin"), ("read", "local")],
+    "monitor": [("clusterMonitor", "admin"), ("read", "local"), ("read", "watchkeeper")],
     "operator": [
         ("clusterMonitor", "admin"),
         ("clusterManager", "admin"),

@@ -29,13 +29,14 @@ class EventReceiver(Protocol):
     async def close(self) -> None: ...
 
 
-def make_receiver(file: ClusterFile) -> EventReceiver | None:
+def make_receiver(file: ClusterFile, *, with_token: bool = True) -> EventReceiver | None:
     """The webhook of the cluster file, if it has one. Raises ClusterFileError."""
     settings, key_path = file.table.recording.webhook, "$.recording.webhook"
     if settings is None:
         return None
     if settings.get("plugin", "webhook") != "webhook":
         raise ClusterFileError(f"{file.path}: {key_path}.plugin: unknown key; delete it")
+    settings = {key: value for key, value in settings.items() if with_token or key != "token"}
     receiver: EventReceiver = file.make_plugin("journal", {**settings, "plugin": "webhook"}, key_path, "webhook", None)
     return receiver
 

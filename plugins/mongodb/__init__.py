@@ -63,6 +63,8 @@ class MongoDB(ReconfigureMixin):
             operator.format_user(self._uri.options),
             partial(format_write_grant, self._users.operator_login, self._uri.options),
         )
+        if settings.operator is None:
+            self.lease.read_as_monitor(partial(self._users.connect_monitor, login=True))
 
     async def follow(self) -> AsyncIterator[api.MemberView]:
         queue: asyncio.Queue[api.MemberView] = asyncio.Queue()

@@ -10,14 +10,27 @@ from typing import Any
 from bson.codec_options import CodecOptions
 from bson.errors import BSONError
 from msgspec import to_builtins
-from msgspec.structs import asdict
+from msgspec.structs import asdict, replace
 from pymongo import ReturnDocument
 from pymongo.asynchronous.collection import AsyncCollection
 from pymongo.errors import PyMongoError, ServerSelectionTimeoutError
 from pymongo.read_concern import ReadConcern
 from pymongo.write_concern import WriteConcern
 
-from console.api import MALFORMED, Approval, Claim, Health, Hold, LeaseState, LeaseView, Reason, Refused, Unclear
+from console.api import (
+    MALFORMED,
+    Approval,
+    Claim,
+    Health,
+    Hold,
+    LeaseState,
+    LeaseView,
+    Reason,
+    ReasonCode,
+    Refused,
+    Unclear,
+    classify,
+)
 
 from . import errors
 from .client import Client
@@ -29,6 +42,8 @@ CALL_TIMEOUT_S = 4.0
 READ_BACK_TIMEOUT_S = 3.0
 """Seconds to read back the result after a lost answer; a planned election takes about 1 s."""
 RETRY_DELAY_S = 0.1
+REFUSAL_PAUSE_S = 60.0
+"""Each refusal is a line in the server's log."""
 
 Document = dict[str, Any]
 Collection = AsyncCollection[Document]
@@ -54,8 +69,18 @@ class MongoLease:
         self._client: tuple[str, Client] | None = None
         self._connect_lock = asyncio.Lock()
         self._read_task: asyncio.Task[LeaseView] | None = None
+        self._reader: MongoLease | None = None
+        self._reader_paused_until_s = 0.0
         self._own_rid = ""
         """The request ID of the newest lease granted to this console."""
+
+    def read_as_monitor(self, connect: Callable[[str], Client]) -> None:
+        """Without an operator's user, the monitoring user can still show what other consoles do."""
+
+        async def connect_reader(address: str) -> Client:
+            return connect(address)
+
+        self._reader = MongoLease(self._find_primary, connect_reader, self._user, self._build_grant)
 
     async def look(self) -> LeaseView:
         """The lease, holds, freezes and approvals, with one majority read; on failure, the reason.
@@ -70,7 +95,14 @@ class MongoLease:
             async with self._open_collection("lease") as leases:
                 return parse_view([row async for row in await leases.aggregate(READ_ALL_PIPELINE)], self._own_rid)
         except (Refused, Unclear) as error:
-            return LeaseView(health=Health.UNKNOWN, reason=str(error))
+            reason = str(error)
+        if self._reader and time.monotonic() >= self._reader_paused_until_s:
+            view = await self._reader.look()
+            if view.health is Health.UP:
+                return replace(view, health=Health.UNKNOWN, reason=reason, is_read_only=True)
+            if classify(view.reason).code in (ReasonCode.MISSING_ROLE, ReasonCode.LOGIN_REFUSED):
+                self._reader_paused_until_s = time.monotonic() + REFUSAL_PAUSE_S
+        return LeaseView(health=Health.UNKNOWN, reason=reason)
 
     async def acquire(self, claim: Claim) -> LeaseState:
         has_died = {"$in": ["$run", _to_literal(list(claim.takes_over))]}
@@ -150,6 +182,8 @@ class MongoLease:
         """Wait for the current read, then close the client."""
         if self._read_task:
             await asyncio.wait([self._read_task])
+        if self._reader:
+            await self._reader.close()
         if self._client:
             await self._client[1].close()
 
@@ -211,7 +245,7 @@ class MongoLease:
         if code == errors.UNAUTHORIZED:
             grant = self._build_grant()
             problem = f"user '{self._user}' may not write the lease; run on the Primary, as an administrator"
-            return Refused(Reason(problem, fix=grant, separator=": "))
+            return Refused(Reason(problem, ReasonCode.MISSING_ROLE, fix=grant, separator=": "))
         if code in errors.NOT_PRIMARY_CODES:
             return Refused(f"{address} is no longer Primary")
         if isinstance(error, ServerSelectionTimeoutError):

@@ -51,6 +51,7 @@ MONITOR_PRIVILEGES = (
     _allow("config", "", "dbStats"),
     _allow("local", "oplog.rs", "find", "collStats"),
     _allow("local", "system.replset", "find"),
+    *(_allow(DATABASE, name, "find") for name in ("lease", "holds", "bars", "approvals")),
 )
 STEP_DOWN_ACTIONS = ("replSetGetStatus", "replSetGetConfig", "replSetStateChange", "appendOplogNote")
 LEASE_PRIVILEGES = (

@@ -1,37 +1,14 @@
 import asyncio
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 
 from console.cluster.assessment.verdict import Condition, judge_cluster
-from console.ports.config.clusterfile import ClusterFile
-from console.ports.plugins import PluginLoader, find_bundled_dir
-from console.session import Session
-from plugins.memory import cluster_file, world
+from plugins.memory import world
+from tests.recording.consoles import open_console
 
 pytestmark = pytest.mark.virtual_time(step_s=0.2)
-
-
-@asynccontextmanager
-async def open_console(state_dir: Path, settings: str = "") -> AsyncIterator[Session]:
-    """A session that is used as the screens use it."""
-    text = f"{cluster_file('shop')}\n[recording]\n{settings}"
-    file = ClusterFile.decode(text, Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),)))
-
-    async def follow() -> None:
-        async for _ in session.follow():
-            pass
-
-    async with Session.open(file, state_dir, read_only=True, record=True) as session:
-        task = asyncio.create_task(follow())
-        await session.refresh()
-        try:
-            yield session
-        finally:
-            task.cancel()
 
 
 async def test_each_event_has_its_snapshot_and_charts_have_no_holes(tmp_path: Path) -> None:

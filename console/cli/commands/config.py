@@ -19,6 +19,7 @@ from console.ports.config.addresses import find_address_errors
 from console.ports.config.clusterfile import ClusterFileError, ClusterTable
 from console.ports.instances import PluginInstances
 from console.ports.plugins import find_bundled_dir
+from console.recording.notifications import make_receiver
 
 LIBRARIES = ("textual", "pymongo", "httpx", "asyncssh", "msgspec")
 
@@ -64,6 +65,7 @@ def check() -> None:
     if errors := list(find_address_errors(file.table)):
         raise ClusterFileError("\n".join(f"{file.path}: {error}" for error in errors))
     PluginInstances.from_file(file)
+    make_receiver(file, with_token=False)  # only the recorder may be able to read it
     echo(f"{file.path}: valid", err=True)
 
 

@@ -10,6 +10,7 @@ import click
 from console.cli.common.echo import echo, ignore_output_errors
 from console.cli.common.settings import DurationRange, UsageError, get_settings, with_common_options
 from console.cluster.identity.address import split
+from console.cluster.snapshot import Health
 from console.ports.config.clusterfile import ClusterFile
 from console.recording.database import RecordingError
 from console.recording.notifications import IncidentNotifier, make_receiver
@@ -94,6 +95,7 @@ async def _record(file: ClusterFile, address: tuple[str, int] | None, write_prob
             _log(f"serving metrics at {stack.enter_context(serve_metrics(recorder, *address))}")
         await session.refresh()
         _log(f"recording {session.cluster} to {recorder.recording.path}")
+        await _check_lease_access(session)
         stack.callback(asyncio.create_task(_log_problems(recorder)).cancel)
         with suppress(TimeoutError):
             async with asyncio.timeout(seconds), aclosing(session.follow()) as snapshots:
@@ -101,6 +103,16 @@ async def _record(file: ClusterFile, address: tuple[str, int] | None, write_prob
                     pass  # the session gives each one to its recorder
     if recorder.problem:
         raise RecordingError(recorder.problem)
+
+
+async def _check_lease_access(session: Session) -> None:
+    if session.lease_store and session.snapshot.replica_set.primary:
+        view = await session.lease_store.look()
+        if view.health is not Health.UP and not view.is_read_only:
+            _log(
+                "Warning: cannot read the lease, so planned restarts are reported as incidents. "
+                "Update the role of the monitoring user: `watchkeeper config roles --use read-only` prints it"
+            )
 
 
 async def _log_problems(recorder: Recorder) -> None:

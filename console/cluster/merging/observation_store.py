@@ -206,7 +206,7 @@ def _with_shared_state(snapshot: Snapshot, seen: Observed[LeaseView], now_s: flo
     lease = view.lease and replace(view.lease, left_s=view.lease.left_s - age_s)
     return replace(
         snapshot,
-        lease=lease if lease and lease.left_s > 0 and aged.health is Health.UP else None,
+        lease=lease if lease and lease.left_s > 0 and (aged.health is Health.UP or view.is_read_only) else None,
         lease_error="" if aged.health is Health.UP else aged.reason,
         expired_lease=view.expired,
         # No action could end the stop of a node that has left the cluster.
@@ -259,7 +259,12 @@ def _carry_over(before: View, view: View) -> View:
             uptime_s=before.uptime_s if view.uptime_s is None else view.uptime_s,
             process_id=before.process_id if view.process_id is None else view.process_id,
         )
-    if isinstance(view, LeaseView) and isinstance(before, LeaseView) and view.health is not Health.UP:
+    if (
+        isinstance(view, LeaseView)
+        and isinstance(before, LeaseView)
+        and view.health is not Health.UP
+        and not view.is_read_only
+    ):
         return replace(
             view, holds=before.holds, bars=before.bars, approvals=before.approvals, set_change=before.set_change
         )

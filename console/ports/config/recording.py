@@ -27,4 +27,4 @@ class RecordingTable(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_f
         if self.directory and not (self.directory.startswith("/") and self.directory.isprintable()):
             raise ValueError("directory: expected an absolute path, such as /var/lib/watchkeeper")
         if self.group and not self.directory:
-            raise ValueError("group: set `directory` too, because only its owner can read the state directory")
+            raise ValueError("group: set directory too, because only its owner can read the state directory")

@@ -52,8 +52,8 @@ class ClusterLoader:
 
 
 def list_secret_references(file: ClusterFile) -> Iterator[tuple[str, object]]:
-    """Every reference to a secret, with its path into the file."""
-    return _find_secrets(msgspec.to_builtins(file.table), "$")
+    """Every reference to a secret, with its path into the file; without those that only the recorder needs."""
+    return _find_secrets(msgspec.to_builtins(file.table) | {"recording": None}, "$")
 
 
 def _find_secrets(value: object, path: str) -> Iterator[tuple[str, object]]:

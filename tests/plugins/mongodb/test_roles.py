@@ -13,6 +13,8 @@ import pymongo
 import pytest
 from pymongo.errors import OperationFailure
 
+from console.cluster.layout import Layout
+from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.snapshot import Admin, Approval, Health, Hold
 from console.contract.lease import make_claim
 from console.ports.plugins import Context
@@ -102,6 +104,21 @@ async def test_the_operator_keeps_the_lease_and_does_not_configure(keyed_set: Mo
         client.admin.command("appendOplogNote", 1, data={"a": "test"})
         with pytest.raises(OperationFailure, match="primaries don't sync"):
             client.admin.command("replSetSyncFrom", keyed_set.addresses[0])
+
+
+async def test_the_read_only_user_sees_the_change_of_an_operator(keyed_set: MongodSet) -> None:
+    await grant(keyed_set, Use.OPERATOR, keyed_set.uri(), **CHANGES)
+    async with console(keyed_set.uri(), **CHANGES) as operator, console(keyed_set.uri(), **MONITOR) as monitor:
+        await asyncio.gather(operator.look(), monitor.look())
+        await operator.lease.acquire(make_claim("r0"))
+        store = ObservationStore(Layout(cluster="shop"))
+        store.put(await monitor.lease.look(), 0.0)
+        await operator.lease.release("r0")
+        with pytest.raises(Refused, match="no operator user"):
+            await monitor.lease.acquire(make_claim("r2"))
+    snapshot = store.make_snapshot(0.0, datetime.now(UTC))
+    assert snapshot.lease.run == make_claim("r0").run
+    assert "no operator user" in snapshot.lease_error
 
 
 async def keeps(port: MongoDB) -> None:

@@ -1,0 +1,69 @@
+"""The stored fields of a recording, and an example file for each format."""
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+from msgspec import inspect
+
+from console.cluster.events.changes import Change
+from console.cluster.events.timeline_entry import TimelineEntry
+from console.cluster.history.samples import Sample
+from console.cluster.incidents.incident import Incident
+from console.cluster.snapshot import Snapshot
+from console.recording.database import FORMAT_VERSION
+from console.recording.reader import RecordingInfo
+
+RECORDINGS = Path(__file__).parent / "recordings"
+STORED_TYPES = {
+    "snapshot": Snapshot,
+    "sample": Sample,
+    "event": Change,
+    "incident": Incident,
+    "action": TimelineEntry,
+    "info": RecordingInfo,
+}
+
+
+def describe_fields(types: dict[str, type] = STORED_TYPES) -> dict[str, dict[str, list[str]]]:
+    """For each path, the values that a reader accepts and the keys that it requires, as `breaks` compares them."""
+    fields: dict[str, dict[str, list[str]]] = {}
+    for name, stored in types.items():
+        for path, kind in _walk(name, inspect.type_info(stored)):
+            field = fields.setdefault(path, {"values": []})
+            match kind:
+                case inspect.EnumType():
+                    field["values"] += [str(option.value) for option in kind.cls]
+                case inspect.LiteralType():
+                    field["values"] += map(str, kind.values)
+                case inspect.StructType():
+                    field["required"] = [part.encode_name for part in kind.fields if part.required]
+                case _:
+                    field["values"].append(type(kind).__name__)
+    return fields
+
+
+def _walk(path: str, kind: inspect.Type) -> Iterator[tuple[str, inspect.Type]]:
+    match kind:
+        case inspect.UnionType():
+            parts = [("", option) for option in kind.types]
+        case inspect.StructType():
+            parts = [(f".{field.encode_name}", field.type) for field in kind.fields]
+        case inspect.TupleType():
+            parts = [(f"[{index}]", item) for index, item in enumerate(kind.item_types)]
+        case inspect.CollectionType():
+            parts = [("[]", kind.item_type)]
+        case inspect.DictType():
+            parts = [(".*", kind.value_type)]
+        case _:
+            parts = []
+    if not isinstance(kind, inspect.UnionType):
+        yield path, kind
+    for suffix, part in parts:
+        yield from _walk(path + suffix, part)
+
+
+def record_fields() -> None:
+    """One line for each field, so that a difference is easy to read."""
+    lines = (f"{json.dumps(path)}: {json.dumps(field)}" for path, field in sorted(describe_fields().items()))
+    (RECORDINGS / f"format-{FORMAT_VERSION}.json").write_text("{\n" + ",\n".join(lines) + "\n}\n", "utf-8")

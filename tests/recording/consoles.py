@@ -1,0 +1,33 @@
+"""Sessions that record the cluster in memory."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+from console.ports.config.clusterfile import ClusterFile
+from console.ports.plugins import PluginLoader, find_bundled_dir
+from console.session import Session
+from plugins.memory import cluster_file
+
+
+def make_file(settings: str) -> ClusterFile:
+    text = f"{cluster_file('shop')}\n[recording]\n{settings}"
+    return ClusterFile.decode(text, Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),)))
+
+
+@asynccontextmanager
+async def open_console(state_dir: Path, settings: str = "") -> AsyncIterator[Session]:
+    """A session that is used as the screens use it."""
+
+    async def follow() -> None:
+        async for _ in session.follow():
+            pass
+
+    async with Session.open(make_file(settings), state_dir, read_only=True, record=True) as session:
+        task = asyncio.create_task(follow())
+        await session.refresh()
+        try:
+            yield session
+        finally:
+            task.cancel()
