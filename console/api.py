@@ -51,6 +51,11 @@ from console.cluster.snapshot.past import (
     PastElection as PastElection,
     SetHistory as SetHistory,
 )
+from console.cluster.snapshot.installation import (
+    ComparedItem as ComparedItem,
+    Installation as Installation,
+    ItemKind as ItemKind,
+)
 from console.cluster.text import clean as clean, join_names as join_names, parse_digits as parse_digits
 from console.cluster.views import (
     BalancerView as BalancerView,

@@ -18,6 +18,7 @@ from console.api import (
     describe_timeout,
     parse_digits,
 )
+from plugins._shared.host.installation import LinuxInstallation
 from plugins._shared.text import fetch_document
 
 BOOT_ID_FILE = "/proc/sys/kernel/random/boot_id"
@@ -179,4 +180,4 @@ def _parse_meminfo_line(line: str) -> tuple[str, int]:
     raise ValueError(f"{line[:MAX_EXCERPT_LENGTH]!r} is not a line of /proc/meminfo")
 
 
-PROVIDES = {"facts": Linux}
+PROVIDES = {"application": LinuxInstallation, "facts": Linux}

@@ -3,6 +3,7 @@
 import base64
 import json
 import time
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Literal
 from urllib.parse import quote
@@ -16,6 +17,16 @@ from plugins.http import CheckClient, CheckSettings, fetch_raw_response, make_fa
 JSON_TYPE = "application/json"
 AUTH_FAILURE_STATUSES = (401, 403)
 DATABASE_STATE_KEY = "mongodb"
+KEY_FILE, CONFIG_FILE, VERSION_FILE = "init/encryption_key", "init/config.env", ".passwork_component"
+APPLICATION_DEFAULTS = {
+    "directory": "/var/www",
+    "key_files": [KEY_FILE],
+    "equal_files": [CONFIG_FILE],
+    "version_file": VERSION_FILE,
+    "optional_files": [KEY_FILE, CONFIG_FILE, VERSION_FILE],
+    "cron_command": "tasks:run",
+    "tasks_directory": "files/logs/tasks",
+}
 
 
 def _make_need(cpus: int, min_gb: int, max_gb: int, disk_gb: int) -> api.Need:
@@ -73,6 +84,9 @@ class Passwork:
 
     async def close(self) -> None:
         """Nothing to close: every check has its own connection."""
+
+    def get_application_defaults(self) -> Mapping[str, object]:
+        return APPLICATION_DEFAULTS
 
     def sizing(self) -> api.Sizing:
         return SIZING_GUIDE

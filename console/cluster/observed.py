@@ -11,6 +11,7 @@ from console.cluster.identity import NodeIndex
 from console.cluster.identity import split as split  # released plugins import it from here
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.snapshot import Health, Probe
+from console.cluster.snapshot.installation import Installation
 from console.cluster.views import (
     BalancerView,
     HealthView,
@@ -39,6 +40,7 @@ _SOURCE_NAME_FIELDS: dict[type[View], str] = {
     SizeView: "node",
     SpareView: "name",
     Probe: "name",
+    Installation: "node",
 }
 """The field with the name of the source; there is only one source of the other views."""
 

@@ -27,6 +27,7 @@ from console.cluster.snapshot import (
     SpareMember,
     WriteConcern,
 )
+from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.past import AutomaticRestart
 
 
@@ -217,4 +218,5 @@ View = (
     | LeaseView
     | NamesView
     | Probe
+    | Installation
 )

@@ -14,8 +14,10 @@ from console.ports.prober import Prober
 from console.ports.protocols import (
     BalancerPort,
     Closes,
+    DescribesApplication,
     HealthCheck,
     HostFacts,
+    InstallationReader,
     JournalCopy,
     Refused,
     ReplicaSetPort,
@@ -45,6 +47,8 @@ class PluginInstances(Immutable, kw_only=True):
     services: Mapping[str, ServicePort] = field(default_factory=dict)
     """By node; nodes whose service is not declared are missing."""
     sizes: Mapping[str, SizePort] = field(default_factory=dict)
+    installations: Mapping[str, InstallationReader] = field(default_factory=dict)
+    """Of the application servers whose files are compared, by node."""
     journal_copies: Mapping[str, JournalCopy] = field(default_factory=dict)
     """By name."""
     probers: tuple[Prober, ...] = ()
@@ -63,13 +67,15 @@ class PluginInstances(Immutable, kw_only=True):
             return file.make_plugin(port, settings, f"$.{port}", name, shells) if settings else None
 
         facts = table.facts or ({"plugin": "linux"} if table.shell else None)
+        health = make_optional("health", table.health, "health")
         return cls(
             balancers={
                 entry["name"]: file.make_plugin("balancer", entry, f"$.balancers[{index}]", entry["name"], shells)
                 for index, entry in enumerate(table.balancers)
             },
             replica_set=make_optional("replica_set", table.replica_set, table.name),
-            health=make_optional("health", table.health, "health"),
+            health=health,
+            installations=_make_installation_readers(file, health, shells),
             health_overrides={
                 n.name: make("health", _merge_health_settings(table.health, n.health), i, n.name)
                 for i, n in enumerate(table.nodes)
@@ -124,6 +130,15 @@ class PluginInstances(Immutable, kw_only=True):
         ports = [port for group in groups for port in group.values()]
         await _close(*ports, *(prober.port for prober in self.probers), self.replica_set, self.health)
         await _close(self.shells)  # last, because the others use them
+
+
+def _make_installation_readers(file: ClusterFile, health: object, shells: Shells | None) -> dict[str, Any]:
+    defaults = health.get_application_defaults() if isinstance(health, DescribesApplication) else {}
+    if not file.table.application and not (defaults and shells):
+        return {}
+    settings = {"plugin": "linux", **defaults, **(file.table.application or {})}
+    names = (node.name for node in file.table.nodes if "app" in node.roles and node.ssh != "")
+    return {name: file.make_plugin("application", settings, "$.application", name, shells) for name in names}
 
 
 def _make_prober(file: ClusterFile, index: int, shells: Shells | None) -> Prober:

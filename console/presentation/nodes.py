@@ -3,12 +3,14 @@
 from collections.abc import Sequence
 
 from console.change.nodes.proofs import format_size
+from console.cluster.analysis.installations import list_differences
 from console.cluster.analysis.oplog import get_window_s
 from console.cluster.base.bytesize import format_bytes
 from console.cluster.base.duration import format_span
 from console.cluster.base.times import format_date, format_time
 from console.cluster.diagnoses.progress import describe_sync_progress
 from console.cluster.snapshot import AppServer, Balancer, Member, Node, PoolMember, Route, Snapshot, SpareMember
+from console.cluster.snapshot.installation import Installation, ItemKind
 from console.cluster.text import pluralize
 from console.presentation.rows import Row, Section, format_number, format_value, list_facts, make_remark
 from console.presentation.states import (
@@ -39,7 +41,19 @@ def present_node(snapshot: Snapshot, tier: str, name: str) -> list[Section]:
     if sections and hold:
         title, rows = sections[0]
         sections[0] = Section(title, [*list_facts({"hold": hold.describe(snapshot.at)}), *rows])
+    if sections and tier == "app" and (installation := snapshot.find_installation(name)):
+        sections.append(_present_installation(installation, snapshot))
     return sections
+
+
+def _present_installation(installation: Installation, snapshot: Snapshot) -> Section:
+    differences = {d.item.title: d.description for d in list_differences(snapshot) if d.node == installation.node}
+    rows = list_facts({"not checked": installation.reason, "background tasks": format_value(installation.runs_tasks)})
+    for item in installation.items:
+        state = item.value if item.kind is ItemKind.VERSION else "no difference found"
+        state = f"not checked: {item.problem}" if item.problem else differences.get(item.title, state)
+        rows.append(Row(str(item.kind), f"{item.path}: {state}"))
+    return Section("Installation", rows)
 
 
 def _present_component(snapshot: Snapshot, tier: str, name: str) -> list[Section]:

@@ -26,6 +26,8 @@ LOG_DENIED_MESSAGES = ("not seeing messages from other users", "insufficient per
 class SystemdService:
     """Starts and stops one unit."""
 
+    list_setting = "unit"
+
     class Settings(UnitSettings, kw_only=True, forbid_unknown_fields=True):
         """The `service` table of a node."""
 

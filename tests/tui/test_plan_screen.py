@@ -12,6 +12,7 @@ from textual.widgets import Input
 
 from console.change.engine.run import Confirmation
 from console.change.model.plan import Plan
+from console.change.planning.data_wait import MAX_WAIT_S
 from console.cli.output.plan_text import print_plan
 from console.cluster.snapshot import Admin, Health, Lease, SetChange, Snapshot
 from console.tui.app import Console
@@ -20,7 +21,7 @@ from console.tui.screens.plan.screen import ConfirmButton, ConfirmInput, PlanScr
 from console.tui.screens.runbooks.pending_plan import PendingPlan
 from console.tui.shell_command import format_run
 from tests.change.memory_session import memory_session
-from tests.cluster.pictures import calm, with_member, with_pools, with_server
+from tests.cluster.pictures import calm, with_balancer, with_member, with_pools, with_server
 from tests.tui.fakes import StillSession, opened, shown
 from tests.tui.keyboard import paste_keys, pause_before_enter
 
@@ -135,7 +136,7 @@ async def test_a_check_that_fails_while_the_reason_is_typed_leaves_the_focus_the
     session = StillSession(calm())
     async with planned(session) as pilot:
         await pilot.press(*"dis")
-        await show(pilot, session, _aged(calm(), calm().balancers[0].name, 7.0))
+        await show(pilot, session, with_balancer(calm(), "lb1", writable=False))
         await pilot.press("k", "enter")
         await show(pilot, session, calm())
         assert pilot.app.screen.query_one("#field-reason Input", Input).value == "disk"
@@ -337,6 +338,8 @@ async def test_checks_are_live_while_the_plan_is_read() -> None:
     async with planned(session) as pilot:
         assert "health of lb1: up, seen 0.3 s ago (expected: up, seen within 5 s)" in shown(pilot, "text")
         older = calm().balancers[0]
+        await show(pilot, session, _aged(calm(), older.name, 7.0))
+        await pilot.pause(MAX_WAIT_S + 1)
         await show(pilot, session, _aged(calm(), older.name, 7.0))
         assert "health of lb1: up, seen 7.0 s ago" in shown(pilot, "text")
         assert not pilot.app.screen.query_one("#go").display

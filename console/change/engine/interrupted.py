@@ -4,10 +4,17 @@ import asyncio
 import time
 from collections.abc import Sequence
 
+from msgspec.structs import replace
+
 from console.change.engine.cluster_lock import ClusterLock, format_owner
 from console.change.engine.lease import release_stale_lease
 from console.change.engine.live_cluster import LiveCluster
-from console.change.engine.preflight import RECOVERY_HINT, check_confirmation, check_typed_cluster_name
+from console.change.engine.preflight import (
+    RECOVERY_HINT,
+    check_confirmation,
+    check_typed_cluster_name,
+    refresh_installations,
+)
 from console.change.engine.reconcile import (
     StepObservation,
     StepState,
@@ -25,6 +32,7 @@ from console.change.planning.planner import make_plan
 from console.change.planning.prediction import predict_rollback_outage
 from console.change.planning.registry import find_action
 from console.change.pools.down_balancers import adapt_stored_plan, drop_skipped_pools
+from console.change.pools.installation_checks import add_installation_checks
 
 SETTLE_TIMEOUT_S = 2.0
 """Time in which the last operation takes effect; a step-down takes about one second."""
@@ -86,6 +94,7 @@ async def close_run(cluster: LiveCluster, run: str, reason: str) -> None:
 async def check_resumed_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> int:
     """Check a run that is resumed; return the first step to run. Raises RunRefused, PlanError or JournalError."""
     check_confirmation(run, lock)
+    await refresh_installations(run.plan, cluster)
     observations = await reconcile_run(cluster, run.id)  # raises PlanError if another console has closed the run
     _check_skipped(run, cluster, lock)
     first = find_resume_step(run.plan, observations)
@@ -136,4 +145,4 @@ def _list_failed_checks(plan: Plan, cluster: LiveCluster) -> Sequence[Check]:
     if check_resume is None:
         return make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters).refusals
     checks = check_resume(drop_skipped_pools(snapshot), plan)
-    return [check for check in checks if not check.ok and not check.only_warns]
+    return add_installation_checks(snapshot, replace(plan, checks=checks)).refusals

@@ -7,8 +7,9 @@ from console.change.engine.holds import refresh_holds
 from console.change.engine.lease import describe_holder
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
-from console.change.model.plan import describe_refusals
+from console.change.model.plan import Plan, describe_refusals
 from console.change.planning.planner import make_plan
+from console.change.pools.installation_checks import JOINING_EFFECTS
 
 RECOVERY_HINT = "`watchkeeper journal resume {0}` resumes it, `undo {0}` rolls it back, `close {0}` marks it as done"
 
@@ -19,6 +20,7 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> No
     for other in cluster.journal.list_unfinished():
         if other.blocks_target and (other.cluster, other.target) == (plan.cluster, plan.target) and not other.running:
             raise RunRefused(f"{other.summary}; {RECOVERY_HINT.format(other.run)}")
+    await refresh_installations(plan, cluster)
     await refresh_holds(cluster, lock)
     snapshot = await cluster.watch.refresh(background=False, nodes=(plan.target,))
     fresh = make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters)
@@ -33,6 +35,12 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> No
     if fresh.hash != plan.hash:
         last = f"; last changed: {describe_holder(lock.last_holder)}" if lock.last_holder else ""
         raise RunRefused(f"the cluster has changed since this plan was made: {plan.describe_difference(fresh)}{last}")
+
+
+async def refresh_installations(plan: Plan, cluster: LiveCluster) -> None:
+    """Before a server gets traffic, compare the files as they are now."""
+    if plan.effect in JOINING_EFFECTS and plan.target in cluster.plugins.installations:
+        await cluster.watch.read_installations()
 
 
 def check_confirmation(run: Run, lock: ClusterLock) -> None:

@@ -78,10 +78,10 @@ def _check_primary(snapshot: Snapshot, roles: NodeRoles) -> tuple[Check, ...]:
 
 
 def check_service(node: Node, states: tuple[ServiceState, ...] = (ServiceState.RUNNING, ServiceState.STOPPED)) -> Check:
-    """The service is configured, and in one of these states."""
+    """The service is configured, and in one of these states; if it runs partly, it can be started and stopped."""
     return Check(
         name=f"service of {node.name}",
-        ok=node.has_service and node.service in states,
+        ok=node.has_service and node.service in (*states, ServiceState.PARTIAL),
         value=node.service_status,
         limit=" or ".join(states) if node.has_service else "configured with `service` in its [[nodes]] table",
     )

@@ -34,7 +34,7 @@ class ExitDetector:
             return ""
         self._has_run |= node.service is ServiceState.RUNNING
         should_run = self._has_run or (self._confirmed and read_after_s >= STARTUP_GRACE_S)
-        if should_run and (node.service is ServiceState.STOPPED or node.service_restarting):
+        if should_run and (node.service in (ServiceState.STOPPED, ServiceState.PARTIAL) or node.service_restarting):
             return f"the service of {node.name} exited during its start ({node.service_reason or node.service})"
         return ""
 

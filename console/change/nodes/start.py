@@ -59,7 +59,9 @@ def _make_start_steps(roles: NodeToStart, deadline_s: float) -> Iterator[Step]:
     yield Step(
         description=f"start the service of {name}",
         op=ControlService(name, "start"),
-        precondition=HasServiceState(name, ServiceState.STOPPED),
+        precondition=None
+        if roles.node.service is ServiceState.PARTIAL
+        else HasServiceState(name, ServiceState.STOPPED),
         proof=HasServiceState(name, ServiceState.RUNNING),
         undo=ControlService(name, "stop"),
         undo_proof=HasServiceState(name, ServiceState.STOPPED),

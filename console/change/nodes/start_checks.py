@@ -59,7 +59,7 @@ def check_start(snapshot: Snapshot, roles: NodeToStart) -> Iterator[Check]:
         yield Check(name=f"host of {node.name}", ok=up, value=value, limit="up", only_warns=True)
     yield check_service(node)
     yield from check_service_permission(node)
-    if not roles.is_running:
+    if node.service not in (ServiceState.RUNNING, ServiceState.PARTIAL):
         yield from _check_other_process(snapshot, roles)
     if roles.server_to_enable:
         yield from check_backends(snapshot, roles.server_to_enable)

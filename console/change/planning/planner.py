@@ -11,6 +11,7 @@ from console.change.planning.registry import find_action
 from console.change.pools import persist
 from console.change.pools.abilities import check_capabilities
 from console.change.pools.down_balancers import drop_skipped_pools
+from console.change.pools.installation_checks import add_installation_checks
 from console.cluster.identity import find_neighbours
 from console.cluster.snapshot import Lease, Snapshot
 from console.cluster.text import clean, inflect, join_names, pluralize
@@ -33,6 +34,8 @@ def make_plan(
     checks = (*plan.checks, *check_capabilities(snapshot, plan, action.capabilities), *_check_common(snapshot, plan))
     plan = add_hold_warning(snapshot, replace(plan, checks=checks))
     plan = _warn_of_neighbours(snapshot, plan)
+    if plugins.installations and (node := snapshot.node(plan.target)) and "app" in node.roles:
+        plan = add_installation_checks(snapshot, plan)
     try:
         steps = tuple(replace(step, command=step.op.format_command(plugins)) for step in plan.steps)
     except Refused as refusal:

@@ -239,7 +239,7 @@ class Prompt:
     def _make_greeting(self) -> Iterator[str]:
         session = self.context.session
         snapshot = session.snapshot
-        kind = f" ({session.environment})" if session.environment else ""
+        kind = f" ({session.environment})" if session.environment not in ("", session.cluster) else ""
         yield f"{session.cluster}{kind} at {format_time(snapshot.at)}"
         yield f"tolerates the loss of: {snapshot.tolerance.description}"
         yield from (f"{name} succeed: {answer.describe()}" for name, answer in snapshot.service.answers.items())

@@ -91,7 +91,7 @@ def suggest_starting_any_node(snapshot: Snapshot, names: Iterable[str]) -> NextS
         node = snapshot.node(name)
         if node is None or not node.has_service:
             continue
-        if node.service is ServiceState.STOPPED and not node.service_denial_reason:
+        if node.service in (ServiceState.STOPPED, ServiceState.PARTIAL) and not node.service_denial_reason:
             return suggest_action("start", name)
         if node.service_age_s is None and _is_failing(snapshot, name):
             unread.append(name)

@@ -31,6 +31,7 @@ from console.cluster.service.failure_periods import FailurePeriods
 from console.cluster.service.requests import judge_requests
 from console.cluster.service.writes import judge_writes
 from console.cluster.snapshot import Answer, ConsoleState, Health, Hold, Probe, Service, Snapshot
+from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.past import SetHistory
 from console.cluster.text import sanitize
 from console.cluster.views import (
@@ -191,6 +192,7 @@ class ObservationStore:
             spare_members=merge_spare_members(layout, get_all(SpareView), roster, now_s),
             probes=tuple(_merge_probe(probe, now_s, stale_after_s) for _, probe in sorted(get_all(Probe).items())),
             console=self._console,
+            installations=tuple(seen.view for _, seen in sorted(get_all(Installation).items())),
         )
         if shared := get_all(LeaseView).get(""):
             snapshot = _with_shared_state(snapshot, shared, now_s, stale_after_s)

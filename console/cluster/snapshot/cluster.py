@@ -7,6 +7,7 @@ from msgspec import field
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.base.times import format_clock, format_time
 from console.cluster.snapshot.activity import Activity
+from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.node import Node
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer
 from console.cluster.snapshot.replica_set import Member, ReplicaSet, SpareMember
@@ -170,6 +171,7 @@ class Snapshot(Immutable, kw_only=True):
     """Not released by its holder, whose change may be unfinished."""
     lease_error: str = ""
     """Why the lease cannot be read; empty if it can."""
+    installations: tuple[Installation, ...] = ()
     holds: tuple[Hold, ...] = ()
     election_freezes: tuple[Bar, ...] = ()
     approvals: tuple[Approval, ...] = ()
@@ -207,6 +209,9 @@ class Snapshot(Immutable, kw_only=True):
     def backend(self, balancer: str, name: str) -> Backend | None:
         found = self.balancer(balancer)
         return found.find_backend(name) if found else None
+
+    def find_installation(self, name: str) -> Installation | None:
+        return next((installation for installation in self.installations if installation.node == name), None)
 
     def find_hold(self, name: str) -> Hold | None:
         return next((hold for hold in self.holds if hold.target == name), None)

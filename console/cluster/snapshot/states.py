@@ -39,6 +39,8 @@ class ServiceState(StrEnum):
 
     RUNNING = "running"
     STOPPED = "stopped"
+    PARTIAL = "partly running"
+    """Of several services, some run and some are stopped."""
     UNKNOWN = "unknown"
 
 

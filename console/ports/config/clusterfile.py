@@ -65,6 +65,8 @@ class ClusterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """The console's theme for this cluster; overrides the remembered one."""
     replica_set: dict[str, Any] | None = None
     health: dict[str, Any] | None = None
+    application: dict[str, Any] | None = None
+    """What must be equal on all application servers."""
     shell: dict[str, Any] | None = None
     facts: dict[str, Any] | None = None
     balancers: list[dict[str, Any]] = msgspec.field(default_factory=list)
@@ -215,6 +217,12 @@ class ClusterFile:
             provider = self._load_plugin(plugin, port)
         except PluginError as error:
             raise ClusterFileError(f"{self.path}: {key_path}.plugin: {error}") from None
+        key = getattr(provider, "list_setting", "")  # the setting of a service that can name several
+        if isinstance(items := settings.get(key), list) and items:
+            from console.ports.service_group import ServiceGroup
+
+            tables = {str(item): {**table, key: item} for item in items}
+            return ServiceGroup({item: self.make_plugin(port, tables[item], key_path, name, shells) for item in tables})
         hosts = self.shell_names if shells else {}
         context = Context(name=name, shells=shells, nodes=self._addresses, lines=self.layout.nodes, hosts=hosts)
         try:

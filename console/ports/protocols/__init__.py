@@ -7,6 +7,7 @@ it and nothing changed, and `Unclear` if its answer was lost: the result is unkn
 # ruff: noqa: F403, F405
 from typing import TYPE_CHECKING
 
+from console.ports.protocols.application import *
 from console.ports.protocols.balancer import *
 from console.ports.protocols.errors import *
 from console.ports.protocols.health import *

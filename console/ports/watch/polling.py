@@ -157,7 +157,13 @@ class Poller:
         Services and sizes are read only for the given nodes, because each read is a command on the host.
         """
         due = [s for s in self._sources if (s.node in nodes if s.node else background or not s.background)]
+        # Files change rarely, and runbooks refresh twice a second.
+        due = [s for s in due if not s.installation or s.installation in nodes or s.last_read_s < 0]
         return await self._read(due)
+
+    async def read_installations(self) -> None:
+        """Read the files of all application servers again."""
+        await self._read([source for source in self._sources if source.installation])
 
     async def measure(self, nodes: Collection[str] = ()) -> Snapshot:
         """Read every source; in the first seconds, repeat that until the state of the service is known."""
@@ -191,6 +197,9 @@ class Poller:
         self._activity.note_plan(node)
         self._activated.set()
         if is_new:
+            for source in self._sources:
+                if node and source.installation == node:
+                    source.request_read()
             self._reschedule()
 
     @contextmanager

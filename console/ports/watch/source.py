@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from console.cluster.base.reason import describe_timeout
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.snapshot import Health, ServiceState, SpareMember
+from console.cluster.snapshot.installation import Installation
 from console.cluster.views import BalancerView, HealthView, HostView, LeaseView, ServiceView, SizeView, SpareView, View
 from console.ports.capabilities import mark_unsupported_backends
 from console.ports.config.clusterfile import WatchTable
@@ -73,6 +74,11 @@ class Source:
     @property
     def reads_counters(self) -> bool:
         return isinstance(self._unknown, BalancerView) and not self.background
+
+    @property
+    def installation(self) -> str:
+        """The server whose files it reads; empty for other sources."""
+        return self._unknown.node if isinstance(self._unknown, Installation) else ""
 
     def request_read(self) -> None:
         """Read again as soon as the present read, if any, has ended."""
@@ -205,6 +211,8 @@ def _make_node_sources(plugins: PluginInstances, intervals: WatchTable) -> Itera
     for node, service in plugins.services.items():
         unknown = ServiceView(node=node, state=ServiceState.UNKNOWN)
         yield Source(service.look, unknown, _make_slow_pace(intervals.services_s), background=True, node=node)
+    for node, reader in plugins.installations.items():
+        yield Source(reader.look, Installation(node=node), _make_slow_pace(intervals.services_s), background=True)
     for node, size in plugins.sizes.items():
         unknown = SizeView(node=node, size=None)
         yield Source(size.look, unknown, _make_slow_pace(intervals.services_s), background=True, node=node)

@@ -48,6 +48,7 @@ class ContainerService:
     """Starts and stops one container."""
 
     program = ""
+    list_setting = "container"
 
     class Settings(ContainerSettings, kw_only=True, forbid_unknown_fields=True):
         """The `service` table of a node."""

@@ -1,0 +1,70 @@
+"""Checks that a server can take the place of the others, and that the others can take its place."""
+
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from console.change.model.plan import Check, Plan
+from console.change.nodes.operations import ControlService
+from console.cluster.analysis.installations import join_servers, list_differences, list_servers_with
+from console.cluster.base.freshness import NOT_READ_YET
+from console.cluster.snapshot import Admin, Health, Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.installation import Installation, ItemKind
+
+EXPECTED = "the same on all servers"
+JOINING_EFFECTS = (Effect.READY, Effect.ADD, Effect.START)
+
+
+def add_installation_checks(snapshot: Snapshot, plan: Plan) -> Plan:
+    """The plan with the checks for a server whose installation is read."""
+    own = snapshot.find_installation(plan.target) or Installation(node=plan.target, reason=NOT_READ_YET)
+    if own.runs_tasks and any(step.op == ControlService(plan.target, "stop") for step in plan.steps):
+        return replace(plan, checks=(*plan.checks, _check_other_task_servers(snapshot, plan.target)))
+    if not _gives_traffic(snapshot, plan):
+        return plan
+    absent = [item for item in own.items if item.is_optional and not list_servers_with(snapshot, item)]
+    notes = (f"The key was not checked: no server has {item.path}." for item in absent if item.kind is ItemKind.KEY)
+    checks = _check_items(snapshot, replace(own, items=tuple(item for item in own.items if item not in absent)))
+    return replace(plan, checks=(*plan.checks, *checks), notes=(*plan.notes, *notes))
+
+
+def _gives_traffic(snapshot: Snapshot, plan: Plan) -> bool:
+    if plan.effect is not Effect.START:
+        return plan.effect in JOINING_EFFECTS
+    server = snapshot.app_server(plan.target)
+    return bool(server and plan.steps and (plan.hold or Admin.READY in server.admin_states))
+
+
+def _check_items(snapshot: Snapshot, own: Installation) -> Iterator[Check]:
+    if own.reason:
+        yield _make_warning(f"files of {own.node}", f"not checked: {own.reason}")
+    differences = {d.item.title: d for d in list_differences(snapshot) if d.node == own.node}
+    for item in own.items:
+        name, difference = f"{item.title} of {own.node}", differences.get(item.title)
+        equal = [other.node for other in snapshot.installations if other.node != own.node and item in other.items]
+        if difference and item.kind is ItemKind.KEY and not difference.is_undecided:
+            fix = "save the wrong key, then replace it with the one that the data was written with"
+            yield Check(name=name, ok=False, value=difference.description, limit=EXPECTED, fix=fix)
+        elif difference:
+            yield _make_warning(name, difference.description)
+        elif item.problem or not equal:
+            yield _make_warning(name, f"not checked: {item.problem or 'not read on another server in service'}")
+        else:
+            yield Check(name=name, ok=True, value=f"the same as on {join_servers(equal)}", limit=EXPECTED)
+
+
+def _make_warning(name: str, value: str) -> Check:
+    return Check(name=name, ok=False, value=value, limit=EXPECTED, only_warns=True)
+
+
+def _check_other_task_servers(snapshot: Snapshot, target: str) -> Check:
+    up = {server.name for server in (*snapshot.app_servers, *snapshot.spare_servers) if server.health is Health.UP}
+    others = [i.node for i in snapshot.installations if i.runs_tasks and i.node != target and i.node in up]
+    return Check(
+        name="other servers that run the background tasks",
+        ok=bool(others),
+        value=join_servers(others) if others else f"none known; the tasks may not run until {target} is back",
+        limit="at least 1",
+        only_warns=True,
+    )

@@ -1,0 +1,54 @@
+"""Findings on application servers that are not interchangeable."""
+
+from collections.abc import Iterator
+
+from console.cluster.analysis.installations import join_servers, list_differences
+from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, info, warning
+from console.cluster.snapshot import Finding, Snapshot
+from console.cluster.snapshot.installation import ItemKind
+
+MANUAL_SECTION = "Application servers and pools"
+
+
+@diagnosis(
+    "server-key-differs",
+    critical=Rank.DATA + 25,
+    step="keep the server with the wrong key out of service, and save both keys",
+    advice="see [a different key](application-servers.md#a-different-key)",
+)
+def detect_different_key(snapshot: Snapshot) -> Iterator[Finding]:
+    """Its encryption key is not that of the other servers."""
+    for difference in list_differences(snapshot):
+        if difference.item.kind is ItemKind.KEY:
+            problem = f"The key of {difference.node} {difference.description} ({difference.item.path})"
+            yield critical(difference.node, f"{problem}: they cannot read each other's data.")
+
+
+@diagnosis("server-files-differ", warning=Rank.RISK + 35, step="compare {subject} with the other servers")
+def detect_different_files(snapshot: Snapshot) -> Iterator[Finding]:
+    """Its version, or a file that must be equal, is not that of the other servers."""
+    for difference in list_differences(snapshot):
+        if difference.item.kind is not ItemKind.KEY:
+            yield warning(
+                difference.node, f"The {difference.item.title} of {difference.node} {difference.description}."
+            )
+
+
+@diagnosis(
+    "server-files-not-checked",
+    info=Rank.NOTICE + 90,
+    step="check [application] in the cluster file, and `watchkeeper config roles`",
+    scope=Scope.REQUIREMENT,
+)
+def detect_unchecked_files(snapshot: Snapshot) -> Iterator[Finding]:
+    """A file that must be equal on all servers cannot be read."""
+    readable = {item.title for installation in snapshot.installations for item in installation.items if item.value}
+    servers: dict[tuple[str, str], list[str]] = {}
+    for installation in snapshot.installations:
+        if installation.reason:
+            servers.setdefault(("installation", installation.reason), []).append(installation.node)
+        for item in installation.items:
+            if item.problem and (not item.is_optional or item.title in readable):
+                servers.setdefault((item.title, item.problem), []).append(installation.node)
+    for (title, problem), names in servers.items():
+        yield info(names[0], f"The {title} was not checked on {join_servers(names)}: {problem}.")

@@ -1,0 +1,41 @@
+"""The application as it is installed on each server."""
+
+from enum import StrEnum
+
+from console.cluster.base.immutable import Immutable
+
+
+class ItemKind(StrEnum):
+    """What is compared."""
+
+    KEY = "key file"
+    FILE = "file"
+    VERSION = "version in"
+
+
+class ComparedItem(Immutable, kw_only=True):
+    """One thing that must be equal on all application servers."""
+
+    kind: ItemKind
+    path: str
+    value: str = ""
+    """The version, or a label that is equal for equal files within one console; empty if it was not read."""
+    problem: str = ""
+    """Why it was not read."""
+    is_optional: bool = False
+    """It does not exist, and its path is only a default."""
+
+    @property
+    def title(self) -> str:
+        return f"{self.kind} {self.path}"
+
+
+class Installation(Immutable, kw_only=True):
+    """The result of one read of one application server's files."""
+
+    node: str
+    items: tuple[ComparedItem, ...] = ()
+    runs_tasks: bool | None = None
+    """Whether it runs the background tasks; None if unknown."""
+    reason: str = ""
+    """Why nothing was read."""

@@ -1,0 +1,62 @@
+"""Several services of one node, such as PHP-FPM and a web server, used as one."""
+
+import asyncio
+from collections.abc import Mapping
+
+from console.cluster.snapshot import ServiceState
+from console.cluster.views import ServiceView
+from console.ports.protocols import Permission, Refused, ServicePort, TellsLog, TellsPermissions, Unclear, Use, Verb
+
+
+class ServiceGroup:
+    """Starts its services in their order, and stops them in the reverse order."""
+
+    def __init__(self, services: Mapping[str, ServicePort]) -> None:
+        self._services = services
+
+    async def look(self) -> ServiceView:
+        views = await asyncio.gather(*(service.look() for service in self._services.values()))
+        states = {view.state for view in views}
+        mixed = ServiceState.UNKNOWN if ServiceState.UNKNOWN in states else ServiceState.PARTIAL
+        named = zip(self._services, views, strict=True)
+        restarts = [view.automatic_restart for view in views if view.automatic_restart]
+        return ServiceView(
+            node=views[0].node,
+            state=views[0].state if len(states) == 1 else mixed,
+            reason="; ".join(f"{name}: {view.reason}" for name, view in named if view.reason),
+            forbidden=next((view.forbidden for view in views if view.forbidden), ""),
+            stop_s=sum(view.stop_s or 0 for view in views) or None,
+            restarting=any(view.restarting for view in views),
+            automatic_restart=max(restarts, key=lambda restart: restart.started_at, default=None),
+        )
+
+    async def turn(self, verb: Verb) -> None:
+        first, *others = self._order(verb)
+        await first.turn(verb)
+        try:
+            for service in others:
+                await service.turn(verb)
+        except Refused as refusal:  # a refusal would mean that nothing needs a rollback
+            raise Unclear(f"could {verb} only some of the services: {refusal}") from None
+
+    def command(self, verb: Verb) -> str:
+        return " && ".join(service.command(verb) for service in self._order(verb))
+
+    async def log(self, lines: int) -> str:
+        """The newest lines of all logs; each line begins with its time."""
+        logs = [await service.log(lines) for service in self._services.values() if isinstance(service, TellsLog)]
+        entries, time = [], ""
+        for line in (line for log in logs for line in log.splitlines()):
+            time = line.partition(" ")[0] if line[:1].isdigit() else time
+            entries.append((time, line))
+        return "\n".join(line for _, line in sorted(entries, key=lambda entry: entry[0])[-lines:])
+
+    def log_command(self, lines: int) -> str:
+        return "; ".join(s.log_command(lines) for s in self._services.values() if isinstance(s, TellsLog))
+
+    async def permissions(self, use: Use) -> list[Permission]:
+        providers = [service for service in self._services.values() if isinstance(service, TellsPermissions)]
+        return [permission for service in providers for permission in await service.permissions(use)]
+
+    def _order(self, verb: Verb) -> list[ServicePort]:
+        return list(self._services.values())[:: 1 if verb == "start" else -1]

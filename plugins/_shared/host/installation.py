@@ -1,0 +1,133 @@
+"""Reads what must be equal on all application servers. Digests are computed on the host, and contents stay there."""
+
+import asyncio
+import hmac
+import posixpath
+import re
+import secrets
+from contextlib import suppress
+
+import msgspec
+
+from console import api
+from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.sudo import SudoCommand
+
+DEADLINE_S = 5.0
+VERSION_PATTERN = "[0-9]+[.][0-9.]+"
+DIGEST_PATTERN = re.compile(r"([0-9a-f]{64}) ")
+PATH_PATTERN = re.compile(r"/[\w./@+-]*")
+"""Other characters would need quoting in sudo rules."""
+TASK_LOG_AGE_MIN = 24 * 60
+LABEL_KEY = secrets.token_bytes(32)
+"""Never stored: with a plain digest in a recording, a weak password in a file could be guessed."""
+DENIED_MESSAGE, MISSING_MESSAGE = "Permission denied", "No such file"
+"""In the C locale; the exit status is the same for both."""
+
+
+class MissingFileError(ReadError):
+    """The file does not exist."""
+
+
+class LinuxInstallation:
+    """The application's files on one server."""
+
+    class Settings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+        """The `[application]` table; docs/application-servers.md explains it."""
+
+        directory: str = ""
+        key_files: tuple[str, ...] = ()
+        equal_files: tuple[str, ...] = ()
+        version_file: str = ""
+        optional_files: tuple[str, ...] = ()
+        task_servers: tuple[str, ...] | None = None
+        cron_command: str = ""
+        tasks_directory: str = ""
+        sudo: bool = True
+
+    def __init__(self, settings: Settings, context: api.Context) -> None:
+        self._settings = settings
+        self._commands = CommandRunner(context, DEADLINE_S, sudo=settings.sudo)
+        self._files = [
+            *((api.ItemKind.KEY, path) for path in settings.key_files),
+            *((api.ItemKind.FILE, path) for path in settings.equal_files),
+            *([(api.ItemKind.VERSION, settings.version_file)] if settings.version_file else []),
+        ]
+        self._argvs = [self._make_argv(kind, path) for kind, path in self._files]
+        if settings.tasks_directory and settings.task_servers is None:
+            self._argvs.append(self._make_tasks_argv())
+        if unknown := set(settings.task_servers or ()) - context.nodes.keys():
+            raise ValueError(f"task_servers: no node is named {api.join_names(unknown, 'or')}")
+
+    async def look(self) -> api.Installation:
+        reads = asyncio.gather(*(self._read_item(kind, path) for kind, path in self._files))
+        items, runs_tasks = await asyncio.gather(reads, self._detect_tasks())
+        return api.Installation(node=self._commands.node, items=tuple(items), runs_tasks=runs_tasks)
+
+    async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
+        """A sudo rule for each file that the user may not read."""
+        needed = []
+        for argv in self._argvs:
+            with suppress(ReadError):  # `list_permissions` reports it
+                if DENIED_MESSAGE not in (await self._run_as_user(argv)).stderr:
+                    continue
+            needed.append(SudoCommand(argv))
+        return await self._commands.list_permissions(needed)
+
+    async def _read_item(self, kind: api.ItemKind, path: str) -> api.ComparedItem:
+        shown = posixpath.join(self._settings.directory, path)
+        try:
+            output = await self._read(self._make_argv(kind, path))
+        except ReadError as problem:
+            is_optional = isinstance(problem, MissingFileError) and path in self._settings.optional_files
+            return api.ComparedItem(kind=kind, path=shown, problem=str(problem), is_optional=is_optional)
+        if kind is api.ItemKind.VERSION and (match := re.match(VERSION_PATTERN, output)):
+            return api.ComparedItem(kind=kind, path=shown, value=match[0])
+        if match := DIGEST_PATTERN.match(output):
+            label = hmac.digest(LABEL_KEY, match[1].encode(), "sha256").hex()[:16]
+            return api.ComparedItem(kind=kind, path=shown, value=label)
+        missing = "version number" if kind is api.ItemKind.VERSION else "digest"
+        return api.ComparedItem(kind=kind, path=shown, problem=f"no {missing} was found")
+
+    async def _detect_tasks(self) -> bool | None:
+        settings = self._settings
+        if settings.task_servers is not None:
+            return self._commands.node in settings.task_servers
+        with suppress(ReadError):
+            argv = ["grep", "-RqsE", f"^[^#]*({settings.cron_command})", "/etc/crontab", "/etc/cron.d"]
+            if settings.cron_command and (await self._run_as_user(argv)).status == 0:
+                return True
+            if settings.tasks_directory:
+                return bool(await self._read(self._make_tasks_argv()))
+        return None
+
+    async def _read(self, argv: list[str]) -> str:
+        """Uses sudo only if it is needed and allowed: it reports a refused command to root. Raises ReadError."""
+        result = await self._run_as_user(argv)
+        if DENIED_MESSAGE in result.stderr and self._settings.sudo:
+            if await self._commands.check_sudo([argv]):
+                raise ReadError("permission denied; `watchkeeper config roles` prints the sudo rule")
+            result = await self._run_as_user(self._commands.full_argv(argv))
+        if result.status and result.stderr:
+            if MISSING_MESSAGE in result.stderr and result.status != 127:
+                raise MissingFileError("no such file")
+            raise ReadError(api.clean(result.stderr.strip()))
+        return result.stdout
+
+    async def _run_as_user(self, argv: list[str]) -> api.Completed:
+        return await self._commands.run_unchecked(["env", "LC_ALL=C", *argv])
+
+    def _make_argv(self, kind: api.ItemKind, path: str) -> list[str]:
+        program = ["grep", "-oEm1", VERSION_PATTERN] if kind is api.ItemKind.VERSION else ["sha256sum"]
+        return [*program, self._resolve(path)]
+
+    def _make_tasks_argv(self) -> list[str]:
+        folder = self._resolve(self._settings.tasks_directory)
+        return ["find", "-H", folder, "-type", "f", "-mmin", f"-{TASK_LOG_AGE_MIN}", "-print", "-quit"]
+
+    def _resolve(self, path: str) -> str:
+        full = posixpath.join(self._settings.directory, path).replace("{node}", self._commands.node)
+        if not path or not PATH_PATTERN.fullmatch(full):
+            expected = "an absolute path, or one below an absolute `directory`, without spaces or wildcards"
+            raise ValueError(f"expected {expected}, got {full!r}")
+        return full
