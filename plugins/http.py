@@ -1,7 +1,6 @@
 """A health check by HTTP status and text, and what other health checks over HTTP need."""
 
 import asyncio
-import time
 from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from functools import partial
 from typing import Literal
@@ -15,6 +14,7 @@ from plugins._shared.http.settings import (
     ClientSettings,
     RequestError,
     Response,
+    guard_request,
     make_tls_context,
     to_request_error,
 )
@@ -49,9 +49,10 @@ class CheckSettings(ClientSettings, kw_only=True, forbid_unknown_fields=True):
 class CheckClient:
     """Sends the requests of a health check to the address of any server."""
 
-    def __init__(self, settings: CheckSettings) -> None:
+    def __init__(self, settings: CheckSettings, tunnel: api.Tunnel | None = None) -> None:
         """Raises ValueError for an invalid ca_file."""
         self._settings = settings
+        self._tunnel = tunnel
         self._tls = make_tls_context(settings.scheme, settings.ca_file) if settings.scheme == "https" else None
 
     async def request(
@@ -81,10 +82,17 @@ class CheckClient:
             **({"Content-Length": str(len(body))} if body or method == "POST" else {}),
         }
         request = Request(method=method, target=quote(path, safe=URL_SAFE_CHARACTERS), headers=headers, body=body)
+        async with guard_request(self._tunnel, address, port):
+            return await self._send(request, address, port, read)
+
+    async def _send(self, request: Request, address: str, port: int, read: bool) -> Response:
+        settings = self._settings
         try:
             async with asyncio.timeout(settings.deadline_s):
                 name = settings.host or address
-                return await send_request(request, address, port, tls=self._tls, name=name, read=read)
+                return await send_request(
+                    request, address, port, tls=self._tls, name=name, read=read, tunnel=self._tunnel
+                )
         except TimeoutError:
             raise RequestError(api.describe_timeout(settings.deadline_s), api.Health.UNKNOWN) from None
         except OSError as error:
@@ -114,7 +122,7 @@ class HTTP:
         self._settings = settings
         self._ok_statuses = parse_statuses(settings.expect_status)
         self._nodes = context.lines
-        self._client = CheckClient(settings)
+        self._client = CheckClient(settings, context.tunnel)
         secrets = {name: secret.reveal() for name, secret in settings.secret_query.items()}
         self._query = "&".join(f"{name}={value}" for name, value in secrets.items())
         query_secrets = api.find_query_secrets(f"{settings.path}&{self._query}", MIN_SECRET_LENGTH)
@@ -126,7 +134,6 @@ class HTTP:
 
     async def look(self, server: str, address: str, port: int | None) -> api.HealthView:
         expected = self._settings.expect
-        started_s = time.monotonic()
         try:
             response = await self._client.request("GET", address, port, query=self._query, read=bool(expected))
             if response.status not in self._ok_statuses:
@@ -135,7 +142,7 @@ class HTTP:
                 raise RequestError(f"the answer does not contain '{expected}'" if body else "empty answer")
         except RequestError as problem:
             return make_failure_view(server, problem, hide=self._secrets)
-        return api.HealthView(server=server, health=api.Health.UP, latency_ms=(time.monotonic() - started_s) * 1000)
+        return api.HealthView(server=server, health=api.Health.UP, latency_ms=response.latency_ms)
 
     async def close(self) -> None:
         """Nothing to close: every check has its own connection."""

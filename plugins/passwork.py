@@ -2,7 +2,6 @@
 
 import base64
 import json
-import time
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Literal
@@ -62,10 +61,10 @@ class Passwork:
     def __init__(self, settings: Settings, context: api.Context) -> None:
         self._settings = settings
         self._nodes = context.lines
-        self._client = CheckClient(settings)
+        self._client = CheckClient(settings, context.tunnel)
 
     async def look(self, server: str, address: str, port: int | None) -> api.HealthView:
-        started_s, database = time.monotonic(), None
+        database = None
         try:
             response = await self._request(address, port)
             database = get_database_health(response)
@@ -74,8 +73,7 @@ class Passwork:
             token = self._settings.token.reveal()
             view = make_failure_view(server, problem, hide=(token, quote(token, safe="")))
             return replace(view, database=database)
-        latency_ms = (time.monotonic() - started_s) * 1000
-        return api.HealthView(server=server, health=api.Health.UP, latency_ms=latency_ms, database=database)
+        return api.HealthView(server=server, health=api.Health.UP, latency_ms=response.latency_ms, database=database)
 
     async def raw(self, node: str) -> tuple[api.RawDocument, ...]:
         token = self._settings.token.reveal()

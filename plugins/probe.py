@@ -1,7 +1,6 @@
 """Requests a URL as a client does: on a new connection, with TLS checked."""
 
 import ssl
-import time
 from urllib.parse import urlsplit
 
 from console.api import Context, ProbeFailure, ProbeReply
@@ -36,10 +35,9 @@ class URLProbe:
             ca_file=settings.ca_file,
             deadline_s=settings.deadline_s,
         )
-        self._client = CheckClient(check_settings)
+        self._client = CheckClient(check_settings, context.tunnel)
 
     async def look(self) -> ProbeReply:
-        started_s = time.monotonic()
         try:
             response = await self._client.request("GET", self._host, self._port, query=self._query, read=False)
         except RequestError as problem:
@@ -50,7 +48,7 @@ class URLProbe:
         return ProbeReply(
             failure=ProbeFailure.ERROR if failed else None,
             reason=response.describe_status() if failed else "",
-            latency_ms=(time.monotonic() - started_s) * 1000,
+            latency_ms=response.latency_ms,
             certificate_expires_at=response.certificate_expires_at,
         )
 

@@ -8,6 +8,7 @@ import msgspec
 
 from console.api import Context, Health, HealthView, describe_timeout, open_connection
 from plugins._shared.http.settings import RequestError, to_request_error
+from plugins._shared.tunnel import guard_tunnel
 from plugins.http import make_failure_view
 
 
@@ -28,12 +29,15 @@ class TCP:
 
     def __init__(self, settings: Settings, context: Context) -> None:
         self._settings = settings
+        self._tunnel = context.tunnel
 
     async def look(self, server: str, address: str, port: int | None) -> HealthView:
-        started_s = time.monotonic()
+        port = port or self._settings.port
         try:
-            async with asyncio.timeout(self._settings.deadline_s):
-                _, writer = await open_connection(address, port or self._settings.port)
+            async with guard_tunnel(self._tunnel, address, port), asyncio.timeout(self._settings.deadline_s):
+                started_s = time.monotonic()
+                _, writer = await open_connection(address, port, tunnel=self._tunnel)
+                writer.close()
         except TimeoutError:
             return make_failure_view(server, RequestError(describe_timeout(self._settings.deadline_s), Health.UNKNOWN))
         except OSError as error:
@@ -41,7 +45,6 @@ class TCP:
         except ValueError:  # of the resolver, for an address that is no host name
             return make_failure_view(server, RequestError(f"invalid address {address}", Health.UNKNOWN))
         latency_ms = (time.monotonic() - started_s) * 1000
-        writer.close()
         with suppress(OSError):
             await writer.wait_closed()
         return HealthView(server=server, health=Health.UP, latency_ms=latency_ms)

@@ -28,7 +28,7 @@ from console.ports.system.files import check_world_writable
 if TYPE_CHECKING:  # not imported before the first frame, to start faster
     from importlib.metadata import EntryPoint, EntryPoints
 
-    from console.ports.protocols import Shells
+    from console.ports.protocols import Shells, Tunnel
 
 PORT_NAMES = ("replica_set", "balancer", "health", "shell", "facts", "service", "size", "journal", "probe")
 """Every port that a plugin may provide."""
@@ -59,6 +59,11 @@ class Context:
     """The same nodes with their ports and roles, and which are spare."""
     hosts: Mapping[str, str] = field(default_factory=dict)
     """The shell name of each node that has a shell."""
+
+    @property
+    def tunnel(self) -> "Tunnel | None":
+        """What all TCP connections must go through; None: they are direct."""
+        return getattr(self.shells, "tunnel", None)
 
 
 def find_bundled_dir(kind: str) -> Path:

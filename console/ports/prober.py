@@ -5,6 +5,7 @@ from collections import deque
 
 from msgspec.structs import replace
 
+from console.cluster.base.reason import ReasonCode, classify
 from console.cluster.service.meter import has_too_many_failures
 from console.cluster.snapshot import Probe, ProbeFailure, Result, Traffic
 from console.ports.protocols import ProbePort, ProbeReply
@@ -29,6 +30,9 @@ class Prober:
     async def measure(self, *, counted: bool) -> Probe:
         """Make one round, and judge it; `counted`: the load balancers count failed answers themselves."""
         replies = await self._make_round(1 if counted else PROBES_PER_ROUND)
+        if lost := [reply.reason for reply in replies if classify(reply.reason).code is ReasonCode.TUNNEL_LOST]:
+            self._rounds.clear()
+            return replace(self.empty_result, reason=lost[0], sent=self._sent)
         self._sent += len(replies)
         successes = [reply for reply in replies if not reply.failure]
         # A complete failure that begins or ends says more than the round before it.

@@ -55,7 +55,7 @@ class HAProxy(ServerCommands):
                 raise ValueError("deadline_s must be more than 0")
 
     def __init__(self, settings: Settings, context: Context) -> None:
-        super().__init__(context.name, RuntimeApi(settings.socket, context.shells, settings.deadline_s))
+        super().__init__(context.name, RuntimeApi(settings.socket, context.shells, settings.deadline_s, context.tunnel))
         self._settings = settings
         self._level: tuple[int, bool] | None = None
         self._config: Mapping[str, BackendFacts] = {}
@@ -138,6 +138,7 @@ class HAProxy(ServerCommands):
         """Nothing to close: every command has its own connection."""
 
     async def _read(self) -> tuple[ProcessInfo, list[Row], ServerStates]:
+        await self._runtime.wait_for_tunnel()
         deadline = self._runtime.make_deadline()
         # An empty line ends each answer; only the last one can also contain some, in the results of health checks.
         info, states, stat = answers.split_answers(await self._runtime.send(STATE_COMMAND, deadline), 3)

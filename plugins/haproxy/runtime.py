@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 
 from console import api
 from console.api import Reason, ReasonCode
+from plugins._shared.tunnel import guard_tunnel
 
 MAX_RESPONSE_BYTES = 8 * 1024 * 1024
 CHUNK_BYTES = 65536
@@ -67,13 +68,16 @@ def check_address(address: str) -> str:
 class RuntimeApi:
     """The Runtime API of one process, over a local, TCP or SSH connection."""
 
-    def __init__(self, address: str, shells: api.Shells | None, deadline_s: float) -> None:
+    def __init__(
+        self, address: str, shells: api.Shells | None, deadline_s: float, tunnel: api.Tunnel | None = None
+    ) -> None:
         parts = urlsplit(address)
         self.is_local_file = parts.scheme == "unix"
         self.address = parts.path if parts.scheme != "tcp" else parts.netloc
         self.shell: api.Shell | None = None
         self._deadline_s = deadline_s
         self._host, self._port = parts.hostname or "", parts.port or 0
+        self._tunnel = tunnel if parts.scheme == "tcp" else None
         valid = {
             "unix": not parts.netloc and len(parts.path) > 1,
             "tcp": bool(parts.hostname and parts.port),
@@ -91,6 +95,14 @@ class RuntimeApi:
         """The socket is a local file or a loopback port."""
         is_loopback = self._host in ("localhost", "::1") or self._host.startswith("127.")
         return self.is_local_file or (self.shell is None and is_loopback)
+
+    async def wait_for_tunnel(self) -> None:
+        """Its login is no part of a deadline. Raises NotSentError."""
+        try:
+            async with guard_tunnel(self._tunnel, self._host, self._port):
+                return
+        except api.TunnelError as error:
+            raise NotSentError(str(error)) from None
 
     def make_deadline(self) -> float:
         """The deadline, by the event loop's clock, for an operation that starts now."""
@@ -126,10 +138,12 @@ class RuntimeApi:
             return await self.shell.open_unix(self.address)
         if self.is_local_file:
             return await asyncio.open_unix_connection(self.address)
-        return await api.open_connection(self._host, self._port)
+        return await api.open_connection(self._host, self._port, tunnel=self._tunnel)
 
     def _convert_error(self, error: Exception) -> NotSentError:
         match error:
+            case api.TunnelError():
+                return NotSentError(str(error))
             case api.ShellError():
                 return NotSentError(str(error), may_be_stopped=True)
             case FileNotFoundError():

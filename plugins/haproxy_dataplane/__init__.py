@@ -34,7 +34,7 @@ class DataPlane:
     def __init__(self, settings: Settings, context: api.Context) -> None:
         self._settings = settings
         self._name = context.name
-        self._api = ApiClient(settings, credentials=settings.credentials)
+        self._api = ApiClient(settings, credentials=settings.credentials, tunnel=context.tunnel)
         self._change_lock = asyncio.Lock()
 
     async def look(self) -> api.BalancerView:

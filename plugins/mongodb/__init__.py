@@ -5,6 +5,8 @@ from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, AsyncExitStack
 from functools import lru_cache, partial
 
+from msgspec.structs import replace
+
 from console import api
 
 from . import driver  # noqa: F401 - before pymongo
@@ -24,6 +26,7 @@ from .rights import AllowedChanges
 from .roles import format_write_grant, make_set_permission
 from .settings import ReplicaSetSettings
 from .spare import SpareReader, get_node_address
+from .tunnel import add_tunnel, wait_for_tunnel
 from .uri import MongoUri
 from .users import Users
 from .write_probe import SOCKET_TIMEOUT_S, WriteProber
@@ -41,7 +44,8 @@ class MongoDB(ReconfigureMixin):
         layout = api.Layout(cluster="", nodes=context.lines)
         self._find_node = lru_cache(partial(api.node_at, layout, role="member"))
         nodes = [node for node in layout.role("member") if not node.spare]
-        self._uri = _resolve_uri(settings.uri, required=not nodes)
+        uri, self._tunnel = _resolve_uri(settings.uri, required=not nodes), context.tunnel
+        self._uri = replace(uri, options=add_tunnel(uri.options, self._tunnel))
         self._addresses = list(dict.fromkeys([*self._uri.addresses, *self._list_missing_addresses(nodes)]))
         self._known_hosts = set(context.nodes.values())
         self._watches: dict[str, MemberWatch] = {}
@@ -79,6 +83,7 @@ class MongoDB(ReconfigureMixin):
     async def look(self) -> tuple[api.MemberView, ...]:
         """Read every member once, each within its own deadline, and the rights of the operator's user."""
         self._start()
+        await wait_for_tunnel(self._tunnel, self._addresses)
         await wait_for_event(self._rights_read, 2 * self._settings.deadline_s)
         views: dict[str, api.MemberView] = {}
         while unread := [watch for address, watch in self._watches.items() if address not in views]:
@@ -126,6 +131,7 @@ class MongoDB(ReconfigureMixin):
             return (api.RawDocument(title=node, problem=f"not a known member; known members: {known}"),)
         connect = partial(self._users.connect_monitor, address)
         user = self._settings.login.format_user(self._uri.options)
+        await wait_for_tunnel(self._tunnel, [address])
         return await read_raw_documents(address, connect, user, self._settings.deadline_s)
 
     def explained(self, line: str) -> api.LogRecord | None:
@@ -222,6 +228,7 @@ class MongoDB(ReconfigureMixin):
     async def _poll_rights(self) -> None:
         """Ask any member that answers what the operator's user may change."""
         while not self._closing.is_set():
+            await wait_for_tunnel(self._tunnel, self._addresses)
             allowed = await self._users.read_allowed_changes()
             if allowed is not None:  # a member that is too busy to answer does not change the last known rights
                 self._allowed = allowed
@@ -236,6 +243,7 @@ class MongoDB(ReconfigureMixin):
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
         self._start()
+        await wait_for_tunnel(self._tunnel, self._addresses)
         logins = self._users.monitor_login, self._users.operator_login
         await asyncio.gather(*map(self._users.find_database, logins))
         return (make_set_permission(use, *logins, self._uri.options, await self._users.has_access_control()),)

@@ -2,7 +2,7 @@
 
 import re
 import socket
-from errno import ECONNREFUSED, ECONNRESET
+from errno import ECONNREFUSED, ECONNRESET, ENOLINK
 
 from pymongo.errors import (
     AutoReconnect,
@@ -13,7 +13,7 @@ from pymongo.errors import (
     PyMongoError,
 )
 
-from console.api import Health, Reason, ReasonCode, Refused, Unclear, describe_timeout
+from console.api import Health, Reason, ReasonCode, Refused, TunnelError, Unclear, describe_timeout
 
 BAD_VALUE = 2
 LOCK_TIMEOUT = 24
@@ -31,6 +31,7 @@ DNS_ERROR_TEXTS = ("[errno -", "nodename nor servname", "name resolution")
 """Parts of getaddrinfo's messages; its error numbers are negative on Linux."""
 ADDRESS_PATTERN = re.compile(r"(?<![\w.-])(?!_ssl\.c:)[\w.-]+:\d+\b|\('[^']*', \d+\)")
 """`host:port` or `('host', port)` in a message; a name may contain any word, such as "ssl" in "expresslane"."""
+TUNNEL_ERROR_PATTERN = re.compile(rf"\[Errno {ENOLINK}\] (.*?)(?: \(configured timeouts|, Timeout: |$)")
 RECONFIGURE_REFUSALS = {
     UNAUTHORIZED: "MongoDB refused the operator's credentials",
     AUTHENTICATION_FAILED: "MongoDB refused the operator's credentials",
@@ -47,6 +48,10 @@ RECONFIGURE_REFUSALS = {
 
 def classify_connection_error(error: BaseException, timeout_s: float) -> tuple[Health, str]:
     """The health of a member that could not be queried, and the reason."""
+    if isinstance(error, TunnelError):
+        return Health.UNKNOWN, str(error)
+    if failure := TUNNEL_ERROR_PATTERN.search(str(error)):
+        return Health.UNKNOWN, Reason(failure[1], ReasonCode.TUNNEL_LOST)
     causes = _list_causes(error)
     # PyMongo's monitor drops the cause of an error, and adds the configured timeouts to every message.
     text = " ".join(str(cause).partition(" (configured timeouts")[0] for cause in causes).lower()

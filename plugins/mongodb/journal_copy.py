@@ -16,6 +16,7 @@ from . import uri as uris
 from .client import Client, Login
 from .roles import make_journal_permission
 from .settings import check_login
+from .tunnel import add_tunnel
 
 Document = dict[str, Any]
 
@@ -49,6 +50,7 @@ class MongoJournalCopy:
     def __init__(self, settings: Settings, context: Context) -> None:
         self._settings = settings
         self._client: Client | None = None
+        self._tunnel_options = add_tunnel({}, context.tunnel)
         uri = uris.parse(settings.uri)
         self._options = {**uri.options, "authsource": settings.auth_source} if settings.auth_source else uri.options
         login = Login(username=settings.username, password=settings.password)
@@ -103,7 +105,7 @@ class MongoJournalCopy:
             credentials["password"] = login.password.reveal()
         timeout_ms = int(self._settings.deadline_s * 1000)
         timeouts = dict.fromkeys(("serverSelectionTimeoutMS", "connectTimeoutMS", "timeoutMS"), timeout_ms)
-        return Client(self._settings.uri, appname="watchkeeper", **(credentials | timeouts))
+        return Client(self._settings.uri, appname="watchkeeper", **self._tunnel_options, **(credentials | timeouts))
 
 
 def _to_document(record: CopiedRecord) -> Document:

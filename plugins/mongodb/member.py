@@ -41,6 +41,7 @@ from .rights import AllowedChanges
 from .roles import format_monitor_grant
 from .scheduler import MeasurementScheduler
 from .status_times import add_write_times
+from .tunnel import get_tunnel, get_tunnel_failure, guard_member
 
 BACKOFF_FACTOR = 2.0
 """While nothing changes, the status is read this many times less often; it stays younger than FRESH_S."""
@@ -67,6 +68,7 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         self.all_watches: Collection[MemberWatch] = ()
         """Including this one."""
         self._publish = publish
+        self._tunnel = get_tunnel(options)
         self._calls = ShieldedCalls()
         self._pace = AdaptiveInterval(interval_s, interval_s * BACKOFF_FACTOR)
         self._wake = asyncio.Event()
@@ -183,6 +185,8 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
     def failed(self, event: monitoring.ServerHeartbeatFailedEvent) -> None:
         """Called as soon as a connection is closed."""
         self._unreachable = classify_connection_error(event.reply, self._timeout_s)
+        if failure := get_tunnel_failure(self._tunnel, self.address):
+            self._unreachable = Health.UNKNOWN, failure
         closed = classify(self._unreachable[1]).code is ReasonCode.CONNECTION_CLOSED
         self._closing_since_s = (self._closing_since_s or time.monotonic()) if closed else None
         self._publish(self.view)
@@ -249,17 +253,20 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         """The answer to hello, if any; an error is kept for the observation."""
         hello = current
         try:
-            deadline_s = time.monotonic() + 2 * self._timeout_s  # for all calls together; each also has its own
-            if hello is None:
-                hello = await self._calls.run(self._read_hello(), 2 * self._timeout_s)
-                self._unreachable = None
-            elif (ping_ms := get_ping_ms(self._main)) is not None:
-                self._ping_ms = ping_ms
-            await self._calls.run(self._read_state(hello, reread=current is None), deadline_s - time.monotonic())
+            async with guard_member(self._tunnel, self.address):
+                deadline_s = time.monotonic() + 2 * self._timeout_s  # for all calls together; each also has its own
+                if hello is None:
+                    hello = await self._calls.run(self._read_hello(), 2 * self._timeout_s)
+                    self._unreachable = None
+                elif (ping_ms := get_ping_ms(self._main)) is not None:
+                    self._ping_ms = ping_ms
+                await self._calls.run(self._read_state(hello, reread=current is None), deadline_s - time.monotonic())
             self._status_error = ""
         except CALL_ERRORS as error:
             health, reason = classify_connection_error(error, self._timeout_s)
-            if not is_connection_error(error):
+            if classify(reason).code is ReasonCode.TUNNEL_LOST:
+                self._unreachable = health, reason
+            elif not is_connection_error(error):
                 self._status_error = self._describe_refusal(error)
             elif hello is not None and health is not Health.DOWN:
                 self._status_error = reason  # it answers hello, but is too busy to return its status

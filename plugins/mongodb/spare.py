@@ -19,6 +19,7 @@ from .errors import CALL_ERRORS, classify_connection_error, describe_command_err
 from .member import MemberWatch
 from .member_reader import read_version
 from .release import infer_release
+from .tunnel import guard_member
 from .uri import format_address
 
 CONNECT_TEST_TIMEOUT_S = 3.0
@@ -87,7 +88,8 @@ class SpareReader:
 
     async def _read_state(self, spare: api.SpareMember) -> api.SpareMember:
         try:
-            return await self._query(spare)
+            async with guard_member(self._context.tunnel, spare.address):
+                return await self._query(spare)
         except CALL_ERRORS as error:
             if is_connection_error(error) or not isinstance(error, PyMongoError):
                 health, reason = classify_connection_error(error, self._timeout_s)

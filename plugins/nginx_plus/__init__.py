@@ -48,7 +48,7 @@ class NginxPlus:
         self._settings = settings
         self._name = context.name
         self._nodes = context.lines
-        self._api = ApiClient(settings, credentials=settings.credentials)
+        self._api = ApiClient(settings, credentials=settings.credentials, tunnel=context.tunnel)
         self._refusal = ""
         self._checked_at_s = float("-inf")
 

@@ -24,7 +24,7 @@ SIZE_KEYS = ("memory", "cores", "sockets", "vcpus")
 
 class _GuestPort:
     def __init__(self, settings: GuestSettings, context: Context) -> None:
-        self._guest = Guest(settings)
+        self._guest = Guest(settings, context.tunnel)
         self._task_deadline_s = settings.task_deadline_s
         self._node = context.name
 

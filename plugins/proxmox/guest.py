@@ -7,7 +7,7 @@ import time
 from collections.abc import Mapping
 from typing import Any
 
-from console.api import Permission, Refused, Secret, Unclear, Use, clean
+from console.api import Permission, Refused, Secret, Tunnel, Unclear, Use, clean
 from plugins._shared.http.api import ApiClient, describe_error
 from plugins._shared.http.settings import Endpoint, RequestError
 
@@ -44,14 +44,14 @@ class GuestSettings(Endpoint, kw_only=True, forbid_unknown_fields=True):
 class Guest:
     """The API requests for one virtual machine."""
 
-    def __init__(self, settings: GuestSettings) -> None:
+    def __init__(self, settings: GuestSettings, tunnel: Tunnel | None) -> None:
         self._vmid, self._token_id = settings.vmid, settings.token_id
         self._node = ("api2", "json", "nodes", settings.proxmox_node)
         self._path = (*self._node, "qemu", str(settings.vmid))
         self._name = f"virtual machine {settings.vmid}"
         self._task_deadline_s = settings.task_deadline_s
         token = f"PVEAPIToken={settings.token_id}={settings.token.reveal()}"
-        self._api = ApiClient(settings, headers={"Authorization": token})
+        self._api = ApiClient(settings, headers={"Authorization": token}, tunnel=tunnel)
         self.warnings = ""
         """The warnings of the last task."""
 

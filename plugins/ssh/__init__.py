@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from console.api import Completed, Context, HostKey, Route, Shell
+from console.api import Completed, Context, HostKey, Route, Shell, Tunnel
+
+from .tunnel import SSHTunnel
 
 if TYPE_CHECKING:
     from .hosts import Hosts
@@ -33,8 +35,14 @@ class SSH:
         """Seconds for a connection; if not set, ConnectTimeout of the SSH configuration, otherwise 5 s."""
         keepalive_s: float | None = None
         """Seconds between keepalives; if not set, ServerAliveInterval of the SSH configuration, otherwise 10 s."""
+        tunnel: bool | str = False
+        """Reach members, health checks, probes and APIs through SSH; with the name of a host, all through that one."""
+        direct_hosts: tuple[str, ...] = ()
+        """Host names and IP addresses that are reached without the tunnel."""
 
         def __post_init__(self) -> None:
+            if isinstance(self.tunnel, str) and self.tunnel.lower() in ("true", "false", "yes", "no", "on", "off"):
+                raise ValueError("tunnel: expected true or false without quotes, or the name of a host")
             if any(seconds is not None and seconds <= 0 for seconds in (self.connect_timeout_s, self.keepalive_s)):
                 raise ValueError("connect_timeout_s and keepalive_s must be more than 0")
             if self.config != DEFAULT_CONFIG and not Path(self.config).expanduser().is_file():
@@ -46,6 +54,11 @@ class SSH:
         self._settings = settings
         self._nodes = context.nodes
         self._loaded: Hosts | None = None
+        host = settings.tunnel if isinstance(settings.tunnel, str) else ""
+        self.tunnel_host = context.hosts.get(host, host)
+        self.tunnel: Tunnel | None = None
+        if settings.tunnel:
+            self.tunnel = SSHTunnel(context, self.tunnel_host, settings.direct_hosts, self._get_hosts)
 
     def on(self, host: str) -> Shell:
         return _Shell(host, self._get_hosts)
@@ -85,6 +98,7 @@ class SSH:
                 connect_timeout_s=settings.connect_timeout_s,
                 keepalive_s=settings.keepalive_s,
                 nodes=self._nodes,
+                has_tunnel=bool(settings.tunnel),
             )
         )
 

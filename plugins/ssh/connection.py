@@ -5,10 +5,10 @@ import shlex
 import time
 from asyncio import StreamReader, StreamWriter
 from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from typing import Any, cast
 
-from console.api import Completed, ShellError
+from console.api import Completed, ReasonCode, ShellError, classify
 from plugins._shared.host.output import read_output
 from plugins.ssh.errors import explain_connect_error, explain_jump_error, explain_socket_error
 
@@ -23,6 +23,8 @@ TIMEOUT_MARGIN_S = 2.0
 """Extra seconds to wait for the host, which has its own timeout and reports it more precisely."""
 MIN_BACKOFF_S = 1.0
 MAX_BACKOFF_S = 30.0
+MAX_TUNNEL_BACKOFF_S = 3.0
+"""For a host that cannot be reached: its services are unknown until the next attempt. Refused logins wait longer."""
 
 
 class HostConnection:
@@ -126,11 +128,13 @@ class HostConnection:
         try:
             async with self.prepare(client) as (target, options), target.keys.load() as keys:
                 client.offer(keys)
-                self._connection = await asyncssh.connect(**options)
+                self._connection = await connect_verified(target, options)
         except ShellError as problem:
             self._problem = str(problem)
             self._retry_at_s = time.monotonic() + self._backoff_s
-            self._backoff_s = min(self._backoff_s * 2, MAX_BACKOFF_S)
+            is_unreachable = classify(self._problem).code in (ReasonCode.NO_ANSWER, ReasonCode.CONNECTION_REFUSED)
+            limit_s = MAX_TUNNEL_BACKOFF_S if is_unreachable and self._settings.has_tunnel else MAX_BACKOFF_S
+            self._backoff_s = min(self._backoff_s * 2, limit_s)
             raise
         self._backoff_s = MIN_BACKOFF_S
         return self._connection
@@ -148,6 +152,24 @@ class HostConnection:
             raise ShellError(explain_jump_error(problem, self.name, target)) from None
         except (asyncssh.Error, OSError, ValueError) as error:
             raise ShellError(explain_connect_error(error, self.name, target, client, self._settings)) from None
+
+
+async def connect_verified(target: Target, options: dict[str, Any]) -> asyncssh.SSHClientConnection:
+    """Connect; a rejected host certificate may still be valid for the node's name, or contain a known key."""
+    try:
+        return await asyncssh.connect(**options)
+    except asyncssh.HostKeyNotVerifiable as error:
+        known = target.known_keys
+        if not known.authorities or "revoked" in error.reason:
+            raise
+        attempts: list[dict[str, Any]] = [{"host_key_alias": known.node_name}] if known.node_name else []
+        if known.key_lists[0]:
+            plain = [name for name in options["server_host_key_algs"] if "-cert-v" not in name]
+            attempts.append({"server_host_key_algs": plain})
+        for changes in attempts:
+            with suppress(asyncssh.HostKeyNotVerifiable, asyncssh.KeyExchangeFailed):
+                return await asyncssh.connect(**(options | changes))
+        raise
 
 
 async def _run_command(connection: asyncssh.SSHClientConnection, command: str, stdin: bytes) -> Completed:

@@ -7,6 +7,7 @@ from console.api import HostKey, Refused, Route, ShellError
 
 from . import trust
 from .connection import HostConnection
+from .gateway import Gateway
 from .target import ConnectionSettings, resolve_target
 
 # asyncssh logs every connection and channel.
@@ -19,12 +20,18 @@ class Hosts:
     def __init__(self, settings: ConnectionSettings) -> None:
         self._settings = settings
         self._hosts: dict[str, HostConnection] = {}
+        self._gateways: dict[str, Gateway] = {}
 
     def get_host(self, spec: str) -> HostConnection:
         """A host by node name or alias, or a jump list that ends with it."""
         if spec not in self._hosts:
             self._hosts[spec] = HostConnection(spec, self._settings, self.get_host)
         return self._hosts[spec]
+
+    def get_gateway(self, spec: str) -> Gateway:
+        if spec not in self._gateways:
+            self._gateways[spec] = Gateway(self.get_host(spec))
+        return self._gateways[spec]
 
     async def resolve_route(self, host: str) -> Route:
         try:

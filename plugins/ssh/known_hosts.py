@@ -3,18 +3,20 @@
 import hmac
 import logging
 import re
+import subprocess
 from base64 import b64decode
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from io import BytesIO
 from pathlib import Path
 
-from console.api import Immutable, read_limited
+from console.api import Immutable, copy_safe_environment, read_limited
 
 from .library import asyncssh
 
 LOG = logging.getLogger(__name__)
 MARKERS = ("@cert-authority", "@revoked")
 SSH_PORT = 22
+COMMAND_TIMEOUT_S = 5.0
 MAX_FILE_BYTES = 16 * 2**20
 """Enough for some 100,000 hosts."""
 
@@ -31,6 +33,19 @@ class KnownKeys(Immutable, kw_only=True):
     authorities: tuple[asyncssh.SSHKey, ...] = ()
     """The keys that sign host certificates."""
     revoked: tuple[asyncssh.SSHKey, ...] = ()
+    node_name: str = ""
+    """The name that `ssh` would use, if the connection goes to the node's address instead."""
+
+    def add_node_keys(self, node_name: str, by_name: "KnownKeys") -> "KnownKeys":
+        """These keys of an address, and those that `ssh NODE` accepts."""
+        return KnownKeys(
+            name=by_name.name if by_name.keys and not self.keys else self.name,
+            keys=self.keys + by_name.keys,
+            portless_keys=self.portless_keys + by_name.portless_keys,
+            authorities=self.authorities + by_name.authorities,
+            revoked=self.revoked + by_name.revoked,
+            node_name=node_name.lower(),
+        )
 
     @property
     def key_lists(self) -> tuple[tuple[asyncssh.SSHKey, ...], ...]:
@@ -47,13 +62,16 @@ class KnownKeys(Immutable, kw_only=True):
         return [*(certificates if self.authorities else ()), *plain]
 
 
-def read(files: Iterable[Path], address: str, port: int, alias: str) -> KnownKeys:
+def read(files: Iterable[Path], address: str, port: int, alias: str, command: Sequence[str] = ()) -> KnownKeys:
     """The entries for a host; invalid lines are skipped. Raises OSError, ValueError."""
     bare = (alias or address).lower()
     name = bare if alias or port == SSH_PORT else f"[{bare}]:{port}"
     keys: dict[str, list[asyncssh.SSHKey]] = {"": [], "bare": [], "@cert-authority": [], "@revoked": []}
-    for file in files:
-        for marker, names, key in _read_entries(file, (name, bare)):
+    contents = {str(file): _read_file(file) for file in files}
+    if command:
+        contents["KnownHostsCommand"] = _run_command(command, name)
+    for source, content in contents.items():
+        for marker, names, key in _parse_entries(source, content, (name, bare)):
             kind = marker or ("" if _matches(names, name) else "bare")
             keys[kind].append(key)
     return KnownKeys(
@@ -65,15 +83,29 @@ def read(files: Iterable[Path], address: str, port: int, alias: str) -> KnownKey
     )
 
 
-def _read_entries(file: Path, hosts: tuple[str, ...]) -> Iterator[tuple[str, str, asyncssh.SSHKey]]:
-    """Marker, names and key of each line about one of these hosts."""
-    if not file.is_file():
-        return
+def _read_file(file: Path) -> bytes:
     try:
-        lines = BytesIO(read_limited(file, MAX_FILE_BYTES))
+        return read_limited(file, MAX_FILE_BYTES) if file.is_file() else b""
     except ValueError as problem:
         raise ValueError(f"{file}: {problem}") from None
-    for number, line in enumerate(lines, 1):
+
+
+def _run_command(command: Sequence[str], name: str) -> bytes:
+    """The lines that KnownHostsCommand gives OpenSSH before the host has presented a key; none if it fails."""
+    tokens = {"%H": name, "%I": "ORDER"}
+    argv = [re.sub("%[HIfKt]", lambda token: tokens.get(token[0], "NONE"), word) for word in command]
+    try:
+        return subprocess.run(
+            argv, input=b"", capture_output=True, check=True, timeout=COMMAND_TIMEOUT_S, env=copy_safe_environment()
+        ).stdout
+    except (OSError, subprocess.SubprocessError) as problem:
+        LOG.debug("KnownHostsCommand failed: %s", problem)
+        return b""
+
+
+def _parse_entries(source: str, content: bytes, hosts: tuple[str, ...]) -> Iterator[tuple[str, str, asyncssh.SSHKey]]:
+    """Marker, names and key of each line about one of these hosts."""
+    for number, line in enumerate(BytesIO(content), 1):
         fields = line.decode("utf-8", "replace").split(maxsplit=4)
         if not fields or fields[0].startswith("#"):
             continue
@@ -84,7 +116,7 @@ def _read_entries(file: Path, hosts: tuple[str, ...]) -> Iterator[tuple[str, str
             if any(_matches(fields[0], name) for name in hosts):
                 yield marker, fields[0], asyncssh.import_public_key(f"{fields[1]} {fields[2]}")
         except ValueError as problem:
-            LOG.debug("%s line %d is skipped: %s", file, number, problem)
+            LOG.debug("%s line %d is skipped: %s", source, number, problem)
 
 
 def _matches(names: str, name: str) -> bool:

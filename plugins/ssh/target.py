@@ -1,6 +1,7 @@
 """How to connect to a host: SSH configuration, known hosts, keys and jump hosts."""
 
 import asyncio
+import shlex
 import shutil
 from collections.abc import Mapping
 from pathlib import Path
@@ -35,6 +36,7 @@ class ConnectionSettings(Immutable, kw_only=True):
     keepalive_s: float | None
     """None: ServerAliveInterval of the configuration, otherwise KEEPALIVE_INTERVAL_S."""
     nodes: Mapping[str, str]
+    has_tunnel: bool = False
 
 
 class Hop(Immutable):
@@ -103,7 +105,9 @@ async def resolve_target(spec: str, settings: ConnectionSettings) -> Target:
         jumps.append(previous)
         previous = (await _resolve_last_hop(previous, settings))[1]
     files = _list_known_hosts(config, settings)
-    known = await asyncio.to_thread(_read_known_keys, config, files)
+    uses_address = config.host.lower() == settings.nodes.get(config.alias, "").lower() != config.alias.lower()
+    node_name = config.alias if uses_address and not config.get("hostkeyalias") else ""
+    known = await asyncio.to_thread(_read_known_keys, config, files, node_name, use_command=not settings.known_hosts)
     timeout_s = settings.connect_timeout_s or config.get_seconds("connecttimeout") or CONNECT_TIMEOUT_S
     keepalive_s = settings.keepalive_s or config.get_seconds("serveraliveinterval") or KEEPALIVE_INTERVAL_S
     return Target(
@@ -132,8 +136,11 @@ async def _resolve_last_hop(spec: str, settings: ConnectionSettings) -> tuple[Co
     return config, before or _get_proxy_jump(config)
 
 
-def _read_known_keys(config: Configuration, files: tuple[Path, ...]) -> KnownKeys:
-    known = known_hosts.read(files, config.host, config.port, config.get("hostkeyalias"))
+def _read_known_keys(config: Configuration, files: tuple[Path, ...], node_name: str, *, use_command: bool) -> KnownKeys:
+    command = [config.expand(word) for word in shlex.split(config.get("knownhostscommand"))] if use_command else []
+    known = known_hosts.read(files, config.host, config.port, config.get("hostkeyalias"), command)
+    if node_name:
+        known = known.add_node_keys(node_name, known_hosts.read(files, node_name, config.port, "", command))
     paths = config.get_paths("revokedhostkeys")
     revoked = read_revoked_keys(paths, (*known.key_lists[0], *known.authorities)) if paths else ()
     return replace(known, revoked=(*known.revoked, *revoked))

@@ -7,7 +7,7 @@ from pathlib import Path
 from console.api import HostKey, Refused, ShellError
 from plugins.ssh.errors import format_removal_command
 
-from .connection import HostConnection
+from .connection import HostConnection, connect_verified
 from .keys import Client
 from .library import asyncssh
 from .target import ConnectionSettings, Target, resolve_target
@@ -28,7 +28,7 @@ async def fetch_host_key(host: HostConnection) -> HostKey:
     client = Client()
     async with host.prepare(client) as (target, options):
         try:
-            connection = await asyncssh.connect(**{**options, **NO_LOGIN_OPTIONS})
+            connection = await connect_verified(target, options | NO_LOGIN_OPTIONS)
             connection.abort()
         except asyncssh.PermissionDenied:
             pass  # its key had been accepted

@@ -27,6 +27,7 @@ class ReasonCode(StrEnum):
     HTTP_DENIED = auto()
     HTTP_NOT_FOUND = auto()
     HTTP_CLIENT_ERROR = auto()
+    TUNNEL_LOST = auto()
 
 
 class Reason(str):

@@ -223,7 +223,7 @@ class ClusterFile:
 
             tables = {str(item): {**table, key: item} for item in items}
             return ServiceGroup({item: self.make_plugin(port, tables[item], key_path, name, shells) for item in tables})
-        hosts = self.shell_names if shells else {}
+        hosts = self.shell_names if shells or port == "shell" else {}
         context = Context(name=name, shells=shells, nodes=self._addresses, lines=self.layout.nodes, hosts=hosts)
         try:
             instance = provider(_convert(settings, provider.Settings, key_path, self.secrets), context)

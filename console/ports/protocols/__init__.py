@@ -18,6 +18,7 @@ from console.ports.protocols.lease import *
 from console.ports.protocols.node import *
 from console.ports.protocols.permissions import *
 from console.ports.protocols.replica_set import *
+from console.ports.protocols.tunnel import *
 
 if not TYPE_CHECKING:
     # Every class of these modules is exported, so that a new protocol is declared in one place.

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Protocol, runtime_checkable
 
 from console.cluster.base.immutable import Immutable
+from console.ports.protocols.tunnel import Tunnel
 
 CONFIG_LIMIT_BYTES = 4 * 2**20
 """The largest configuration of a load balancer that is read."""
@@ -69,6 +70,8 @@ class WrittenSet(Immutable, kw_only=True):
     username: str
     members: tuple[WrittenServer, ...]
     notes: tuple[str, ...] = ()
+    answered: bool = False
+    """A member has answered; otherwise the members are those in the URI."""
 
 
 class Unread(Exception):
@@ -116,3 +119,11 @@ class ReadsSet(Protocol):
     @staticmethod
     def read(uri: str) -> WrittenSet:
         """Return the members that the set reports, otherwise those in the URI. Raises ValueError for an invalid URI."""
+
+
+class ReadsSetThroughTunnel(ReadsSet, Protocol):
+    """Also finds members that this machine cannot reach directly."""
+
+    @staticmethod
+    async def read_through(uri: str, tunnel: Tunnel | None) -> WrittenSet:
+        """Return the same as `read`, through a tunnel. Raises ValueError for an invalid URI."""

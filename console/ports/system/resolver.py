@@ -7,9 +7,12 @@ import re
 import socket
 import threading
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from console.cluster.identity.address import is_ip
+
+if TYPE_CHECKING:
+    from console.ports.protocols import Tunnel
 
 Addresses = list[tuple[Any, ...]]
 
@@ -60,8 +63,17 @@ class Resolver:
             future.set_result(result)
 
 
-async def open_connection(host: str, port: int, **options: Any) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
-    """As `asyncio.open_connection`; also with several addresses, the error shows whether one of them refused."""
+async def open_connection(
+    host: str, port: int, *, tunnel: "Tunnel | None" = None, **options: Any
+) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+    """As `asyncio.open_connection`, through `Context.tunnel` if it is given.
+
+    Also with several addresses, the error shows whether one of them refused.
+    """
+    if tunnel:
+        if options.get("ssl"):
+            options.setdefault("server_hostname", host)
+        return await asyncio.open_connection(sock=await tunnel.open_socket(host, port), **options)
     delay_s = None if is_ip(host) else 0.25  # a silent address of a name must not use up the deadline (RFC 8305)
     try:
         return await asyncio.open_connection(host, port, happy_eyeballs_delay=delay_s, **options)

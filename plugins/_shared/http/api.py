@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import Any
 from urllib.parse import quote, urlsplit
 
-from console.api import Health, Immutable, Reason, ReasonCode, Refused, Secret, Unclear, clean
+from console.api import Health, Immutable, Reason, ReasonCode, Refused, Secret, Tunnel, Unclear, clean
 from plugins._shared.http.client import Client
 from plugins._shared.http.settings import Endpoint, RequestError
 
@@ -47,6 +47,7 @@ class ApiClient:
         *,
         credentials: tuple[str, str] | None = None,
         headers: Mapping[str, str] | None = None,
+        tunnel: Tunnel | None = None,
     ) -> None:
         """Raises ValueError for an invalid ca_file, or a URL with a query."""
         if urlsplit(endpoint.url).query:
@@ -54,7 +55,12 @@ class ApiClient:
         self._base = endpoint.url.rstrip("/")
         accept = {"Accept": "application/json", **(headers or {})}
         self._client = Client(
-            endpoint, endpoint.scheme, limit_bytes=MAX_RESPONSE_BYTES, credentials=credentials, headers=accept
+            endpoint,
+            endpoint.scheme,
+            limit_bytes=MAX_RESPONSE_BYTES,
+            credentials=credentials,
+            headers=accept,
+            tunnel=tunnel,
         )
 
     async def get(self, *path: str, **query: str) -> Any:

@@ -8,9 +8,18 @@ from typing import Any
 
 import httpx
 
-from console.api import Health, describe_timeout
+from console.api import Health, Tunnel, describe_timeout
 
-from .settings import MAX_BODY_BYTES, ClientSettings, RequestError, Response, make_tls_context, to_request_error
+from .settings import (
+    MAX_BODY_BYTES,
+    ClientSettings,
+    RequestError,
+    Response,
+    guard_request,
+    make_tls_context,
+    to_request_error,
+)
+from .transport import TunnelTransport
 
 NO_HEADERS: Mapping[str, str] = {}
 
@@ -30,15 +39,19 @@ class Client:
         headers: Mapping[str, str] = NO_HEADERS,
         credentials: tuple[str, str] | None = None,
         limit_bytes: int = MAX_BODY_BYTES,
+        tunnel: Tunnel | None = None,
     ) -> None:
         """Raises ValueError for an invalid ca_file."""
         self._deadline_s = settings.deadline_s
         self._limit_bytes = limit_bytes
         # No compression: a small answer could expand to a very large one.
         self._headers = {"Accept-Encoding": "identity", "User-Agent": "watchkeeper", **headers}
+        self._tunnel = tunnel
+        tls = make_tls_context(scheme, settings.ca_file)
         self._client = httpx.AsyncClient(
             auth=credentials,
-            verify=make_tls_context(scheme, settings.ca_file),
+            verify=tls,
+            transport=TunnelTransport(tunnel, tls) if tunnel else None,
             trust_env=False,
             timeout=None,  # one total deadline instead: httpx restarts its timeouts with every byte
             # As many connections as servers, so that one without an answer does not delay the others.
@@ -53,6 +66,11 @@ class Client:
             request = httpx.Request(method, url, headers={**self._headers, **headers}, **content)
         except (httpx.InvalidURL, ValueError):
             raise RequestError(f"invalid URL {url.partition('?')[0]}", Health.UNKNOWN, sent=False) from None
+        port = request.url.port or (443 if request.url.scheme == "https" else 80)
+        async with guard_request(self._tunnel, request.url.host, port):
+            return await self._send(request, read_body)
+
+    async def _send(self, request: httpx.Request, read_body: bool) -> Response:
         try:
             async with (
                 asyncio.timeout(self._deadline_s),

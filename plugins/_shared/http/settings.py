@@ -2,14 +2,16 @@
 
 import socket
 import ssl
-from collections.abc import Iterator, Mapping
+from collections.abc import AsyncIterator, Iterator, Mapping
+from contextlib import asynccontextmanager
 from datetime import datetime
 from pathlib import Path
 from urllib.parse import urlsplit
 
 import msgspec
 
-from console.api import Health, Immutable, Reason, ReasonCode, Secret
+from console.api import Health, Immutable, Reason, ReasonCode, Secret, Tunnel, TunnelError
+from plugins._shared.tunnel import guard_tunnel
 
 MAX_BODY_BYTES = 64 * 1024
 STATUS_REASONS = {401: ReasonCode.HTTP_DENIED, 403: ReasonCode.HTTP_DENIED, 404: ReasonCode.HTTP_NOT_FOUND}
@@ -70,6 +72,7 @@ class Response(Immutable):
     raw_body: bytes
     limit_bytes: int
     certificate_expires_at: datetime | None = None
+    latency_ms: float | None = None
 
     def get_body(self) -> bytes:
         """The whole body. Raises RequestError if it exceeds the size limit."""
@@ -97,10 +100,25 @@ def make_tls_context(scheme: str, ca_file: str) -> ssl.SSLContext:
         raise ValueError(f"cannot use ca_file {ca_file}: {reason}") from None
 
 
+@asynccontextmanager
+async def guard_request(tunnel: Tunnel | None, host: str, port: int) -> AsyncIterator[None]:
+    """As `Tunnel.guard`, but raises RequestError."""
+    has_started = False
+    try:
+        async with guard_tunnel(tunnel, host, port):
+            has_started = True
+            yield
+    except TunnelError as error:
+        sent = error.__cause__.sent if isinstance(error.__cause__, RequestError) else has_started
+        raise RequestError(str(error), Health.UNKNOWN, sent=sent) from None
+
+
 def to_request_error(error: Exception, host: str) -> RequestError:
     """Why a request failed: down if the host refused or closed the connection, otherwise unknown."""
     for cause in _walk_causes(error):
         match cause:
+            case TunnelError():
+                return RequestError(str(cause), Health.UNKNOWN)
             case socket.gaierror():
                 reason = Reason(f"name {host} cannot be resolved", ReasonCode.UNRESOLVED_NAME)
                 return RequestError(reason, Health.UNKNOWN)

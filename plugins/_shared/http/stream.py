@@ -6,13 +6,14 @@ and such a server would be reported as down. The tests list these answers.
 
 import re
 import ssl
+import time
 from asyncio import IncompleteReadError, StreamReader
 from collections.abc import Mapping
 from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from console.api import Health, Immutable, open_connection
+from console.api import Health, Immutable, Tunnel, open_connection
 from plugins._shared.http.settings import MAX_BODY_BYTES, RequestError, Response
 
 STATUS_LINE_PATTERN = re.compile(rb"HTTP/1\.[01] ([1-9]\d\d)(?: (.*))?")
@@ -39,17 +40,25 @@ class Request(Immutable, kw_only=True):
 
 
 async def send_request(
-    request: Request, host: str, port: int, *, tls: ssl.SSLContext | None, name: str, read: bool
+    request: Request,
+    host: str,
+    port: int,
+    *,
+    tls: ssl.SSLContext | None,
+    name: str,
+    read: bool,
+    tunnel: Tunnel | None = None,
 ) -> Response:
     """The final answer; `name` is the one in the certificate. Raises RequestError, OSError or ValueError."""
-    data = request.encode()
+    data, started_s = request.encode(), time.monotonic()
     options = {"ssl": tls, "server_hostname": name, "ssl_shutdown_timeout": 1.0} if tls else {}
-    reader, writer = await open_connection(host, port, **options)
+    reader, writer = await open_connection(host, port, tunnel=tunnel, **options)
     try:
         not_after = (writer.get_extra_info("peercert") or {}).get("notAfter")
         expires_at = datetime.fromtimestamp(ssl.cert_time_to_seconds(not_after), UTC) if not_after else None
         writer.write(data)
-        return replace(await _read_response(reader, read), certificate_expires_at=expires_at)
+        response = await _read_response(reader, read)
+        return replace(response, certificate_expires_at=expires_at, latency_ms=(time.monotonic() - started_s) * 1000)
     except (IncompleteReadError, ValueError):
         raise RequestError("not an HTTP answer") from None
     finally:

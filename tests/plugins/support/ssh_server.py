@@ -25,12 +25,16 @@ class Door(asyncssh.SSHServer):
 
     def connection_made(self, conn: asyncssh.SSHServerConnection) -> None:
         self._server.connections.append(conn)
+        self._connection = conn
 
     def begin_auth(self, username: str) -> bool:
         self._server.logins.append(username)
         return True
 
-    def connection_requested(self, dest_host: str, dest_port: int, orig_host: str, orig_port: int) -> bool:
+    def connection_requested(self, dest_host: str, dest_port: int, orig_host: str, orig_port: int) -> Any:
+        self._server.destinations.append((dest_host, dest_port))
+        if dest_host.endswith(".invalid"):  # a name that only this server resolves
+            return self._connection.forward_connection("127.0.0.1", dest_port)
         return True
 
     def session_requested(self) -> SSHServerProcess[bytes]:
@@ -55,7 +59,10 @@ class SSHServer:
         lets_in: asyncssh.SSHKey | None = None,
         further_key: asyncssh.SSHKey | None = None,
         most_sessions: int = 10,
+        principal: str = "127.0.0.1",
     ) -> None:
+        self._principal = principal
+        self.destinations: list[tuple[str, int]] = []
         self.connections: list[asyncssh.SSHServerConnection] = []
         self.logins: list[str] = []
         self.running = self.most_running = self.sessions = 0
@@ -95,7 +102,7 @@ class SSHServer:
         return self
 
     def _certificate(self, authority: asyncssh.SSHKey) -> asyncssh.SSHCertificate:
-        return authority.generate_host_certificate(self.key, "db1", principals=["127.0.0.1"])
+        return authority.generate_host_certificate(self.key, "db1", principals=[self._principal])
 
     def drop_all(self) -> None:
         for connection in self.connections:
@@ -175,9 +182,16 @@ class Network:
         block = "\n    ".join([f"Host {name}", *own, *common, *known, *lines])
         self._config.write_text(f"{self._config.read_text()}{block}\n")
 
-    def shells(self, nodes: dict[str, str] | None = None, *, agent: bool = False, **settings: Any) -> SSH:
+    def shells(
+        self,
+        nodes: dict[str, str] | None = None,
+        *,
+        agent: bool = False,
+        context: Context | None = None,
+        **settings: Any,
+    ) -> SSH:
         made = SSH.Settings(config=str(self._config), agent=agent, **settings)
-        client = SSH(made, Context(name="shell", nodes=nodes or {}))
+        client = SSH(made, context or Context(name="shell", nodes=nodes or {}))
         self._clients.append(client)
         return client
 

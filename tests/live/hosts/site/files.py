@@ -70,7 +70,7 @@ def make_role_files(layout: Layout, host: Host) -> dict[str, str]:
 
 def make_home_files(layout: Layout, user: str) -> dict[str, str]:
     """What an operator has before the installation: `ssh HOST` works, and two passwords have been chosen."""
-    known = (f"{host.name},{layout.service(host)} {layout.secret(f'{host.name}.pub')}" for host in HOSTS)
+    known = (f"{host.name} {layout.secret(f'{host.name}.pub')}" for host in HOSTS)
     return {
         ".ssh/id_ed25519": layout.secret(f"{user}.key"),
         ".ssh/known_hosts": "".join(known),

@@ -1,0 +1,98 @@
+"""Lets PyMongo connect through a tunnel. It adds TLS itself, so it still checks the name of each member.
+
+PyMongo has no option for this, so its function that opens sockets is replaced. The tunnel of a client is attached to
+its option `driver`, which also reaches the connections of its monitors.
+"""
+
+import asyncio
+import socket
+from collections.abc import Iterable
+from contextlib import AbstractAsyncContextManager, nullcontext
+from errno import ENOLINK
+from functools import cache
+
+import pymongo
+from pymongo import pool_shared
+from pymongo.driver_info import DriverInfo
+from pymongo.pool_options import PoolOptions
+
+from console.api import Tunnel, TunnelError, split
+
+from .client import Options
+from .uri import DEFAULT_PORT
+
+
+class _TunnelledDriver(DriverInfo):
+    tunnel: Tunnel
+
+
+def add_tunnel(options: Options, tunnel: Tunnel | None) -> Options:
+    """The options of clients that use this tunnel. Raises ValueError if this version of PyMongo cannot."""
+    if tunnel is None:
+        return options
+    _replace_socket_function()
+    driver = _TunnelledDriver("ssh-tunnel")
+    assert isinstance(driver, _TunnelledDriver)
+    driver.tunnel = tunnel
+    return {**options, "driver": driver}
+
+
+def get_tunnel(options: Options) -> Tunnel | None:
+    return getattr(options.get("driver"), "tunnel", None)
+
+
+def guard_member(tunnel: Tunnel | None, address: str) -> AbstractAsyncContextManager[None]:
+    """See `Tunnel.guard`."""
+    return tunnel.guard(*_split_address(address)) if tunnel else nullcontext()
+
+
+def get_tunnel_failure(tunnel: Tunnel | None, address: str) -> str:
+    return tunnel.get_failure(*_split_address(address)) if tunnel else ""
+
+
+async def wait_for_tunnel(tunnel: Tunnel | None, addresses: Iterable[str]) -> None:
+    """Wait until it is open to one of these members, or has failed for all: the login is no part of any deadline."""
+
+    async def log_in(address: str) -> bool:
+        try:
+            async with guard_member(tunnel, address):
+                return True
+        except TunnelError:
+            return False
+
+    if tunnel is None:
+        return
+    logins = [asyncio.create_task(log_in(address)) for address in addresses]
+    try:
+        for login in asyncio.as_completed(logins):
+            if await login:
+                return
+    finally:
+        for task in logins:
+            task.cancel()
+
+
+def _split_address(address: str) -> tuple[str, int]:
+    host, port = split(address)
+    return host, port or DEFAULT_PORT
+
+
+@cache
+def _replace_socket_function() -> None:
+    if not hasattr(pool_shared, "_async_create_connection"):
+        raise ValueError(f"`tunnel` does not work with PyMongo {pymongo.version}; install the one in constraints.txt")
+    connect_directly = pool_shared._async_create_connection
+
+    async def connect(address: tuple[str, int | None], options: PoolOptions) -> socket.socket:
+        host, port = address
+        if port is None or not isinstance(options.driver, _TunnelledDriver):
+            return await connect_directly(address, options)
+        try:
+            async with asyncio.timeout(options.connect_timeout):
+                return await options.driver.tunnel.open_socket(host, port)
+        except TunnelError as error:
+            raise OSError(ENOLINK, str(error)) from None  # PyMongo keeps only the text, which contains this number
+        except TimeoutError:
+            raise TimeoutError("timed out") from None
+
+    pool_shared._async_create_connection = connect

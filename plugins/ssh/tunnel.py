@@ -1,0 +1,128 @@
+"""Chooses the host through which an address is reached. The destination is always the address itself."""
+
+import asyncio
+import socket
+from collections import defaultdict
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection
+from contextlib import asynccontextmanager, nullcontext, suppress
+from ipaddress import ip_address
+from typing import TYPE_CHECKING
+
+from console.api import Context, NodeLine, TunnelError, split
+
+if TYPE_CHECKING:
+    from .gateway import Gateway
+    from .hosts import Hosts
+
+MAX_SHARED_GATEWAYS = 3
+"""How many nodes are tried for an address that belongs to no node."""
+RESOLVE_TIMEOUT_S = 0.3
+
+
+class SSHTunnel:
+    """A node is reached through its own host, and any other address through an application server."""
+
+    def __init__(
+        self, context: Context, host: str, direct_hosts: Collection[str], get_hosts: "Callable[[], Awaitable[Hosts]]"
+    ) -> None:
+        """With `host`, that one carries all connections."""
+        self._fixed_host = host
+        self._shell_names = context.hosts
+        self._direct_hosts = set(map(_normalize, direct_hosts))
+        self._get_hosts = get_hosts
+        self._gateways: dict[tuple[str, int], Gateway] = {}
+        """The last one that was used for each address."""
+        nodes = [node for node in context.lines if node.name in context.hosts]
+        nodes.sort(key=lambda node: (node.spare, "app" not in node.roles, "balancer" not in node.roles))
+        self._shared_hosts = list(dict.fromkeys(context.hosts[node.name] for node in nodes))[:MAX_SHARED_GATEWAYS]
+        self._nodes: defaultdict[str, list[NodeLine]] = defaultdict(list)
+        for node in nodes:
+            for name in (node.address, node.name, *node.also):
+                self._nodes[_normalize(name)].append(node)
+
+    @asynccontextmanager
+    async def guard(self, host: str, port: int) -> AsyncIterator[None]:
+        gateway = await self._choose_gateway(host, port)
+        async with gateway.guard() if gateway else nullcontext():
+            yield
+
+    async def open_socket(self, host: str, port: int) -> socket.socket:
+        if (gateway := await self._choose_gateway(host, port)) is None:
+            return await _connect_directly(host, port)
+        try:
+            return await gateway.open_socket(host, port)
+        except (ConnectionRefusedError, socket.gaierror):
+            # A host may not know its own name, or have it at 127.0.1.1, where the service does not listen.
+            if address := await _resolve_here(host):
+                with suppress(OSError):
+                    return await gateway.open_socket(address, port)
+            raise
+
+    def get_failure(self, host: str, port: int) -> str:
+        gateway = self._gateways.get((_normalize(host), port))
+        return str(TunnelError(failure)) if gateway and (failure := gateway.get_failure()) else ""
+
+    async def _choose_gateway(self, host: str, port: int) -> "Gateway | None":
+        """The last one while it works, else the first that does; None for a direct connection."""
+        address = _normalize(host), port
+        if not (names := self._list_hosts(*address)):
+            return None
+        chosen = self._gateways.get(address)
+        if chosen is None or chosen.problem:
+            gateways = sorted(map((await self._get_hosts()).get_gateway, names), key=lambda other: bool(other.problem))
+            chosen = self._gateways[address] = await _find_working(gateways)
+        return chosen
+
+    def _list_hosts(self, host: str, port: int) -> list[str]:
+        nodes = self._nodes.get(host, [])
+        if host in self._direct_hosts or (not nodes and _is_loopback(host)):
+            return []
+        if self._fixed_host:
+            return [self._fixed_host]
+        if nodes := nodes or self._nodes.get(host.partition(".")[0], []):
+            return [self._shell_names[max(nodes, key=lambda node: node.port == port).name]]
+        return self._shared_hosts or [host]
+
+
+async def _find_working(gateways: "list[Gateway]") -> "Gateway":
+    """The last one is not tested: its caller gets its error."""
+    for gateway in gateways[:-1]:
+        with suppress(TunnelError):
+            await gateway.connect()
+            if not gateway.problem:
+                return gateway
+    return gateways[-1]
+
+
+async def _resolve_here(host: str) -> str:
+    """The IP address of a name, if it means the same machine on other hosts; otherwise empty."""
+    with suppress(OSError, UnicodeError):
+        async with asyncio.timeout(RESOLVE_TIMEOUT_S):
+            results = await asyncio.get_running_loop().getaddrinfo(host, None, type=socket.SOCK_STREAM)
+        if (address := str(results[0][4][0])) != host and not _is_loopback(address):
+            return address
+    return ""
+
+
+async def _connect_directly(host: str, port: int) -> socket.socket:
+    loop, errors = asyncio.get_running_loop(), []
+    for family, *_, address in await loop.getaddrinfo(host, port, type=socket.SOCK_STREAM):
+        try:
+            with socket.socket(family) as connection:
+                connection.setblocking(False)
+                await loop.sock_connect(connection, address)
+                return connection.dup()
+        except OSError as error:
+            errors.append(error)
+    raise errors[-1]
+
+
+def _normalize(address: str) -> str:
+    return split(address)[0].rstrip(".").lower()
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
