@@ -5,7 +5,7 @@ from collections.abc import Mapping
 
 from console.cluster.snapshot import ServiceState
 from console.cluster.views import ServiceView
-from console.ports.protocols import Permission, Refused, ServicePort, TellsLog, TellsPermissions, Unclear, Use, Verb
+from console.ports.protocols import Permission, ServicePort, TellsLog, TellsPermissions, Use, Verb
 
 
 class ServiceGroup:
@@ -31,13 +31,9 @@ class ServiceGroup:
         )
 
     async def turn(self, verb: Verb) -> None:
-        first, *others = self._order(verb)
-        await first.turn(verb)
-        try:
-            for service in others:
-                await service.turn(verb)
-        except Refused as refusal:  # a refusal would mean that nothing needs a rollback
-            raise Unclear(f"could {verb} only some of the services: {refusal}") from None
+        """After a refusal, the rollback of the step reverses the services before it."""
+        for service in self._order(verb):
+            await service.turn(verb)
 
     def command(self, verb: Verb) -> str:
         return " && ".join(service.command(verb) for service in self._order(verb))

@@ -13,7 +13,7 @@ MANUAL_SECTION = "Application servers and pools"
 @diagnosis(
     "server-key-differs",
     critical=Rank.DATA + 25,
-    step="keep the server with the wrong key out of service, and save both keys",
+    step="keep the server with the wrong key out of service",
     advice="see [a different key](application-servers.md#a-different-key)",
 )
 def detect_different_key(snapshot: Snapshot) -> Iterator[Finding]:

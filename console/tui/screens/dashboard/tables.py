@@ -52,7 +52,7 @@ def make_server_table(snapshot: Snapshot) -> TableData:
             *(Column(balancer, 9, 14) for balancer in balancers),
             Column("sess", align_right=True, priority=5),
             Column("ms", 2, align_right=True, priority=3),
-            *([Column("weight", align_right=True, priority=7)] if reweighted else []),
+            *([Column("wgt", align_right=True, priority=7)] if reweighted else []),
             *_make_age_column(show_age),
         ),
         LazyRows([server.name for server in with_spares], make_row),
