@@ -24,14 +24,14 @@ def describe_result(result: DrillResult, earlier: Sequence[DrillResult]) -> Iter
 
     if writes := result.writes:
         comparison = compare(writes.gap_s, lambda past: past.writes.gap_s if past.writes else None)
-        yield f"Writes: longest interruption {_format_gap(writes)} (measured by the probe); {comparison}."
+        yield f"Writes: longest gap {_format_gap(writes)} (measured by the probe); {comparison}."
     elif (gap_s := result.primary_gap_s) is not None:
         comparison = compare(gap_s, lambda past: past.primary_gap_s)
         yield f"Writes: interrupted for at least {gap_s:.2f} s (estimated: time without a Primary); {comparison}."
     if requests := result.requests:
         comparison = compare(requests.gap_s, lambda past: past.requests.gap_s if past.requests else None)
         failures = f"{requests.failed} of {requests.sent} probes failed"
-        yield f"Requests: longest interruption {_format_gap(requests)} (measured; {failures}); {comparison}."
+        yield f"Requests: longest gap {_format_gap(requests)} (measured; {failures}); {comparison}."
     if result.counted_requests:
         counts = [f"{past.counted_failures} of {past.counted_requests}" for past in earlier if past.counted_requests]
         before = f"; earlier: {', '.join(counts[:COMPARED_RESULTS])}" if counts else ""

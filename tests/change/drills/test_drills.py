@@ -97,7 +97,7 @@ async def test_the_server_drill_shows_requests_that_do_not_recover_and_restores_
         add_probes(session, lambda: set(world.get_admin_states("app2")) == {"ready"})
         message = await run_drill(session, "server-drill", server="app2", deadline="60")
         assert set(world.get_admin_states("app2")) == {"ready"}
-    assert "Requests: longest interruption more than 3" in message
+    assert "Requests: longest gap more than 3" in message
 
 
 async def test_probes_that_fail_before_the_drill_are_left_out(tmp_path: Path) -> None:
@@ -105,7 +105,7 @@ async def test_probes_that_fail_before_the_drill_are_left_out(tmp_path: Path) ->
         add_probes(session, lambda: False)
         message = await run_drill(session)
     assert "left out: 1 of 1" in message
-    assert "longest interruption" not in message
+    assert "longest gap" not in message
 
 
 async def test_a_suspended_console_measures_no_interruption(tmp_path: Path) -> None:
