@@ -8,6 +8,8 @@ COMMAND_MODULES = {
     "topology": "topology",
     "timeline": "timeline",
     "record": "record",
+    "replay": "replay",
+    "report": "report",
     "plan": "change",
     "run": "change",
     "runbook": "runbook",

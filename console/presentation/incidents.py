@@ -61,13 +61,15 @@ def describe_history_problem(snapshot: Snapshot | None) -> str:
 
 def describe_recent_incident(incidents: Iterable[Incident], now: datetime) -> tuple[str, int]:
     """The line for the dashboard, and the number of other recent incidents; the findings show what is still wrong."""
-    recent = [i for i in incidents if i.is_failure and now - (i.ended_at or now) <= RECENT_PERIOD]
+    recent = [
+        i for i in incidents if i.is_failure and i.started_at <= now and now - (i.ended_at or now) <= RECENT_PERIOD
+    ]
     if not (candidates := [incident for incident in recent if incident.ended_at or incident.interruptions]):
         return "", 0
     newest = max(incident.started_at for incident in candidates)
     shown = max(candidates, key=lambda i: (bool(i.interruptions) and newest - i.started_at <= SAME_TIME, i.started_at))
     formatter = format_clock if now - shown.started_at < RECENT_PERIOD else format_time
-    state = ", recovered" * (not shown.interruptions)
+    state = ", recovered" * (not shown.interruptions and (shown.ended_at or now) <= now)
     return f"{formatter(shown.started_at, 'minutes', zone=False)} {shown.summary}{state}", len(recent) - 1
 
 

@@ -18,11 +18,12 @@ from console.tui.cluster_options import select_cluster
 
 if TYPE_CHECKING:
     from console.fleet import Fleet
+    from console.replay.player import ReplayStart
     from console.session import Session
 
 
 def run_console(
-    file: ClusterFile,
+    file: "ClusterFile | ReplayStart",
     state_dir: Path,
     *,
     read_only: bool,
@@ -34,7 +35,7 @@ def run_console(
     load_fleet: "Callable[[], Fleet] | None" = None,
     first_view: str = "dashboard",
 ) -> int:
-    """Run the console for a cluster until the user quits, and return the exit code.
+    """Run the console for a cluster or a recording until the user quits, and return the exit code.
 
     An unknown `theme` ends it at once; an unknown theme from the cluster file or an earlier session is only reported.
     `faults` break and heal the nodes of a lab; with them, a tour is offered. `load_fleet` reads the other
@@ -63,15 +64,24 @@ def run_console(
         from console.tui.tour import Tour
 
         tour = Tour(faults)
-    next_file: ClusterFile | None = file
+    next_file: ClusterFile | ReplayStart | None = file
     while next_file is not None:
-        # When the fleet view is shown first, the user has not chosen this cluster yet.
-        open_session = partial(_open_session, next_file, state_dir, read_only or first_view == "fleet")
-        name = next_file.table.name
-        select_cluster(next_file.path, config_dir)
-        theme_name, errors = themes.find_first(theme, next_file.table.theme, read_saved_theme(config_dir, name))
+        create_app: Callable[..., Console]
+        cluster_file = next_file if isinstance(next_file, ClusterFile) else next_file.file
+        if isinstance(next_file, ClusterFile):
+            # When the fleet view is shown first, the user has not chosen this cluster yet.
+            open_session = partial(_open_session, next_file, state_dir, read_only or first_view == "fleet")
+            name = next_file.table.name
+            create_app = partial(Console, name, open_session, tour=tour)
+            select_cluster(next_file.path, config_dir)
+        else:
+            from console.tui.replay_console import ReplayConsole
+
+            name, create_app = next_file.player.archive.cluster, partial(ReplayConsole, next_file)
+        file_theme = cluster_file.table.theme if cluster_file else None
+        theme_name, errors = themes.find_first(theme, file_theme, read_saved_theme(config_dir, name))
         library = replace(themes, errors=(*themes.errors, *errors))
-        app = Console(name, open_session, state_dir, library, config_dir=config_dir, tour=tour)
+        app = create_app(state_dir, library, config_dir=config_dir)
         app.load_fleet, app.first_view = load_fleet, first_view
         app.charset = ASCII_CHARSET if ascii_only else CharacterSet.from_environment(os.environ)
         if theme_name:

@@ -21,8 +21,8 @@ from console.ports.system.error import OperatorError
 from console.tui import last_state
 from console.tui.commands import Command, make_bindings
 from console.tui.failsafe import describe_crash
-from console.tui.navigation import NavigationApp
 from console.tui.palette import Palette, PaletteEntry
+from console.tui.replay.navigation import ReplayApp
 from console.tui.screens.dashboard.screen import Dashboard
 from console.tui.screens.text import QuestionDialog, TooSmallScreen, is_large_enough
 from console.tui.shutdown import ShutdownHandler, stop_run
@@ -49,12 +49,12 @@ SAVE_STATE_INTERVAL_S = 30.0
 SessionOpener = Callable[[], "AbstractAsyncContextManager[Session]"]
 
 
-class Console(NavigationApp):
+class Console(ReplayApp):
     """The interactive console of one cluster."""
 
     CSS_PATH = "console.tcss"
     COMMANDS: ClassVar = {Palette}
-    BINDINGS = make_bindings("everywhere")
+    BINDINGS = make_bindings("everywhere", "replay")
 
     def __init__(
         self,
@@ -120,7 +120,7 @@ class Console(NavigationApp):
     async def on_event(self, event: Event) -> None:
         """Note each key and mouse event before it is handled."""
         if isinstance(event, InputEvent):
-            self.feed.record_activity()
+            self.live_feed.record_activity()
         await super().on_event(event)
 
     def on_resize(self, event: Resize) -> None:
@@ -150,7 +150,9 @@ class Console(NavigationApp):
         from console.tui.commandline import parse_arguments, parse_command
 
         try:
-            command = parse_command(message.text, self.feed.session, self.fault_commands)
+            if await self.run_replay_command(message.text):
+                return
+            command = parse_command(message.text, self.fault_commands)
             if isinstance(command, Command):
                 if command.scope == "dashboard":
                     self.action_view("dashboard")
@@ -173,7 +175,7 @@ class Console(NavigationApp):
     @property
     def fault_commands(self) -> tuple[str, ...]:
         """The commands that break and heal nodes in the demo."""
-        return tuple(self.tour.fault_commands) if self.tour is not None else ()
+        return tuple(self.tour.fault_commands) if self.tour is not None and self.replay is None else ()
 
     async def on_fleet_screen_cluster_selected(self, message: "FleetScreen.ClusterSelected") -> None:
         await self.go_to_cluster(message.name)
@@ -201,7 +203,9 @@ class Console(NavigationApp):
         from console.tui.unfinished_work import describe_quit_effect, describe_remaining_changes
 
         # The cluster of the tour ends with the console.
-        leftovers = () if self.tour is not None else await describe_remaining_changes(self.feed, self.journal_folder)
+        leftovers = (
+            () if self.tour is not None else await describe_remaining_changes(self.live_feed, self.journal_folder)
+        )
         run = self.active_run
         if run is None and not self.runbook_driver.is_active and not leftovers:
             self.next_cluster = next_cluster
@@ -236,7 +240,7 @@ class Console(NavigationApp):
         if self.tour is not None:
             from console.tui.unfinished_work import close_demo_run
 
-            return await close_demo_run(self.feed.session, run)
+            return await close_demo_run(self.live_feed.session, run)
         title, message = run.plan.title, run.events[-1].message if run.events else ""
         summary = message if message.startswith(title) else f"{title}: {message}"
         return "\n".join(filter(None, [summary, self._describe_leftovers(run)]))
@@ -248,28 +252,28 @@ class Console(NavigationApp):
 
     @property
     def active_run(self) -> "Run | None":
-        run = self.feed.session.run if self.feed.connected else None
+        run = self.live_feed.run
         return run if run is not None and run.outcome is None else None
 
     def list_completions(self) -> list[str]:
         from console.tui.commandline import list_completions
 
         themes = [theme.name for theme in self.theme_library.themes]
-        return list_completions(self.feed.session, self.feed.snapshot, themes) if self.feed.snapshot else []
+        return list_completions(self.feed.snapshot if self.feed.connected else None, themes)
 
     async def _follow_session(self) -> None:
         try:
             async with self._open_session() as session:
-                self.feed.is_recording = False
+                self.live_feed.is_recording = False
                 first_read = asyncio.ensure_future(session.watch.refresh(background=False))
                 await asyncio.wait((first_read,), timeout=FIRST_READ_WAIT_S)
-                self.feed.attach_session(session)
+                self.live_feed.attach_session(session)
                 self.run_worker(self._finish_first_read(session, first_read))
                 while True:  # the session must stay open: closing it would end a running change
                     with self.catch_errors():
                         async with aclosing(session.follow()) as snapshots:
                             async for snapshot in snapshots:
-                                self.feed.publish(snapshot)
+                                self.live_feed.publish(snapshot)
                     await asyncio.sleep(TICK_INTERVAL_S)
         except ClusterFileError as error:
             self.exit(2, 2, Text(f"watchkeeper: {clean(str(error), limit=400)}"))
@@ -280,42 +284,47 @@ class Console(NavigationApp):
         """Read all sources once, the hosts last; only changes after that are events."""
         await first_read
         await asyncio.sleep(FIRST_DRAW_WAIT_S)
-        await asyncio.gather(session.refresh(), self._find_interrupted())
-        self.feed.publish(session.snapshot)
-        self.feed.start_recording()
+        from console.replay.archive import Archive
+
+        self.live_feed.archive = Archive.from_cluster(session.file, self.journal_folder)
+        await asyncio.gather(session.refresh(), self._find_interrupted(), self.live_feed.load_charts())
+        self.live_feed.publish(session.snapshot)
+        self.live_feed.start_recording()
         gc.set_threshold(GC_THRESHOLD)
         if self._saves_last_state:
             self._save_last_state()
-        if self.feed.interrupted_notices and not isinstance(self.screen, Dashboard):  # which lists them
-            self.show_notice(self.feed.interrupted_notices[0].text, "warning")
+        if self.live_feed.interrupted_notices and not isinstance(self.screen, Dashboard):  # which lists them
+            self.show_notice(self.live_feed.interrupted_notices[0].text, "warning")
 
     async def _find_interrupted(self) -> None:
         from console.tui.unfinished_work import describe_interrupted_runs
 
         try:
-            self.feed.interrupted_notices = await describe_interrupted_runs(self.feed)
+            self.live_feed.interrupted_notices = await describe_interrupted_runs(self.live_feed)
         except OperatorError as error:
             self.show_notice(str(error), "error")
 
     def _save_last_state(self) -> None:
         """Write what this console shows at its next start until the cluster has been read."""
-        if self.feed.connected:
-            snapshot = self.feed.session.snapshot
+        if self.live_feed.connected:
+            snapshot = self.live_feed.session.snapshot
             self.run_worker(partial(last_state.write, self.journal_folder, snapshot), thread=True, group="last-state")
 
     def _advance_tour(self) -> None:
-        run = self.feed.session.run if self.feed.connected else None
+        run = self.live_feed.run
         if self.tour is not None and self.tour.advance(getattr(self.screen, "key_scope", ""), run):
             self.redraw_keys()
 
     def _tick(self) -> None:
-        self.feed.refresh_if_due()
-        run = self.feed.session.run if self.feed.connected else None
+        self.live_feed.refresh_if_due()
+        if self.live_feed.charts.is_outdated:
+            self.run_worker(self.live_feed.load_charts())
+        run = self.live_feed.run
         if run is not None and run.outcome is not None and run.id != self._reported_run:
             self._reported_run = run.id
             if getattr(self.screen, "key_scope", "") not in ("progress", "guided"):
                 self.show_notice(run.events[-1].message if run.events else str(run.outcome))
-        if run is not None and run.id != self._warned_run and self.feed.regression_warning:
+        if run is not None and run.id != self._warned_run and self.live_feed.regression_warning:
             self._warned_run = run.id
-            hint = f" To reverse the change: {reversal}" if (reversal := self.feed.reversal) else ""
-            self.show_notice(f"{self.feed.regression_warning}.{hint}", "warning")
+            hint = f" To reverse the change: {reversal}" if (reversal := self.live_feed.reversal) else ""
+            self.show_notice(f"{self.live_feed.regression_warning}.{hint}", "warning")

@@ -7,11 +7,10 @@ from collections.abc import Sequence
 from console.change.members.promote import PROMOTE
 from console.change.members.step_down_to import list_successors
 from console.change.model.action import Value
-from console.change.planning.registry import find_action
+from console.change.planning.registry import ACTIONS, find_action
 from console.cluster.snapshot import Snapshot
 from console.cluster.text import suggest_name
 from console.ports.system.error import OperatorError
-from console.session import Session
 from console.tui.commands import Command, list_commands
 
 ALIASES = {
@@ -39,20 +38,20 @@ def get_commands_by_title() -> dict[str, Command]:
     return {command.title: command for command in list_commands("dashboard", "view", "everywhere")}
 
 
-def list_completions(session: Session, snapshot: Snapshot, themes: Sequence[str]) -> list[str]:
-    """All valid inputs in the current state of the cluster."""
-    actions = [f"{action.name} {target}" for action in session.actions for target in action.list_targets(snapshot)]
-    actions += [f"{PROMOTE} {name}" for name in list_successors(snapshot)]
+def list_completions(snapshot: Snapshot | None, themes: Sequence[str]) -> list[str]:
+    """All valid inputs in the current state of the cluster; without one, no actions."""
+    actions = [f"{action.name} {target}" for action in ACTIONS if snapshot for target in action.list_targets(snapshot)]
+    actions += [f"{PROMOTE} {name}" for name in list_successors(snapshot)] if snapshot else []
     return [*actions, *get_commands_by_title(), *(f"theme {theme}" for theme in themes)]
 
 
-def parse_command(text: str, session: Session, faults: Sequence[str] = ()) -> Command | tuple[str, str]:
+def parse_command(text: str, faults: Sequence[str] = ()) -> Command | tuple[str, str]:
     """The command for a typed text; or a verb (`theme`, `cluster`, an action or a fault) and its target.
 
     Raises InvalidCommandError with the nearest valid word.
     """
     verb, _, rest = text.partition(" ")
-    actions = [action.name for action in session.actions]
+    actions = [action.name for action in ACTIONS]
     verbs = (*actions, PROMOTE, "theme", "cluster", *faults)
     matches = [name for name in verbs if name.startswith(verb)] if rest else []
     if verb in verbs or len(matches) == 1:

@@ -13,12 +13,19 @@ KEY_NAMES = {
     "left_square_bracket": "[",
     "minus": "-",
     "right_square_bracket": "]",
+    "comma": ",",
+    "full_stop": ".",
+    "less_than_sign": "<",
+    "greater_than_sign": ">",
+    "left_curly_bracket": "{",
+    "right_curly_bracket": "}",
+    "at": "@",
     "escape": "esc",
     "pagedown": "PgDn",
     "pageup": "PgUp",
 }
 
-PRIORITY_ACTIONS = ("screen.filter", "screen.command", "screen.actions")
+PRIORITY_ACTIONS = ("app.replay_seek", "app.replay_export", "screen.filter", "screen.command", "screen.actions")
 """Actions that run before the next key is handled: the text typed after them belongs to what they open."""
 SORT_HELP = "Sort by the column that starts with this letter; press again to reverse, a third time to reset"
 RAW_HELP = "Show raw output from HAProxy, nginx or MongoDB"
@@ -26,6 +33,8 @@ LOGS_HELP = "Show the last lines of the service log"
 TO_DASHBOARD_HELP = "Return to the dashboard"
 NEXT_FIELD_HELP = "Go to the next field or button; in a field also with Down"
 PREVIOUS_FIELD_HELP = "Go to the previous field or button; in a field also with Up"
+PERIOD_HELP = "Change the period of the charts: 15 minutes, 1, 6 or 24 hours, 7 days"
+REPLAY_HELP = "Show the cluster at that time, from the recording"
 BACK_HELP = "Return to the previous screen"
 CANCEL_HELP = "Close without changing anything"
 
@@ -71,6 +80,7 @@ COMMANDS = (
     Command("dashboard.wayback", "b", "reverse", "Plan the action that reverses the last change", "app.reverse"),
     Command("dashboard.run", "R", "run", "Show the running change", "app.progress"),
     Command("dashboard.pause", "p", "pause", "Pause or resume live updates", "app.pause", False),
+    Command("dashboard.period", "z", "chart period", PERIOD_HELP, "app.chart_period", False),
     Command("dashboard.clear", "escape", "clear", "Clear filters and marks", "screen.clear", False),
     Command(
         "view.filter",
@@ -90,6 +100,8 @@ COMMANDS = (
         "topology", "t,2", "Show the request path, conflicting health checks and the impact of losing a failure domain"
     ),
     Command("timeline.detail", "enter", "details", "Show every event of the incident or change", "screen.detail"),
+    Command("timeline.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
+    Command("timeline.report", "i", "report", "Show the report of the incident, on one page", "screen.report"),
     Command("timeline.export", "x", "export", "Save as Markdown in the state directory", "screen.export"),
     Command("timeline.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
     _make_view_command("timeline", "e,3", "Show each failure and each change, with its effects"),
@@ -121,6 +133,7 @@ COMMANDS = (
     Command("detail.actions", "a", "actions", "Choose an action", "screen.actions"),
     Command("detail.raw", "y", "raw", RAW_HELP, "screen.open_page('raw')"),
     Command("detail.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')"),
+    Command("detail.period", "z", "period", PERIOD_HELP, "app.chart_period"),
     Command("detail.back", "escape", "back", BACK_HELP, "screen.back"),
     Command("raw.search", "slash", "search", "Search for text", "screen.search"),
     Command("raw.next", "n", "next match", "Go to the next match", "screen.go_to_match(1)"),
@@ -162,8 +175,10 @@ COMMANDS = (
     Command("progress.back", "escape", "back", "Leave the change running; R shows it again", "screen.back"),
     Command("journal.verify", "v", "verify", "Check that no record was altered", "screen.verify"),
     Command("journal.detail", "enter", "records", "Show every record of the change", "screen.detail"),
+    Command("journal.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
     Command("journal.back", "escape", "back", TO_DASHBOARD_HELP, "screen.back"),
     Command("records.detail", "enter", "details", "Show the whole record", "screen.detail"),
+    Command("records.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
     Command("records.back", "escape", "back", BACK_HELP, "screen.back"),
     Command(
         "findings.mend",
@@ -225,6 +240,20 @@ COMMANDS = (
     Command("guided.run", "R", "change", "Show the running change, step by step", "app.progress"),
     Command("guided.next", "tab", "next", "Go to the next field or button", "app.focus_next", False),
     Command("guided.back", "escape", "back", "Leave the runbook running; r shows it again", "screen.back"),
+    Command("report.save", "x", "save", "Save as HTML and Markdown in the state directory", "screen.save"),
+    Command("report.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
+    Command("report.back", "escape", "back", BACK_HELP, "screen.back"),
+    Command("replay.step-back", "comma", "step back", "Show the previous snapshot", "app.replay_step(-1)"),
+    Command("replay.step", "full_stop", "step", "Show the next snapshot", "app.replay_step(1)"),
+    Command(
+        "replay.previous-event", "left_curly_bracket", "previous event", "Go back one event", "app.replay_event(-1)"
+    ),
+    Command("replay.next-event", "right_curly_bracket,n", "next event", "Go forward one event", "app.replay_event(1)"),
+    Command("replay.minute-back", "less_than_sign", "minute back", "Go back one minute", "app.replay_skip(-60)"),
+    Command("replay.minute", "greater_than_sign", "minute forward", "Go forward one minute", "app.replay_skip(60)"),
+    Command("replay.seek", "at", "go to", "Type a time: 03:10, 2026-11-23T03:10, -10m, +2h", "app.replay_seek"),
+    Command("replay.export", "s", "export", "Save a period as a file for `watchkeeper replay`", "app.replay_export"),
+    Command("replay.live", "B", "back to live", "End the replay", "app.replay_end"),
     Command("text.back", "escape", "back", BACK_HELP, "screen.back"),
     Command("question.back", "escape", "back", CANCEL_HELP, "screen.back"),
     Command("table.up", "up", "up", "Go to the row above, or to the table above", "move(-1)", False),

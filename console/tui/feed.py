@@ -1,6 +1,8 @@
 """The data source of all screens: the session, its newest snapshot, and the changes since the console started."""
 
-from datetime import datetime
+import asyncio
+import time
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from textual.dom import DOMNode
@@ -9,18 +11,24 @@ from textual.signal import Signal
 from console.cluster.base.immutable import Immutable
 from console.cluster.events.grouping import EventLog
 from console.ports.system.error import OperatorError
+from console.tui.chart_history import ChartHistory
 from console.tui.terminal.internals import get_time
 
 if TYPE_CHECKING:
+    from console.change.engine.run import Run
     from console.change.model.action import Reversal
     from console.cluster.assessment.verdict import Verdict
     from console.cluster.events.changes import ChangeTracker
+    from console.cluster.events.timeline_entry import TimelineEntry
+    from console.cluster.history.samples import Sample
     from console.cluster.incidents.tracker import IncidentTracker
     from console.cluster.snapshot import Snapshot
+    from console.replay.archive import Archive
     from console.session import Session
     from console.tui.reversals import ReversalStack
 
 MAX_EVENTS = 500
+NOT_IN_REPLAY = "Not available in a replay: it has no connection to the cluster"
 MIN_INTERVAL_FRACTION = 0.95
 """A snapshot is due after this part of the interval, because timers are not exact."""
 
@@ -38,6 +46,8 @@ class InterruptedNotice(Immutable):
 
 class Feed:
     """Publishes snapshots and events to the screens."""
+
+    is_replay = False
 
     def __init__(self, owner: DOMNode) -> None:
         self.change_signal: Signal[Snapshot] = Signal(owner, "snapshot")
@@ -60,6 +70,12 @@ class Feed:
         self.tracker: IncidentTracker | None = None
         """The incidents; the recorder of the session feeds it."""
         self._tracker: ChangeTracker | None = None
+        self.archive: Archive | None = None
+        self.charts = ChartHistory()
+        self.recorded_actions: tuple[TimelineEntry, ...] = ()
+        """In a replay: what operators did, also after the moment on screen."""
+        self.damage: list[str] = []
+        """In a replay: what is missing in the recording."""
         self._published_s = float("-inf")
         self._session: Session | None = None
         self._reversals: ReversalStack | None = None
@@ -74,6 +90,33 @@ class Feed:
         if self._session is None:
             raise OperatorError("not connected yet")
         return self._session
+
+    @property
+    def run(self) -> "Run | None":
+        """The running or last change of this console."""
+        return self._session.run if self._session is not None else None
+
+    def require_archive(self) -> "Archive":
+        """The recording and the journal. Raises OperatorError if the session is not open yet."""
+        if self.archive is None:
+            raise OperatorError("not connected yet")
+        return self.archive
+
+    @property
+    def chart_samples(self) -> "tuple[Sample, ...]":
+        """The samples of the chosen period, oldest first; the last one has the current values."""
+        from console.cluster.history.samples import make_sample
+
+        recent = self.session.history
+        if not recent and self.charts.recorded and self.snapshot:
+            recent = (make_sample(self.snapshot, time.monotonic()),)
+        return self.charts.combine(recent)
+
+    async def load_charts(self) -> None:
+        """Read the past of the charts from the recording."""
+        if self.archive is not None and self.snapshot is not None:
+            await asyncio.to_thread(self.charts.load, self.archive.recording, datetime.now(UTC), time.monotonic())
+            self.change_signal.publish(self.snapshot)
 
     @property
     def regression_warning(self) -> str:

@@ -6,6 +6,7 @@
 An invalid entry is reported and its command keeps its default keys, so that no command is left without a key.
 """
 
+import re
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
@@ -33,6 +34,8 @@ MAX_LISTED_KEYS = 3
 """With more keys than this for one command, only the first and the last are listed."""
 SHARED_SCOPES = ("view", "table", "everywhere")
 """Groups of commands that share the screen with those of other groups."""
+NEWER_COMMANDS = re.compile(r"(replay|report)\..*|.*\.(replay|report|period)")
+"""A user's file may be older than these commands, so its keys replace their default keys."""
 
 
 class Keymap:
@@ -121,7 +124,7 @@ def _parse_key(id: str, key: str) -> str:
 def _find_conflicts(keys: Mapping[str, str]) -> Iterable[tuple[str, str]]:
     """Changed commands whose key belongs to another command of the same screen, and the error text."""
     by_key: dict[str, list[Command]] = {}
-    for command in COMMANDS:
+    for command in (command for command in COMMANDS if command.id in keys or not NEWER_COMMANDS.fullmatch(command.id)):
         for key in keys.get(command.id, command.keys).split(","):
             by_key.setdefault(key, []).append(command)
     for key, sharing in by_key.items():

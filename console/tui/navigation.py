@@ -11,7 +11,7 @@ from textual.widgets import Button
 
 from console.ports.system.error import OperatorError
 from console.tui.failsafe import FailSafeApp
-from console.tui.feed import Feed
+from console.tui.feed import NOT_IN_REPLAY, Feed
 from console.tui.field_keys import FIELD_BINDINGS, move_focus
 from console.tui.keymap import Keymap
 from console.tui.runbook_driver import RunbookDriver
@@ -51,7 +51,11 @@ class NavigationApp(FailSafeApp):
     def __init__(self, cluster: str, state_dir: Path, config_dir: Path, themes: ThemeLibrary) -> None:
         super().__init__()
         self.theme_library = themes
-        self.feed = Feed(self)
+        self.live_feed = Feed(self)
+        self.feed = self.live_feed
+        """What new screens show; during a replay, it has no session."""
+        self.dashboard_depth = 1
+        """The number of screens up to the dashboard of that feed."""
         self.runbook_driver = RunbookDriver(self)
         self.cluster = cluster
         self.keymap = Keymap.read(config_dir)
@@ -141,7 +145,7 @@ class NavigationApp(FailSafeApp):
         except OperatorError as error:
             self.show_notice(str(error))
             return False
-        while len(self.screen_stack) > 1:
+        while len(self.screen_stack) > self.dashboard_depth:
             self.pop_screen()
         for screen in screens:
             self.push_screen(screen, self._show_started_run)
@@ -155,7 +159,9 @@ class NavigationApp(FailSafeApp):
             if action is not None:
                 self.open_plans(action, names)
 
-        if self.feed.connected:
+        if self.feed.is_replay:
+            self.show_notice(NOT_IN_REPLAY)
+        elif self.feed.connected:
             self.push_screen(ActionMenu(self.feed, names), open_chosen)
 
     def on_row_action_requested(self, message: RowActionRequested) -> None:
@@ -164,6 +170,8 @@ class NavigationApp(FailSafeApp):
             from console.tui.screens.node.screen import DetailScreen
 
             self.push_screen(DetailScreen(self.feed, message.tier, message.name, self.journal_folder))
+        elif self.feed.is_replay:
+            self.show_notice(NOT_IN_REPLAY)
         else:
             from console.tui.screens.node.output import LogScreen, RawScreen
 
@@ -197,6 +205,9 @@ class NavigationApp(FailSafeApp):
 
     def on_findings_screen_next_step_requested(self, message: "FindingsScreen.NextStepRequested") -> None:
         """Open the next step of a finding."""
+        if self.feed.is_replay:
+            self.show_notice(NOT_IN_REPLAY)
+            return
         self.run_worker(self._open_next_step(message.finding), group="next step", exclusive=True)
 
     async def _open_next_step(self, finding: "Finding") -> None:
@@ -229,6 +240,8 @@ class NavigationApp(FailSafeApp):
         """Show the plan of the action that reverses the last change."""
         if reversal := self.feed.reversal:
             self.open_plan(reversal.action, reversal.target, dict(reversal.parameters))
+        elif self.feed.is_replay:
+            self.show_notice(NOT_IN_REPLAY)
         else:
             self.show_notice("There is no change of this console that a single action reverses")
 
@@ -270,8 +283,10 @@ class NavigationApp(FailSafeApp):
 
     def action_progress(self) -> None:
         """Show the running change, or the last one."""
-        if self.feed.connected and (run := self.feed.session.run):
+        if run := self.feed.run:
             self._follow_run(run)
+        elif self.feed.is_replay:
+            self.show_notice(NOT_IN_REPLAY)
         else:
             self.show_notice("No change is running, and none was made in this session")
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any, ClassVar, Protocol, cast
 
 from textual.app import ComposeResult
@@ -38,6 +39,12 @@ class View(Screen[ScreenResultType]):
 
         text: str
 
+    @dataclass
+    class ReplayRequested(Message):
+        """The user wants to see the cluster at the time of a row."""
+
+        at: datetime
+
     def __init__(self) -> None:
         super().__init__()
         self._prompt_table: Table | None = None
@@ -73,10 +80,19 @@ class View(Screen[ScreenResultType]):
         if self._prompt_table is not None:
             self.query_one(Prompt).open("/", self._prompt_table.filter_text)
 
-    def action_command(self) -> None:
-        """Open the prompt for a command."""
+    def action_command(self, start: str = "") -> None:
+        """Open the prompt for a command that begins with this text."""
         self._prompt_table = self.current_table
-        self.query_one(Prompt).open(":")
+        self.query_one(Prompt).open(":", start)
+
+    @property
+    def selected_time(self) -> datetime | None:
+        """When the selected row happened, on screens that list the past."""
+        return None
+
+    def action_replay(self) -> None:
+        if at := self.selected_time:
+            self.post_message(self.ReplayRequested(at))
 
     def action_toggle_problems(self) -> None:
         """Show only rows with problems, or all rows again, in all tables, including those hidden for lack of room."""

@@ -58,7 +58,7 @@ def list_files(name: str) -> dict[str, Path]:
     _, screen, state = SCREEN_NAME.split(name)
     return {
         size: Path(screen, f"{state or 'default'}-{size}.{'svg' if size == PICTURE_SIZE else 'txt'}")
-        for size in OTHER_SIZES.get(name, SIZES)
+        for size in OTHER_SIZES.get(name, SIZES[1:] if screen == "replay" else SIZES)
     }
 
 
@@ -112,6 +112,11 @@ class Gallery:
                 await _resize(pilot, _parse_size(size))
                 differences.append(await self._compare(pilot, file))
         assert not any(differences), "".join(differences)
+
+    async def check_screen(self, pilot: Pilot[int], name: str) -> None:
+        """Compare one screen of a running flow, at its current size."""
+        difference = await self._compare(pilot, list_files(name)["x".join(map(str, pilot.app.size))])
+        assert not difference, difference
 
     async def _compare(self, pilot: Pilot[int], file: Path) -> str:
         """How the screen differs from its file; empty as soon as it does not."""

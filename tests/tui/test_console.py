@@ -149,14 +149,14 @@ async def test_the_command_line_completes() -> None:
     ],
 )
 def test_former_titles_and_suggested_shell_commands_can_be_typed(typed: str, id: str) -> None:
-    command = parse_command(typed, StillSession(calm()))
+    command = parse_command(typed)
     assert isinstance(command, Command)
     assert command.id == id
 
 
 async def test_a_mistyped_action_with_a_target_is_recognized() -> None:
     with pytest.raises(InvalidCommandError, match=r"'drian app1' is not a command; did you mean 'drain'\?"):
-        parse_command("drian app1", StillSession(calm()))
+        parse_command("drian app1")
 
 
 async def test_an_invalid_command_is_reported_with_the_nearest_valid_one() -> None:

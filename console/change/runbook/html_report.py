@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 
-from jinja2 import Environment, FileSystemLoader, StrictUndefined
+from jinja2 import Environment, FileSystemLoader, StrictUndefined, Template
 from markupsafe import Markup
 
 from console.change.runbook.markdown_report import (
@@ -19,17 +19,22 @@ from console.cluster.base.times import format_time
 TEMPLATE_FILE = "report.html"
 
 
-def render_html(report: RunReport, drawings: Sequence[tuple[ReportFigure, str]] = ()) -> str:
-    """Render the document; `drawings` are trusted SVG. The same input gives the same text."""
+def load_template(path: Path) -> Template:
+    """An HTML template that escapes all values."""
     environment = Environment(
-        loader=FileSystemLoader(Path(__file__).parent),
+        loader=FileSystemLoader(path.parent),
         autoescape=True,
         undefined=StrictUndefined,
         trim_blocks=True,
         lstrip_blocks=True,
         keep_trailing_newline=True,
     )
-    return environment.get_template(TEMPLATE_FILE).render(
+    return environment.get_template(path.name)
+
+
+def render_html(report: RunReport, drawings: Sequence[tuple[ReportFigure, str]] = ()) -> str:
+    """Render the document; `drawings` are trusted SVG. The same input gives the same text."""
+    return load_template(Path(__file__).with_name(TEMPLATE_FILE)).render(
         run=report,
         facts=list(list_run_facts(report)),
         drawings=[(figure, Markup(drawing)) for figure, drawing in drawings],

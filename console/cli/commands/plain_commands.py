@@ -20,6 +20,7 @@ from console.cli.commands.timeline import format_timeline, read_rows
 from console.cli.commands.topology import print_topology
 from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError
+from console.cli.output.charts import print_charts
 from console.cli.output.plan_text import print_post_change_report
 from console.cli.output.tables import print_facts, print_findings, print_sections, print_tier
 from console.cluster.base.duration import format_span
@@ -32,6 +33,7 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean, suggest_name
 from console.presentation.nodes import list_components, present_node
 from console.presentation.records import summarize_change
+from console.replay.archive import Archive
 from console.session import Session
 
 MAX_EVENTS = 500
@@ -111,6 +113,11 @@ def _describe_charts(samples: Sequence[Sample], tier: str, name: str) -> Iterato
             yield f"  {curve.title} over {period}: now {newest}, min {min(values):.4g}, max {max(values):.4g}"
 
 
+def _show_charts(context: PromptContext, args: list[str]) -> None:
+    period, *names = args or ["15min"]
+    print_charts(Archive.from_cluster(context.session.file, context.state_dir), period, " ".join(names))
+
+
 def _show_findings(context: PromptContext, args: list[str]) -> None:
     snapshot = context.session.snapshot
     print_findings(snapshot.findings, snapshot)
@@ -168,6 +175,9 @@ PLAIN_COMMANDS = (
         short_for="advise --for 0",
     ),
     PlainCommand("timeline", "", "Show incidents with their cause and impact, and changes", _show_timeline),
+    PlainCommand("charts", "[PERIOD [NAME]]", "Summarize the recorded charts of up to 7 days", _show_charts),
+    PlainCommand("replay", "--at TIME", "Show the cluster at a time in the past", short_for="replay"),
+    PlainCommand("report", "[--at TIME]", "Print the report of an incident", short_for="report"),
     PlainCommand("events", "on|off", "Print events as they happen, or stop printing them", _switch_events),
     PlainCommand("plan", "ACTION TARGET", "Show what an action would do, without changing anything", short_for="plan"),
     PlainCommand(

@@ -1,10 +1,10 @@
-"""The measurements of one server, load balancer, member or node over the last minutes."""
+"""The measurements of one server, load balancer, member or node over time."""
 
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from console.cluster.base.immutable import Immutable
-from console.cluster.history.samples import Sample
+from console.cluster.history.samples import RETENTION_S, Sample
 
 NOUN_BY_TIER = {"app": "application server", "balancer": "load balancer", "replica_set": "member", "node": "node"}
 Point = tuple[float, float | None]
@@ -21,6 +21,8 @@ class Series(Immutable, kw_only=True):
     """The oldest first."""
     maximum: float | None = None
     """The highest possible value, if there is one."""
+    span_s: float = RETENTION_S
+    """The length of its chart."""
 
     @property
     def known_values(self) -> tuple[float, ...]:
@@ -63,24 +65,25 @@ CLUSTER_METRICS = (
 )
 
 
-def make_cluster_series(samples: Sequence[Sample]) -> tuple[Series, ...]:
+def make_cluster_series(samples: Sequence[Sample], span_s: float = RETENTION_S) -> tuple[Series, ...]:
     """Requests, errors, latency and replication lag of the whole cluster."""
-    return _make_series(CLUSTER_METRICS, [(sample.at_s, sample) for sample in samples])
+    return _make_series(CLUSTER_METRICS, [(sample.at_s, sample) for sample in samples], span_s)
 
 
-def make_row_series(samples: Sequence[Sample], tier: str, name: str) -> tuple[Series, ...]:
+def make_row_series(samples: Sequence[Sample], tier: str, name: str, span_s: float = RETENTION_S) -> tuple[Series, ...]:
     """Every measurement of one row; None for times at which it did not exist."""
     rows = [(sample.at_s, _find_row(sample, tier, name)) for sample in samples]
-    return _make_series(METRICS_BY_TIER.get(tier, ()), rows)
+    return _make_series(METRICS_BY_TIER.get(tier, ()), rows, span_s)
 
 
-def _make_series(metrics: Iterable[_Metric], rows: Sequence[tuple[float, object]]) -> tuple[Series, ...]:
+def _make_series(metrics: Iterable[_Metric], rows: Sequence[tuple[float, object]], span_s: float) -> tuple[Series, ...]:
     return tuple(
         Series(
             title=metric.title,
             unit=metric.unit,
             points=tuple((at_s, None if row is None else metric.read(row)) for at_s, row in rows),
             maximum=metric.maximum,
+            span_s=span_s,
         )
         for metric in metrics
     )

@@ -56,7 +56,7 @@ class ProbesWritesOnDemand(Protocol):
     """A replica set plugin whose write probe can measure a step-down or a drill."""
 
     async def write_once(self) -> bool:
-        """Send one test write now, and return whether it was acknowledged; False if the probe was not started."""
+        """Send one test write, and return whether it was acknowledged; False without a started probe. Never raises."""
 
 
 @runtime_checkable

@@ -81,6 +81,10 @@ class JournalScreen(ListView[PastChange]):
             self.app.push_screen(RecordsScreen(self._feed, self.selected_item))
 
     @property
+    def selected_time(self) -> datetime | None:
+        return self.selected_item.at if self.selected_item else None
+
+    @property
     def clipboard_text(self) -> str:
         """The change as one line."""
         return summarize_change(self.selected_item) if self.selected_item else ""

@@ -1,6 +1,7 @@
 """The journal records of one change; Enter shows a record in full."""
 
 import json
+from datetime import datetime
 from functools import partial
 
 from textual.app import ComposeResult
@@ -73,6 +74,11 @@ class RecordsScreen(View[None]):
     def on_table_opened(self) -> None:
         """Open the record on a second click."""
         self.action_detail()
+
+    @property
+    def selected_time(self) -> datetime | None:
+        record = self._records.get(self.query_one(Table).selected_key or "")
+        return record.at if record else None
 
     @property
     def clipboard_text(self) -> str:

@@ -28,6 +28,8 @@ SCREEN_TITLES = {
     "dashboard": "Dashboard",
     "topology": "Topology",
     "timeline": "Timeline",
+    "report": "Incident report",
+    "replay": "Replay: p on a row, or :replay 03:10",
     "table": "Tables",
     "detail": "Details of a row",
     "raw": "Raw output",

@@ -19,6 +19,7 @@ from console.cluster.snapshot import Snapshot
 from console.cluster.text import pluralize
 from console.presentation.incidents import NO_ROWS, SOURCES, describe_history_problem, present_events, present_incident
 from console.presentation.rows import Section
+from console.replay.player import find_first_sign
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
 from console.tui.list_view import ListView
@@ -62,7 +63,7 @@ class TimelineScreen(ListView[Incident]):
         """The directory of the journal and of exports."""
         self._cluster = cluster
         self._journal_entries: tuple[TimelineEntry, ...] = ()
-        self._problem = "reading the journal…"
+        self._problem = "" if feed.is_replay else "reading the journal…"
         self._run_state: object = None
         """The progress of the run when the journal was last read."""
         self._sources: object = None
@@ -78,7 +79,8 @@ class TimelineScreen(ListView[Incident]):
         """Follow the cluster and read the journal."""
         self._feed.change_signal.subscribe(self, self._show)
         self._fill_table()
-        self.run_worker(self._read_journal(), exclusive=True)
+        if not self._feed.is_replay:
+            self.run_worker(self._read_journal(), exclusive=True)
 
     def action_detail(self) -> None:
         """Open the complete incident or change, with each of its events."""
@@ -89,6 +91,26 @@ class TimelineScreen(ListView[Incident]):
             self.app.push_screen(
                 TextScreen(incident.title, lambda width: draw_sections(sections, width), self._feed, text)
             )
+
+    @property
+    def selected_time(self) -> datetime | None:
+        return find_first_sign(self.selected_item) if self.selected_item else None
+
+    def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
+        """Only an incident has a report."""
+        if action == "report":
+            return bool(self._feed.archive and self.selected_item and self.selected_item.is_failure)
+        return super().check_action(action, parameters)
+
+    async def action_report(self) -> None:
+        from console.replay.report import read_report
+        from console.tui.screens.report import ReportScreen
+
+        if incident := self.selected_item:
+            report = await asyncio.to_thread(
+                read_report, self._feed.require_archive(), incident, self._feed.newest_time
+            )
+            self.app.push_screen(ReportScreen(self._feed, report, self._folder))
 
     async def action_export(self) -> None:
         """Export the timeline as Markdown to the directory of the journal."""
@@ -107,7 +129,7 @@ class TimelineScreen(ListView[Incident]):
 
     def _show(self, _: Snapshot) -> None:
         self._fill_table()
-        run = self._feed.session.run
+        run = self._feed.run
         if run is not None and self._run_state != (run.id, len(run.events), run.outcome):
             self.run_worker(self._read_journal(), exclusive=True)
 
@@ -126,7 +148,7 @@ class TimelineScreen(ListView[Incident]):
     def _fill_table(self) -> None:
         tracker = self._feed.tracker
         incidents, events = (tracker.incidents, tuple(tracker.events)) if tracker else ((), ())
-        if (sources := (incidents, (*events, *self._journal_entries))) != self._sources:
+        if (sources := (incidents, (*events, *self._journal_entries, *self._feed.recorded_actions))) != self._sources:
             self._sources, self._incidents = sources, build_timeline(*sources)
         today = self._feed.snapshot.at if self._feed.snapshot else None
         self.items = {item.id: item for item in self._incidents}
@@ -148,7 +170,9 @@ class TimelineScreen(ListView[Incident]):
         tracker = self._feed.tracker
         obstacle = f"Not observed at present: {tracker.obstacle}." if tracker and tracker.obstacle else ""
         sources = SOURCES if self._feed.snapshot else "Not connected yet: only changes from the journal are shown."
-        problems = filter(None, (self._problem, obstacle, describe_history_problem(self._feed.snapshot)))
+        problems = filter(
+            None, (self._problem, *self._feed.damage, obstacle, describe_history_problem(self._feed.snapshot))
+        )
         warnings = (paragraph(Cell(" ▲ ", WARN), problem, width, WARN) for problem in problems)
         return [paragraph(Cell(" ", MUTED), sources, width, MUTED), *warnings]
 

@@ -3,6 +3,8 @@
 from textual.app import ComposeResult
 from textual.content import Content
 
+from console.cluster.base.times import format_time
+from console.cluster.snapshot import Snapshot
 from console.cluster.text import clean
 from console.tui.feed import Feed
 from console.tui.screens.verdict import LiveLine, VerdictLine
@@ -17,12 +19,20 @@ def compose_header(feed: Feed, title: str, run: str = "") -> ComposeResult:
 
 def draw_title(title: str, feed: Feed, width: int, run: str = "") -> Content:
     """A title with cluster and environment."""
+    if feed.is_replay and feed.snapshot is not None:
+        mark, name = format_replay_mark(feed.snapshot), f"   {feed.snapshot.cluster}"
+        return line(mark, f" {clean(title, max(10, width - len(mark.text) - len(name) - 1))}{name}")
     if not feed.connected:
         return line(Cell(f" {title}", "bold"))
     cluster, badge = f"   {feed.session.cluster}  ", format_environment(feed.session.environment, feed.session.cluster)
     tail = f"   run {run}" if run and width >= 100 else ""
     room = max(10, width - len(cluster) - len(badge.text) - len(tail) - 2)
     return line(f" {clean(title, room)}{cluster}", badge, tail)
+
+
+def format_replay_mark(snapshot: Snapshot) -> Cell:
+    """The beginning of every screen of a replay."""
+    return Cell(f" REPLAY {format_time(snapshot.at)} ", ALERT)
 
 
 def format_environment(name: str, cluster: str = "") -> Cell:

@@ -25,12 +25,14 @@ ValueRange = tuple[float, float] | None
 
 
 def draw_chart(series: Series, now_s: float, width: int, height: int, braille: bool) -> list[list[Cell]]:
-    """A title with the current value, then `height` lines for the last RETENTION_S seconds, all `width` columns wide.
+    """A title with the current value, then `height` lines for the span of the series, all `width` columns wide.
 
     `braille` selects braille, with two columns and four lines in each character, instead of blocks.
     """
     top = _find_axis_max(series)
-    ranges = compute_column_ranges(series.points, now_s, (width - AXIS_LABEL_WIDTH - 1) * (2 if braille else 1))
+    ranges = compute_column_ranges(
+        series.points, now_s, (width - AXIS_LABEL_WIDTH - 1) * (2 if braille else 1), series.span_s
+    )
     rows = (_plot_braille if braille else _plot_blocks)(ranges, top, height)
     axis = [Cell(f"{label:>{AXIS_LABEL_WIDTH}}┤", MUTED) for label in (format_number(top), *[""] * (height - 2), "0")]
     return [_draw_title(series, width), *([tick, Cell(row, "$primary")] for tick, row in zip(axis, rows, strict=True))]
@@ -44,8 +46,9 @@ def draw_trend(
     The times in `marks` are marked below it.
     """
     columns = width * (2 if braille else 1)
-    now_s = _align_time(now_s, columns)
-    ranges = [None if span is None else (0.0, span[1]) for span in compute_column_ranges(series.points, now_s, columns)]
+    now_s = _align_time(now_s, series.span_s / columns)
+    extremes = compute_column_ranges(series.points, now_s, columns, series.span_s)
+    ranges = [None if span is None else (0.0, span[1]) for span in extremes]
     values = series.known_values
     rows = (_plot_braille if braille else _plot_blocks)(ranges, _find_axis_max(series), height)
     value = format_latest_value(series)
@@ -54,13 +57,13 @@ def draw_trend(
     return [
         [Cell(title, MUTED), value],
         *([Cell(row, "$primary")] for row in rows),
-        _add_marks(f"{peak:<{width}}"[:width], [floor(width * (1 - (now_s - at_s) / RETENTION_S)) for at_s in marks]),
+        _add_marks(f"{peak:<{width}}"[:width], [floor(width * (1 - (now_s - at_s) / series.span_s)) for at_s in marks]),
     ]
 
 
 def draw_sparkline(series: Series, now_s: float, width: int) -> str:
-    """The last RETENTION_S seconds in one line; a space is a gap."""
-    ranges = compute_column_ranges(series.points, _align_time(now_s, width), width)
+    """The span of the series in one line; a space is a gap."""
+    ranges = compute_column_ranges(series.points, _align_time(now_s, series.span_s / width), width, series.span_s)
     top, levels = _find_axis_max(series), len(SPARKLINE_BLOCKS)
     return "".join(" " if span is None else SPARKLINE_BLOCKS[_to_level(span[1], top, levels)] for span in ranges)
 
@@ -93,23 +96,24 @@ def _add_marks(text: str, columns: Sequence[int]) -> list[Cell]:
     return [Cell(EVENT_MARK, CHANGING) if n in free else Cell(letter, MUTED) for n, letter in enumerate(text)]
 
 
-def _align_time(now_s: float, columns: int) -> float:
+def _align_time(now_s: float, column_s: float) -> float:
     """Round up to the column in which the scroll interval ends: moving rarely saves bytes on a slow connection."""
-    column_s = RETENTION_S / columns
     return ceil(ceil(now_s / SCROLL_INTERVAL_S) * SCROLL_INTERVAL_S / column_s) * column_s
 
 
-def compute_column_ranges(points: Sequence[Point], now_s: float, columns: int) -> list[ValueRange]:
-    """The lowest and highest value in each column, for the last RETENTION_S seconds.
+def compute_column_ranges(
+    points: Sequence[Point], now_s: float, columns: int, span_s: float = RETENTION_S
+) -> list[ValueRange]:
+    """The lowest and highest value in each column, for the last `span_s` seconds.
 
     A column is a gap if all its samples are unknown. A column without samples is interpolated if the samples on both
     sides are known and at most MAX_SAMPLE_GAP_S seconds apart.
     """
     times = [at_s for at_s, _ in points]
-    column_s = RETENTION_S / columns
+    column_s = span_s / columns
     ranges: list[ValueRange] = []
     for column in range(columns):
-        start_s = now_s - RETENTION_S + column * column_s
+        start_s = now_s - span_s + column * column_s
         first, end = bisect_right(times, start_s), bisect_right(times, start_s + column_s)
         values = [value for _, value in points[first:end] if value is not None]
         if values:

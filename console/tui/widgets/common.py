@@ -164,10 +164,13 @@ class KeyBar(TextBlock):
         return 1 + len(self._draw_notices(self.app.size.width))
 
     def _draw_notices(self, width: int) -> list[Content]:
-        """The notices, then the tour."""
+        """The notices, then the bar of a replay or the tour."""
         height = self.app.size.height
         tour: InstructionSource | None = getattr(self.app, "tour", None)
         notices = draw_notices(self.app._notifications, width, height // NOTICE_HEIGHT_DIVISOR)
+        draw_replay_bar: DrawFunction = getattr(self.app, "draw_replay_bar", lambda _: ())
+        if replay_bar := draw_replay_bar(width):
+            return [*notices, *replay_bar]
         return [*notices, *(tour.draw_instruction(width, height) if tour is not None else [])]
 
     def _draw_keys(self, width: int) -> list[Content]:
@@ -217,7 +220,8 @@ def _choose_key(keys: str, typing: bool) -> str:
 def is_enabled(screen: Screen[Any], command: Command) -> bool:
     """Whether a command is available on this screen now."""
     _, name, parameters = parse(command.action)
-    return screen.check_action(name, parameters) is not False
+    is_offered = getattr(screen.app, "is_action_offered", lambda *_: True)
+    return is_offered(name, parameters) and screen.check_action(name, parameters) is not False
 
 
 class CommandSuggester(Suggester):
@@ -267,6 +271,7 @@ class Prompt(TextField):
             ":": "command: drain app2 · topology · theme NAME",
         }[mode]
         self.value = value
+        self.cursor_position = len(value)
         self.display = True
         self.screen.set_focus(self)  # at once: the next keys must not run commands of the dashboard
 

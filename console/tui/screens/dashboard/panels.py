@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from math import ceil
 
+from msgspec.structs import replace
 from textual.content import Content
 
 from console.cluster.analysis.serving import group_by_state
@@ -57,8 +58,8 @@ def fill_panels(
     now_panel.display = now_height > 0
     screen.query_one("#node").display = frame > 0
     events_height = below - now_height - (frame or 1)
-    samples = feed.session.history
-    sample_key = frame, samples[-1].at_s if samples else None
+    samples = feed.chart_samples
+    sample_key = frame, feed.charts.revision, samples[-1].at_s if samples else None
     marked_at = next((at for at, change in feed.events if change.kind in MARKED_EVENT_KINDS), None)
     cache_keys = {
         "trends": (*sample_key, heights["trends"], marked_at, feed.verdict and feed.verdict.condition),
@@ -78,14 +79,17 @@ def fill_panels(
 
 def draw_trends(feed: Feed, width: int, height: int, braille: bool) -> PanelContent:
     """Requests, errors, latency and lag of the last minutes side by side; in one line if there is no room for more."""
-    title, samples = f"LAST {RETENTION_S / 60:.0f} MIN", feed.session.history
+    title, samples = f"LAST {feed.charts.label.upper()} (z)", feed.chart_samples
     if not samples:
         message = f"the first measurement follows after {SAMPLE_INTERVAL_S:g} s"
         return title if height > 1 else "", [line(Cell(f" {message}"[:width], MUTED))]
-    if feed.verdict and feed.verdict.condition is Condition.HEALTHY:
+    if feed.verdict and feed.verdict.condition is Condition.HEALTHY and not feed.is_replay:
         ends_s = samples[-1].at_s // HEALTHY_REDRAW_INTERVAL_S * HEALTHY_REDRAW_INTERVAL_S
-        samples = tuple(sample for sample in samples if sample.at_s <= ends_s) or samples
-    curves, now_s = make_cluster_series(samples), samples[-1].at_s
+        earlier = tuple(sample for sample in samples if sample.at_s <= ends_s)
+        samples = earlier if earlier and ends_s - earlier[-1].at_s < HEALTHY_REDRAW_INTERVAL_S else samples
+    curves, now_s = make_cluster_series(samples, feed.charts.span_s), samples[-1].at_s
+    if height <= MIN_GRAPH_HEIGHT and feed.charts.span_s > RETENTION_S:  # there is no line for the title
+        curves = (replace(curves[0], title=f"{feed.charts.label}: {curves[0].title}"), *curves[1:])
     if height < MIN_GRAPH_HEIGHT:
         return "", [_draw_sparklines(curves, now_s, width)]
     graph_width = (width - GRAPH_GAP * (len(curves) - 1)) // len(curves)

@@ -38,11 +38,11 @@ def draw_current_run(feed: Feed, driver: RunbookDriver, width: int) -> list[Cont
     if driver.is_active:
         stage = f": {driver.task.title}" if driver.task else ""
         lines.append(paragraph(Cell(" ► runbook  ", CHANGING), f"{driver.title}{stage} (r)", width))
-    run = feed.session.run
+    run = feed.run
     lease = feed.snapshot.lease if feed.snapshot else None
     if run is not None and run.outcome is None:
         lines += _draw_progress(feed, run, width)
-    elif lease and not lease.ours:
+    elif lease and (feed.is_replay or not lease.ours):
         lines.append(paragraph(Cell(f" ► {lease.owner}  ", CHANGING), lease.says, width))
     elif run is not None and not driver.is_active:
         result = OUTCOME_CELLS[run.outcome or Outcome.UNKNOWN]

@@ -93,7 +93,7 @@ class Dashboard(NodesView):
         if not self._is_built:
             return action in ("help", "leave")
         if action == "progress":
-            return self._feed.session.run is not None
+            return self._feed.run is not None
         if action == "reverse":
             return self._feed.reversal is not None
         return super().check_action(action, parameters)
@@ -120,6 +120,8 @@ class Dashboard(NodesView):
 
     def _draw_placeholder(self, width: int) -> list[Content]:
         """Until the first snapshot: the last known state with its age, or an explanation."""
+        if self._feed.is_replay:
+            return []
         state = self._last_state
         return draw_last_state(state, width) if state else [paragraph(" ", LOADING_MESSAGE, width, MUTED)]
 
@@ -187,14 +189,15 @@ class Dashboard(NodesView):
             return [line(Cell(" Watchkeeper  ", KEY_STYLE), Cell(self._cluster, "bold"))]
         from console.tui.screens.dashboard import text as dashboard_text
 
-        session = self._feed.session
-        reason = (session.journal_problem or "read-only") if session.read_only else ""
+        session = self._feed.session if self._feed.connected else None
+        reason = (session.journal_problem or "read-only") if session and session.read_only else ""
         return [dashboard_text.draw_header(self._feed, width, reason, self._driver)]
 
     def _draw_status(self, width: int) -> list[Content]:
         if self._feed.snapshot is None:
             waited = f" for {self._waited_s:.0f} s" if self._waited_s >= SHOW_WAIT_AFTER_S else ""
-            return [line(Cell(f" connecting…{waited}", CHANGING))]
+            activity = "reading the recording" if self._feed.is_replay else "connecting"
+            return [line(Cell(f" {activity}…{waited}", CHANGING))]
         from console.tui.screens.verdict import draw_verdict
 
         return [draw_verdict(self._feed, width)]

@@ -13,7 +13,7 @@ from console.cluster.snapshot import Finding, Health, Snapshot
 from console.presentation.states import present_finding
 from console.tui.feed import Feed
 from console.tui.runbook_driver import RunbookDriver
-from console.tui.screens.title import format_environment
+from console.tui.screens.title import format_environment, format_replay_mark
 from console.tui.widgets.panel import PanelContent
 from console.tui.widgets.rows import draw_rows
 from console.tui.widgets.styled_text import (
@@ -46,6 +46,8 @@ def draw_header(feed: Feed, width: int, read_only_reason: str, driver: RunbookDr
     cells = [Cell(" "), Cell(f"{snapshot.cluster}  ", BOLD)]
     if snapshot.environment:
         cells.append(format_environment(snapshot.environment, snapshot.cluster))
+    if feed.is_replay:
+        return line(format_replay_mark(snapshot), *cells, *_describe_activity(feed, driver))
     if feed.paused:
         cells += [Cell("  "), Cell(f" PAUSED {feed.paused_for_s:.0f} s ", ALERT), Cell(" p resumes", WARN)]
     if read_only_reason:
@@ -64,14 +66,14 @@ def draw_header(feed: Feed, width: int, read_only_reason: str, driver: RunbookDr
 
 def _describe_activity(feed: Feed, driver: RunbookDriver) -> list[Cell]:
     """The runbook or the change that is running, here or in another console."""
-    run, snapshot = feed.session.run, feed.snapshot
+    run, snapshot = feed.run, feed.snapshot
     if driver.is_active:
         return _describe_runbook(driver)
     if run is not None and run.outcome is None:
         answer = "  answer (R)" if run.events and run.events[-1].choices else " (R)"
         return [Cell(f"  ► {run.plan.title}", CHANGING + " bold"), Cell(answer, CHANGING)]
     lease = snapshot.lease if snapshot else None
-    if lease and not lease.ours:
+    if lease and (feed.is_replay or not lease.ours):
         return [Cell(f"  ► {lease.owner}: {lease.says}", CHANGING)]
     notices, keys = feed.interrupted_notices, sorted({notice.key for notice in feed.interrupted_notices})
     return [Cell(f"  ▲ {len(notices)} not finished ({', '.join(keys)})", WARN)] if notices else []

@@ -11,8 +11,8 @@ from textual.content import Content
 
 from console.change.journal import JournalError, PastChange, read_recent_changes
 from console.cluster.assessment.next_step import list_row_findings
-from console.cluster.base.times import format_with_age
-from console.cluster.history.samples import RETENTION_S, SAMPLE_INTERVAL_S
+from console.cluster.base.times import format_clock, format_with_age
+from console.cluster.history.samples import SAMPLE_INTERVAL_S
 from console.cluster.history.series import METRICS_BY_TIER, NOUN_BY_TIER, make_row_series
 from console.cluster.snapshot import Snapshot
 from console.presentation.nodes import present_node
@@ -53,8 +53,8 @@ class DetailScreen(View[None]):
         """The directory of the journal."""
         self._changes: tuple[PastChange, ...] | None = None
         self._problem = ""
-        self._drawn_s: float | None = None
-        """The time of the newest sample in the charts."""
+        self._chart_state: tuple[float, int] | None = None
+        """The time of the newest sample in the charts, and the revision of their history."""
         self._last_run_id: object = None
         """The last run that had ended when the journal was read."""
 
@@ -79,7 +79,8 @@ class DetailScreen(View[None]):
 
     def on_screen_resume(self) -> None:
         """Read the journal again: there may be new records."""
-        self.run_worker(self._read_journal(), group="journal", exclusive=True)
+        if self._feed.connected:
+            self.run_worker(self._read_journal(), group="journal", exclusive=True)
 
     def action_actions(self) -> None:
         self.open_menu((self._node_name,))
@@ -95,11 +96,11 @@ class DetailScreen(View[None]):
 
     def _show(self, _: Snapshot) -> None:
         redraw_blocks(self, "facts", "changed", "done")
-        samples = self._feed.session.history
-        if samples and samples[-1].at_s != self._drawn_s:  # there are several snapshots between two samples
-            self._drawn_s = samples[-1].at_s
+        samples = self._feed.chart_samples
+        if samples and (state := (samples[-1].at_s, self._feed.charts.revision)) != self._chart_state:
+            self._chart_state = state  # there are several snapshots between two samples
             redraw_blocks(self, "charts" if self.has_class("wide") else "charts-between")
-        run = self._feed.session.run
+        run = self._feed.run
         if run is not None and run.outcome is not None and run.id != self._last_run_id:
             self._last_run_id = run.id
             self.on_screen_resume()
@@ -127,15 +128,15 @@ class DetailScreen(View[None]):
 
     def _draw_charts(self, width: int) -> list[Content]:
         """One chart per line on a wide screen, two on a narrow one."""
-        snapshot, samples = self._feed.snapshot, self._feed.session.history
+        snapshot, samples = self._feed.snapshot, self._feed.chart_samples
         if snapshot is None or self._tier not in METRICS_BY_TIER or width < 40:
             return []
         wide = self.has_class("wide")
-        title = heading(f"LAST {RETENTION_S / 60:.0f} MIN", width)
+        title = heading(f"LAST {self._feed.charts.label.upper()}", width)
         if not samples:
             message = f"collecting data: first sample after {SAMPLE_INTERVAL_S:g} s"
             return [title, paragraph("  ", message, width, MUTED), Content("")]
-        curves = make_row_series(samples, self._tier, self._node_name)
+        curves = make_row_series(samples, self._tier, self._node_name, self._feed.charts.span_s)
         if not any(curve.known_values for curve in curves):
             return [title, line(Cell("  no data in this period", MUTED)), Content("")]
         now_s = samples[-1].at_s
@@ -144,7 +145,7 @@ class DetailScreen(View[None]):
         charts = [draw_chart(curve, now_s, chart_width, CHART_HEIGHTS[wide], braille) for curve in curves]
         rows = charts if wide else _pair_charts(charts, chart_width)
         lines = [title, *(line(*row) for block in rows for row in block)]
-        return [*lines, *_draw_axis(snapshot, now_s - samples[0].at_s, chart_width, width), Content("")]
+        return [*lines, *_draw_axis(self._feed, now_s - samples[0].at_s, chart_width, width), Content("")]
 
     def _draw_events(self, width: int) -> list[Content]:
         events = self._feed.events.list_for_node(self._node_name)
@@ -155,6 +156,8 @@ class DetailScreen(View[None]):
 
     def _draw_changes(self, width: int) -> list[Content]:
         lines = [heading("RECENT CHANGES", width)]
+        if self._feed.is_replay:
+            return [*lines, *self._draw_recorded_changes(width)]
         if self._problem:
             return [*lines, paragraph(Cell("  ? unknown  ", UNKNOWN), self._problem, width)]
         if self._changes is None:
@@ -167,6 +170,14 @@ class DetailScreen(View[None]):
             lines.append(line(Cell("  none in the newest journal records", MUTED)))
         return lines
 
+    def _draw_recorded_changes(self, width: int) -> list[Content]:
+        now, key = self._feed.newest_time, ("action", self._node_name)
+        own = (entry for entry in self._feed.recorded_actions if (entry.kind, entry.subject) == key and entry.at <= now)
+        return [
+            paragraph(Cell(f"  {format_with_age(entry.at, now)}  ", MUTED), entry.message, width, indent=4)
+            for entry in reversed(list(own)[-MAX_RECENT_ITEMS:])
+        ] or [line(Cell("  none is known before this time", MUTED))]
+
     def _draw_change(self, change: PastChange, width: int) -> list[Content]:
         now = self._feed.snapshot.at if self._feed.snapshot else change.at
         when = f"  {format_with_age(change.at, now)}  "
@@ -174,13 +185,14 @@ class DetailScreen(View[None]):
         return [head, paragraph("    ", change.explanation, width, MUTED)] if change.explanation else [head]
 
 
-def _draw_axis(snapshot: Snapshot, period_s: float, chart_width: int, width: int) -> list[Content]:
-    start_label = f"{'':{AXIS_LABEL_WIDTH + 1}}-{RETENTION_S / 60:.0f} min"
-    axis = line(Cell(f"{start_label}{'now':>{max(3, chart_width - len(start_label))}}", MUTED))
-    if period_s >= 0.95 * RETENTION_S:
+def _draw_axis(feed: Feed, period_s: float, chart_width: int, width: int) -> list[Content]:
+    start_label = f"{'':{AXIS_LABEL_WIDTH + 1}}-{feed.charts.label}"
+    end_label = format_clock(feed.newest_time) if feed.is_replay else "now"
+    axis = line(Cell(f"{start_label}{end_label:>{max(3, chart_width - len(start_label))}}", MUTED))
+    if period_s >= 0.95 * feed.charts.span_s:
         return [axis]
-    since = snapshot.at - timedelta(seconds=period_s)
-    message = f"data since {format_with_age(since, snapshot.at)}, when this console was started"
+    since = feed.newest_time - timedelta(seconds=period_s)
+    message = f"data since {format_with_age(since, feed.newest_time)}"
     return [axis, paragraph("  ", message, width, MUTED)]
 
 

@@ -1,0 +1,28 @@
+"""The recorded charts as text."""
+
+from datetime import UTC, datetime, timedelta
+
+from console.cli.common.echo import echo
+from console.cli.common.settings import DurationRange
+from console.cluster.base.duration import format_duration
+from console.cluster.base.times import format_time
+from console.cluster.history.series import NOUN_BY_TIER, make_cluster_series, make_row_series
+from console.replay.archive import Archive
+
+MAX_SPAN_S = 7 * 86400
+
+
+def print_charts(archive: Archive, period: str, name: str) -> None:
+    """The range of each chart of a node, or of the whole cluster. Raises RecordingError or click.BadParameter."""
+    now, span_s = datetime.now(UTC), DurationRange(MAX_SPAN_S).convert(period, None, None)
+    samples = archive.recording.read_samples(now - timedelta(seconds=span_s), now)
+    of_node = (series for tier in NOUN_BY_TIER for series in make_row_series(samples, tier, name))
+    charts = [series for series in (of_node if name else make_cluster_series(samples)) if series.known_values]
+    if not charts:
+        echo(f"no values of {name or archive.cluster} were recorded in the last {format_duration(span_s)}")
+        return
+    echo(f"{name or archive.cluster} since {format_time(datetime.fromtimestamp(samples[0].at_s, UTC), now=now)}")
+    for series in charts:
+        highest, at_s = max((value, at_s) for at_s, value in series.points if value is not None)
+        values = f"{min(series.known_values):g} to {highest:g} {series.unit}".rstrip()
+        echo(f"  {series.title}: {values}, highest near {format_time(datetime.fromtimestamp(at_s, UTC), now=now)}")

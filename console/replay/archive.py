@@ -1,0 +1,72 @@
+"""What is stored about the past of one cluster: its recording, and what operators did."""
+
+import re
+from datetime import datetime, timedelta
+from pathlib import Path
+
+from console.change.journal import JournalError
+from console.change.journal.history import read_timeline
+from console.cluster.base.immutable import Immutable
+from console.cluster.base.times import format_time
+from console.cluster.events.timeline_entry import TimelineEntry
+from console.ports.config.clusterfile import ClusterFile
+from console.recording.database import RecordingError
+from console.recording.export import export_period
+from console.recording.location import find_recording_path
+from console.recording.reader import Recording
+
+MAX_DAMAGE_NOTES = 3
+EXPORT_MARGIN = timedelta(minutes=15)
+"""By default, an export reaches this far before and after a moment."""
+
+
+class Archive(Immutable):
+    """The recording and the journal of a cluster on this machine, or an exported file."""
+
+    recording: Recording
+    cluster: str
+    state_dir: Path | None = None
+    """None for an exported file, which contains its entries of the journal."""
+
+    @classmethod
+    def from_cluster(cls, file: ClusterFile, state_dir: Path) -> "Archive":
+        return cls(Recording(find_recording_path(file, state_dir)), file.table.name, state_dir)
+
+    @classmethod
+    def from_export(cls, path: Path) -> "Archive":
+        """Raises RecordingError."""
+        recording = Recording(path)
+        return cls(recording, recording.read_info().cluster)
+
+    def read_actions(self) -> tuple[tuple[TimelineEntry, ...], list[str]]:
+        """What operators did, oldest first, and the problem if that is unknown. Raises RecordingError."""
+        if self.state_dir is None:
+            return tuple(self.recording.read_actions()), []
+        try:
+            return read_timeline(None, self.state_dir, self.cluster), []
+        except JournalError as error:
+            return (), [f"The actions of operators are missing. {error}"]
+
+    def export(self, target: Path, start: datetime, end: datetime) -> list[str]:
+        """Write a period to a new file; return a summary, and what is missing. Raises RecordingError."""
+        if end < start:
+            raise RecordingError(f"The period ends at {format_time(end)}, before its start at {format_time(start)}")
+        actions, problems = self.read_actions()
+        export_period(self.recording, target, start, end, actions)
+        copy = Recording(target)
+        periods = copy.list_periods()
+        first, last = periods[0].start, periods[-1].end
+        period = f"{format_time(first, zone=False)} to {format_time(last, now=first)}"
+        return [f"Exported {period} as {target}", *copy.read_info().damage, *problems]
+
+
+def shorten_damage(notes: list[str]) -> list[str]:
+    """As many as fit on a screen or in a report."""
+    more = len(notes) - MAX_DAMAGE_NOTES
+    return notes[:MAX_DAMAGE_NOTES] + [f"{more} more: `watchkeeper --plain replay` lists all damage"] * (more > 0)
+
+
+def make_file_stem(*parts: str | datetime) -> str:
+    """`replay-shop-20261123T031000Z`."""
+    texts = (part if isinstance(part, str) else f"{part:%Y%m%dT%H%M%SZ}" for part in parts)
+    return "-".join(re.sub(r"[^A-Za-z0-9-]", "_", text)[:80] for text in texts)

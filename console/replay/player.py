@@ -1,0 +1,104 @@
+"""Moves through a recording: to a time, by snapshots, and from event to event."""
+
+from collections.abc import Iterator
+from datetime import datetime, timedelta
+
+from console.cluster.base.immutable import Immutable
+from console.cluster.base.times import format_time
+from console.cluster.incidents.incident import Incident
+from console.cluster.snapshot import Snapshot
+from console.ports.config.clusterfile import ClusterFile
+from console.recording.database import RecordingError
+from console.recording.reader import Event, Frame
+from console.replay.archive import Archive
+
+RECENT_EVENTS = timedelta(hours=1)
+MAX_FRAME_DISTANCE = timedelta(seconds=15)
+"""A snapshot that is further than this from a time does not show that time."""
+SEARCH_DISTANCES = (timedelta(minutes=10), timedelta(hours=6), timedelta(days=3650))
+"""The next event is usually near, and reading all events of a week takes long."""
+
+
+class Moment(Immutable):
+    """A position in a recording."""
+
+    frame: Frame
+    note: str = ""
+    """Why it is not the requested one, or what was skipped to reach it."""
+
+    @property
+    def snapshot(self) -> Snapshot:
+        return self.frame.snapshot
+
+    @property
+    def at(self) -> datetime:
+        return self.snapshot.at
+
+
+class Player:
+    """Every method reads the file, and raises RecordingError if that is impossible."""
+
+    def __init__(self, archive: Archive) -> None:
+        self.archive = archive
+        self._recording = archive.recording
+
+    def seek(self, at: datetime, *, later: bool = False) -> Moment:
+        """The last snapshot at or before a time, or with `later` the first at or after it; else the nearest one."""
+        frame = self._recording.read_frame(at)
+        if frame is None:
+            raise RecordingError(f"{self._recording.path} has no readable snapshot: it is empty or damaged")
+        if later and frame.snapshot.at < at:
+            following = self._recording.read_next(frame)
+            frame = following if following and following.snapshot.at >= at else frame
+        if abs(frame.snapshot.at - at) <= MAX_FRAME_DISTANCE:
+            return Moment(frame)
+        side = "last one before" if frame.snapshot.at < at else "first one after"
+        return Moment(frame, f"No snapshot of {format_time(at, now=frame.snapshot.at)}; this is the {side} it")
+
+    def step(self, start: Moment, direction: int) -> Moment:
+        """The next snapshot, or with a negative direction the previous one."""
+        frame = (self._recording.read_next if direction > 0 else self._recording.read_previous)(start.frame)
+        if frame is None:
+            return Moment(start.frame, f"{'End' if direction > 0 else 'Start'} of the recording")
+        first, last = (start.at, frame.snapshot.at) if direction > 0 else (frame.snapshot.at, start.at)
+        period = f"from {format_time(first, now=last, zone=False)} to {format_time(last, now=first)}"
+        if last < first:
+            return Moment(frame, f"The clock was set back {period}")
+        return Moment(frame, f"No snapshots {period}" if last - first > MAX_FRAME_DISTANCE else "")
+
+    def skip(self, start: Moment, seconds: float) -> Moment:
+        return self.seek(start.at + timedelta(seconds=seconds), later=seconds > 0)
+
+    def find_event(self, start: Moment, direction: int) -> Moment:
+        """The snapshot that shows the next event, or with a negative direction the previous one."""
+        for at in self._list_event_times(start.at, direction):
+            moment = self.seek(at, later=True)
+            if (moment.at - start.at) * direction > timedelta():
+                return moment
+        return Moment(start.frame, f"No {'later' if direction > 0 else 'earlier'} event")
+
+    def read_recent_events(self, moment: Moment) -> list[Event]:
+        """The events up to a moment, oldest first."""
+        return self._recording.read_events(moment.at - RECENT_EVENTS, moment.at)
+
+    def _list_event_times(self, start: datetime, direction: int) -> Iterator[datetime]:
+        near = start
+        for distance in SEARCH_DISTANCES:
+            far = start + distance * direction
+            events = self._recording.read_events(min(near, far), max(near, far))
+            yield from sorted({at for at, _ in events} - {near}, reverse=direction < 0)
+            near = far
+
+
+def find_first_sign(incident: Incident) -> datetime:
+    """When a row of the timeline became visible: an incident starts earlier, at the last success."""
+    seen = () if incident.is_remembered else (problem.started_at for problem in incident.problems)
+    return min(seen, default=incident.started_at)
+
+
+class ReplayStart(Immutable):
+    """Where a replay begins, and the cluster that "back to live" opens; an exported file has none."""
+
+    player: Player
+    moment: Moment
+    file: ClusterFile | None

@@ -1,0 +1,124 @@
+"""The report of one incident: impact, cause, sequence and the actions of operators, limited to one page."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime, timedelta
+from operator import itemgetter
+
+from console.cluster.base.immutable import Immutable
+from console.cluster.base.times import format_time
+from console.cluster.history.series import Series, make_cluster_series
+from console.cluster.incidents.incident import Incident, Level, describe_interruptions, format_length
+from console.cluster.incidents.naming import join_subjects
+from console.cluster.text import clean
+from console.presentation.incidents import describe_length
+from console.presentation.rows import Row, Section
+from console.recording.database import RecordingError
+from console.replay.archive import Archive, shorten_damage
+
+MAX_SEQUENCE_ROWS, MAX_ACTION_ROWS = 12, 5
+MAX_TEXT_LENGTH = 300
+MIN_CHART_MARGIN_S = 60.0
+"""Charts begin at least this long before the incident, and end as long after it."""
+
+
+class IncidentReport(Immutable, kw_only=True):
+    """Its texts are safe for a terminal; other formats must escape them."""
+
+    incident: Incident
+    title: str
+    subtitle: str
+    sections: tuple[Section, ...]
+    charts: tuple[Series, ...]
+    """Their times are in seconds since 1970."""
+    chart_start: datetime
+    chart_end: datetime
+    notes: tuple[str, ...]
+    """What the report lacks."""
+
+
+def read_report(archive: Archive, incident: Incident, now: datetime) -> IncidentReport:
+    """The report of a row of the timeline; without a recording it has no charts. `now` ends an open incident."""
+    last = max(incident.started_at, incident.ended_at or now)
+    margin = timedelta(seconds=max(MIN_CHART_MARGIN_S, incident.get_offset_s(last) / 5))
+    start, end = incident.started_at - margin, last + margin
+    samples, notes = (
+        [],
+        ["The servers reported this afterwards: no console observed its start"] * incident.is_remembered,
+    )
+    try:
+        notes += archive.read_actions()[1]
+        if archive.recording.exists():
+            samples = archive.recording.read_samples(start, end)
+            notes += shorten_damage(archive.recording.find_damage(start, end))
+    except RecordingError as error:
+        notes.append(str(error))
+    charts = tuple(chart for chart in make_cluster_series(samples, (end - start).total_seconds()) if chart.known_values)
+    if not charts:
+        notes.append("There are no charts, because this time is not in the recording")
+    actions = ((action.at, action.describe()) for action in incident.actions)
+    rows_by_title = {
+        "Impact": list(_describe_impact(incident, last)),
+        "Cause": [Row("cause", incident.cause.text), Row("evidence", incident.cause.evidence)],
+        "Sequence": _make_rows(_list_sequence(incident), incident, MAX_SEQUENCE_ROWS),
+        "Actions of operators": _make_rows(actions, incident, MAX_ACTION_ROWS) or [Row("", "none is known")],
+    }
+    return IncidentReport(
+        incident=incident,
+        title=clean(incident.title),
+        subtitle=clean(f"Cluster {archive.cluster}, {format_time(incident.started_at)}, {incident.kind} {incident.id}"),
+        sections=tuple(
+            Section(title, [Row(row.label, clean(row.value, MAX_TEXT_LENGTH)) for row in rows if row.value])
+            for title, rows in rows_by_title.items()
+        ),
+        charts=charts,
+        chart_start=start,
+        chart_end=end,
+        notes=tuple(f"{clean(note, MAX_TEXT_LENGTH)}." for note in notes),
+    )
+
+
+def _describe_impact(incident: Incident, last: datetime) -> Iterator[Row]:
+    for service in ("writes", "requests"):
+        parts = [part for part in incident.interruptions if part.service == service]
+        unaffected = (
+            "unknown: not observed"
+            if incident.is_remembered or not incident.is_start_known
+            else "no failure was observed"
+        )
+        yield Row(service, describe_interruptions(*parts).removeprefix(f"{service} ") if parts else unaffected)
+    length = f"at least {format_length(incident.get_offset_s(last))}" if incident.is_open else describe_length(incident)
+    until = format_time(last, now=incident.started_at)
+    yield Row("duration", f"{length}, {'not over at' if incident.is_open else 'until'} {until}")
+    if unobserved_s := sum(period.duration_s for period in incident.unobserved):
+        yield Row("not observed", f"{format_length(unobserved_s)}; what clients got meanwhile is unknown")
+
+
+def _list_sequence(incident: Incident) -> Iterator[tuple[datetime, str]]:
+    yield incident.started_at, incident.cause.text + ("" if incident.is_start_known else " (then or earlier)")
+    yield from ((consequence.at, consequence.text) for consequence in incident.consequences)
+    for part in incident.interruptions:
+        yield part.started_at, f"{'some ' * part.is_partial}{part.service} began to fail"
+        if part.ended_at:
+            yield part.ended_at, f"{part.service} succeeded again"
+    for period in incident.unobserved:
+        yield period.started_at, f"not observed for {format_length(period.duration_s)}: {period.reason}"
+    recovered: dict[datetime, list[tuple[datetime, str]]] = {}
+    for problem in incident.problems:
+        if problem.ended_at and problem.level in (Level.NODE, Level.APPLICATION):
+            recovered.setdefault(problem.ended_at.replace(microsecond=0), []).append(
+                (problem.ended_at, problem.subject)
+            )
+    for group in recovered.values():
+        yield max(group)[0], f"{join_subjects(subject for _, subject in group)} recovered"
+
+
+def _make_rows(events: Iterable[tuple[datetime, str]], incident: Incident, limit: int) -> Sequence[Row]:
+    """In the order of time; if there are too many, the first and the last ones."""
+    ordered = sorted(events, key=itemgetter(0))
+    rows = [Row(format_time(at, now=incident.started_at, zone=False), text) for at, text in ordered]
+    if len(rows) > limit:
+        kept_last = limit // 3
+        rows[limit - kept_last - 1 : -kept_last] = [
+            Row("…", f"{len(rows) - limit + 1} more: see `watchkeeper timeline`")
+        ]
+    return rows

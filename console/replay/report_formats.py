@@ -1,0 +1,102 @@
+"""An incident report as Markdown, and as one HTML file without scripts or external content."""
+
+from collections.abc import Iterator
+from datetime import datetime
+from functools import partial
+from pathlib import Path
+
+from console.change.journal.files import write_atomically
+from console.change.runbook.html_report import load_template
+from console.change.runbook.markdown_report import escape
+from console.cluster.base.times import format_time
+from console.cluster.history.series import Series
+from console.ports.system.error import OperatorError
+from console.recording.summaries import choose_step_s
+from console.replay.report import IncidentReport
+
+TEMPLATE_PATH = Path(__file__).with_name("report.html")
+TEXT_CHART_WIDTH = 48
+TEXT_CHART_LEVELS = "▁▂▃▄▅▆▇█"
+MAX_GAP_STEPS = 3
+"""Samples that are further apart are not connected."""
+
+
+def render_markdown(report: IncidentReport) -> str:
+    lines = [f"# {escape(report.title)}", "", escape(report.subtitle)]
+    for title, rows in report.sections:
+        items = (f"- {f'**{row.label}** ' if row.label else ''}{escape(row.value)}" for row in rows)
+        lines += ["", f"## {title}", "", *items]
+    if report.charts:
+        lines += ["", "## Charts", "", "```text", *draw_text_charts(report, TEXT_CHART_WIDTH), "```"]
+    if report.notes:
+        lines += ["", escape(" ".join(report.notes))]
+    return "\n".join(lines) + "\n"
+
+
+def render_html(report: IncidentReport) -> str:
+    return load_template(TEMPLATE_PATH).render(
+        report=report,
+        charts=[(chart.title, _describe_peak(chart), _make_path(report, chart)) for chart in report.charts],
+        bands=list(_list_bands(report)),
+        position=partial(_to_position, report),
+        time=partial(format_time, now=report.incident.started_at, zone=False),
+    )
+
+
+def save_report(report: IncidentReport, stem: Path) -> None:
+    """Write both formats, readable by their owner only. Raises OperatorError."""
+    try:
+        write_atomically(stem.with_suffix(".md"), render_markdown(report))
+        write_atomically(stem.with_suffix(".html"), render_html(report))
+    except OSError as error:
+        fix = "`watchkeeper report` prints it"
+        raise OperatorError(f"Cannot save the report in {stem.parent}: {error.strerror}. {fix}") from None
+
+
+def draw_text_charts(report: IncidentReport, width: int) -> Iterator[str]:
+    """One line for each chart, then the interruptions and the times. A space is a time without a value."""
+    for chart in report.charts:
+        levels, previous_column = [-1] * width, 0
+        for position, height, is_connected in _list_points(report, chart):
+            column = min(width - 1, int(position * width))
+            for filled in range(min(previous_column + 1, column) if is_connected else column, column + 1):
+                levels[filled] = max(levels[filled], round(height * (len(TEXT_CHART_LEVELS) - 1)))
+            previous_column = column
+        bars = "".join(" " if level < 0 else TEXT_CHART_LEVELS[level] for level in levels)
+        yield f"{chart.title:<9}{bars} {_describe_peak(chart)}"
+    failing = {n for start, end in _list_bands(report) for n in range(int(start * width), int(end * width) + 1)}
+    if failing:
+        yield f"{'failing':<9}{''.join('▲' if n in failing else ' ' for n in range(width))}".rstrip()
+    start, end = (format_time(at, now=report.chart_start, zone=False) for at in (report.chart_start, report.chart_end))
+    yield f"{'UTC':<9}{start} {end:>{width - len(start) - 1}}"
+
+
+def _to_position(report: IncidentReport, at: datetime) -> float:
+    """From 0 at the start of the charts to 1 at their end."""
+    return max(0.0, min(1.0, (at - report.chart_start) / (report.chart_end - report.chart_start)))
+
+
+def _list_bands(report: IncidentReport) -> Iterator[tuple[float, float]]:
+    for part in report.incident.interruptions:
+        yield _to_position(report, part.started_at), _to_position(report, part.ended_at or report.chart_end)
+
+
+def _list_points(report: IncidentReport, chart: Series) -> Iterator[tuple[float, float, bool]]:
+    """Position and height of each value from 0 to 1, and whether it follows the previous one without a gap."""
+    top, previous_s = max(chart.known_values) or 1.0, None
+    for at_s, value in chart.points:
+        if value is not None:
+            is_connected = previous_s is not None and at_s - previous_s <= MAX_GAP_STEPS * choose_step_s(chart.span_s)
+            yield (at_s - report.chart_start.timestamp()) / chart.span_s, max(0.0, value / top), is_connected
+        previous_s = None if value is None else at_s
+
+
+def _make_path(report: IncidentReport, chart: Series) -> str:
+    """The line of a chart in an SVG square of size 100; `h0` shows a single value as a dot."""
+    points = _list_points(report, chart)
+    return "".join(f"{'L' if joins else 'M'}{100 * x:.2f} {100 * (1 - y):.1f}h0" for x, y, joins in points)
+
+
+def _describe_peak(chart: Series) -> str:
+    peak = max(chart.known_values)
+    return f"max {round(peak, 0 if peak >= 10 else 2):g}{'' if chart.unit == '/s' else ' '}{chart.unit}"

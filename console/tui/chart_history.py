@@ -1,0 +1,65 @@
+"""The period that the charts show, and its samples from the recording."""
+
+import time
+from collections.abc import Sequence
+from datetime import datetime, timedelta
+from operator import attrgetter
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from console.ports.system.error import OperatorError
+
+if TYPE_CHECKING:
+    from console.cluster.history.samples import Sample
+    from console.recording.reader import Recording
+
+SPAN_LABELS = {900: "15 min", 3600: "1 h", 6 * 3600: "6 h", 86400: "24 h", 7 * 86400: "7 days"}
+"""By length in seconds."""
+SHORTEST_SPAN_S = min(SPAN_LABELS)
+RELOAD_INTERVAL_S = 600.0
+"""Less than the time for which a session keeps its own samples."""
+
+
+class ChartHistory:
+    """Shared by the charts of all screens."""
+
+    def __init__(self) -> None:
+        self.span_s = SHORTEST_SPAN_S
+        self.recorded: tuple[Sample, ...] = ()
+        self.revision = 0
+        """Changes whenever the period or the recorded samples do."""
+        self._loaded_s: float | None = None
+
+    @property
+    def label(self) -> str:
+        return SPAN_LABELS[self.span_s]
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether the session will soon forget samples that the charts show."""
+        is_old = self._loaded_s is not None and time.monotonic() - self._loaded_s > RELOAD_INTERVAL_S
+        return is_old and self.span_s > SHORTEST_SPAN_S
+
+    def select_next_span(self) -> None:
+        self.span_s = next((span_s for span_s in SPAN_LABELS if span_s > self.span_s), SHORTEST_SPAN_S)
+        self.revision += 1
+
+    def load(self, recording: "Recording", end: datetime, end_s: float) -> None:
+        """Read the period before `end`, which is `end_s` by the clock of the charts; call it in a thread."""
+        span_s, offset_s, self._loaded_s = self.span_s, end_s - end.timestamp(), time.monotonic()
+        try:
+            samples = recording.read_samples(end - timedelta(seconds=span_s), end)
+        except OperatorError:  # the recorder reports its problems; the charts then show what this session has seen
+            samples = []
+        if span_s == self.span_s:
+            self.recorded = tuple(replace(sample, at_s=sample.at_s + offset_s) for sample in samples)
+            self.revision += 1
+
+    def combine(self, recent: "Sequence[Sample]") -> "tuple[Sample, ...]":
+        """The recorded and these recent samples, oldest first; the last recent one ends the period."""
+        if not recent:
+            return ()
+        end_s = recent[-1].at_s
+        earlier = (sample for sample in self.recorded if end_s - self.span_s < sample.at_s < end_s)
+        return tuple(sorted((*earlier, *recent), key=attrgetter("at_s")))

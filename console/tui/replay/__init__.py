@@ -1,0 +1,1 @@
+"""Replay in the console: the usual screens, fed from a recording."""

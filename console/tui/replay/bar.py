@@ -1,0 +1,46 @@
+"""The two lines above the key bar during a replay: what is shown, and the keys that move."""
+
+from textual.content import Content
+
+from console.cluster.base.times import format_clock
+from console.cluster.events.grouping import group_changes
+from console.cluster.text import clean
+from console.tui.commands import list_commands
+from console.tui.feed import Feed
+from console.tui.keymap import Keymap
+from console.tui.replay.feed import ReplayFeed
+from console.tui.screens.verdict import CONDITION_CELLS
+from console.tui.widgets.styled_text import ALERT, KEY_STYLE, MUTED, WARN, Cell, line
+
+KEY_GROUPS = {
+    "live": ("live",),
+    "step": ("step-back", "step"),
+    "event": ("previous-event", "next-event"),
+    "minute": ("minute-back", "minute"),
+    "go to": ("seek",),
+    "export": ("export",),
+}
+"""The commands for each label, the most important first."""
+
+
+def draw_replay_bar(feed: ReplayFeed, live_feed: Feed, keymap: Keymap, width: int, has_live: bool) -> list[Content]:
+    keys = {command.id: keymap.format_keys(command).split()[0] for command in list_commands("replay")}
+    cells: list[Cell] = []
+    for label, names in KEY_GROUPS.items():
+        if has_live or label != "live":
+            cells += [Cell(f" {' '.join(keys[f'replay.{name}'] for name in names)} ", KEY_STYLE), Cell(f"{label} ")]
+    if live_feed.verdict is not None:  # an operator who studies the past must notice a new failure
+        cells[2:2] = [CONDITION_CELLS[live_feed.verdict.condition], Cell("  ")]
+    badge = [Cell(" REPLAY ", ALERT), Cell(" DAMAGED, see timeline " if feed.damage else " ", WARN)]
+    text, style = _describe_moment(feed)
+    return [line(*badge, Cell(clean(text, max(10, width - line(*badge).cell_length)), style)), line(*cells)]
+
+
+def _describe_moment(feed: ReplayFeed) -> Cell:
+    if feed.moment.note:
+        return Cell(feed.moment.note, WARN)
+    if not feed.events.changes:
+        return Cell("no event in the hour before", MUTED)
+    newest = feed.events.changes[0][0]
+    events = group_changes(newest, (change for at, change in reversed(feed.events.changes) if at == newest))
+    return Cell(f"last event {format_clock(newest, zone=False)}: {'; '.join(event.message for event in events)}")

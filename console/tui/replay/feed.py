@@ -1,0 +1,85 @@
+"""The data source of the screens during a replay. It has no session, so no screen can reach the cluster."""
+
+import asyncio
+from collections.abc import Callable
+from typing import Never
+
+from textual.dom import DOMNode
+
+from console.cluster.assessment.verdict import judge_cluster
+from console.cluster.events.grouping import EventLog
+from console.cluster.events.timeline_entry import to_timeline_entry
+from console.cluster.history.samples import Sample, make_sample
+from console.cluster.incidents.tracker import IncidentTracker
+from console.ports.system.error import OperatorError
+from console.replay.archive import shorten_damage
+from console.replay.player import Moment, Player
+from console.tui.feed import MAX_EVENTS, NOT_IN_REPLAY, Feed
+
+
+class ReplayFeed(Feed):
+    """Publishes one recorded moment at a time."""
+
+    is_replay = True
+
+    def __init__(self, owner: DOMNode, player: Player, moment: Moment) -> None:
+        super().__init__(owner)
+        self.player = player
+        self.archive = player.archive
+        self.moment = moment
+
+    @property
+    def session(self) -> Never:
+        raise OperatorError(NOT_IN_REPLAY)
+
+    @property
+    def chart_samples(self) -> tuple[Sample, ...]:
+        return self.charts.combine([make_sample(self.moment.snapshot, self.moment.at.timestamp())])
+
+    async def move(self, find: Callable[[Player, Moment], Moment]) -> None:
+        """Show the moment that is found from the current one. Raises RecordingError."""
+        self.moment, self.events = await asyncio.to_thread(self._read_moment, find)
+        self.snapshot = self.newest_snapshot = self.moment.snapshot
+        self.verdict = judge_cluster(self.snapshot)
+        self.refresh()
+
+    async def load_charts(self) -> None:
+        await self.move(lambda _, current: current)
+
+    async def load_background(self) -> None:
+        """Read what does not depend on the moment; the search for damage reads the whole file."""
+        try:
+            self.recorded_actions, self.damage = await asyncio.to_thread(self.player.archive.read_actions)
+            self.tracker = await asyncio.to_thread(self._read_incidents)
+            self.refresh()
+            self.damage = shorten_damage(
+                self.damage + await asyncio.to_thread(self.player.archive.recording.find_damage)
+            )
+        except OperatorError as error:
+            self.damage = [str(error)]
+        self.refresh()
+
+    def refresh(self) -> None:
+        if self.snapshot is not None:
+            self.change_signal.publish(self.snapshot)
+
+    def set_paused(self, paused: bool) -> None:
+        """A replay moves only on request."""
+
+    def _read_incidents(self) -> IncidentTracker:
+        """All of the recording, so that the timeline also leads to later moments."""
+        recording = self.player.archive.recording
+        tracker = IncidentTracker(recording.read_incidents())
+        explained = {(entry.at, entry.subject) for incident in tracker.incidents for entry in incident.entries}
+        events = recording.read_events()
+        tracker.events += (
+            to_timeline_entry(at, change) for at, change in events if (at, change.subject) not in explained
+        )
+        return tracker
+
+    def _read_moment(self, find: Callable[[Player, Moment], Moment]) -> tuple[Moment, EventLog]:
+        moment, events = find(self.player, self.moment), EventLog(MAX_EVENTS)
+        for event in self.player.read_recent_events(moment)[-MAX_EVENTS:]:
+            events.appendleft(event)
+        self.charts.load(self.player.archive.recording, moment.at, moment.at.timestamp())
+        return moment, events

@@ -1,0 +1,46 @@
+"""The console of `watchkeeper replay`: it never opens a session, so it needs no cluster and no credentials."""
+
+from pathlib import Path
+from typing import Never
+
+from console.ports.system.error import OperatorError
+from console.replay.player import ReplayStart
+from console.tui.app import Console
+from console.tui.feed import NOT_IN_REPLAY
+from console.tui.replay.feed import ReplayFeed
+from console.tui.themes import ThemeLibrary
+
+
+class ReplayConsole(Console):
+    """Shows only a recording."""
+
+    def __init__(
+        self, start: ReplayStart, state_dir: Path, themes: ThemeLibrary, *, config_dir: Path, live: bool = True
+    ) -> None:
+        cluster = start.player.archive.cluster
+        super().__init__(cluster, _refuse_session, state_dir, themes, config_dir=config_dir, live=live)
+        self.feed = self.replay = ReplayFeed(self, start.player, start.moment)
+        self._file = start.file
+
+    @property
+    def has_live_view(self) -> bool:
+        return self._file is not None
+
+    @property
+    def _saves_last_state(self) -> bool:
+        return False
+
+    def action_replay_end(self) -> None:
+        """End this console, so that the live one opens."""
+        if self._file is None:
+            self.show_notice("This file was opened without its cluster, so there is no live view")
+        else:
+            self._request_quit(self._file)
+
+    async def _follow_session(self) -> None:
+        if self.replay is not None:
+            await self._begin_replay(self.replay)
+
+
+def _refuse_session() -> Never:
+    raise OperatorError(NOT_IN_REPLAY)

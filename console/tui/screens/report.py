@@ -1,0 +1,52 @@
+"""The report of one incident."""
+
+import asyncio
+from datetime import datetime
+from pathlib import Path
+
+from textual.content import Content
+
+from console.ports.system.error import OperatorError
+from console.replay.archive import make_file_stem
+from console.replay.player import find_first_sign
+from console.replay.report import IncidentReport
+from console.replay.report_formats import draw_text_charts, render_markdown, save_report
+from console.tui.commands import make_bindings
+from console.tui.feed import Feed
+from console.tui.screens.text import TextScreen
+from console.tui.widgets.rows import draw_sections
+from console.tui.widgets.styled_text import MUTED, WARN, Cell, heading, line, paragraph
+
+CHART_LABELS_WIDTH = 25
+
+
+class ReportScreen(TextScreen, inherit_bindings=False):
+    """Shows the report, and saves it as Markdown and HTML."""
+
+    BINDINGS = make_bindings("report", "view")
+    key_scope = "report"
+
+    def __init__(self, feed: Feed, report: IncidentReport, folder: Path) -> None:
+        super().__init__(f"Report: {report.title}", self._draw_report, feed, render_markdown(report))
+        self._report = report
+        self._stem = folder / make_file_stem("report", feed.require_archive().cluster, report.incident.id)
+
+    @property
+    def selected_time(self) -> datetime:
+        return find_first_sign(self._report.incident)
+
+    async def action_save(self) -> None:
+        try:
+            await asyncio.to_thread(save_report, self._report, self._stem)
+        except OperatorError as error:
+            self.notify(str(error), severity="error", markup=False)
+        else:
+            self.notify(f"Saved as {self._stem}.html and .md", markup=False, timeout=12)
+
+    def _draw_report(self, width: int) -> list[Content]:
+        report = self._report
+        lines = [paragraph("", report.subtitle, width, MUTED), *draw_sections(report.sections, width)]
+        if report.charts:
+            charts = draw_text_charts(report, max(20, width - CHART_LABELS_WIDTH))
+            lines += [heading("CHARTS", width), *(line(f"  {text}") for text in charts)]
+        return [*lines, *(paragraph(Cell("  ▲ ", WARN), note, width) for note in report.notes)]

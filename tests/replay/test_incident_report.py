@@ -1,0 +1,54 @@
+from pathlib import Path
+
+from msgspec.structs import replace
+
+from console.cluster.incidents.incident import Consequence, Incident
+from console.replay.archive import Archive
+from console.replay.report import read_report
+from console.replay.report_formats import render_html, render_markdown
+from tests.replay.failover import END_S, get_time, record_failover
+
+NOW = get_time(END_S)
+
+
+def read_failure(archive: Archive) -> Incident:
+    [incident] = [incident for incident in archive.recording.read_incidents() if incident.is_failure]
+    return incident
+
+
+def test_both_formats_have_impact_cause_sequence_actions_and_charts(tmp_path: Path) -> None:
+    archive = record_failover(tmp_path)
+    report = read_report(archive, read_failure(archive), NOW)
+    markdown, html = render_markdown(report), render_html(report)
+    for text in ("db1 failed, db2 took over", "(estimated)", "db1 recovered", "start db1 by ann@bastion1", "max "):
+        assert text in markdown
+        assert text in html
+    assert html.count("<svg") == len(report.charts) > 0
+    assert not [word for word in ("http:", "https:", "<script", "src=", "href=") if word in html]
+
+
+def test_a_long_incident_with_markup_in_its_texts_stays_one_safe_page(tmp_path: Path) -> None:
+    archive = record_failover(tmp_path)
+    incident = read_failure(archive)
+    consequences = tuple(Consequence(at=get_time(301), text=f"<script>{n} \x1b[2J\n# [a](b)") for n in range(200))
+    report = read_report(archive, replace(incident, consequences=consequences, actions=incident.actions * 50), NOW)
+    markdown = render_markdown(report)
+    assert len(markdown.splitlines()) <= 55
+    assert "46 more" in markdown
+    assert "db1 recovered" in markdown
+    assert not [text for text in ("<script>", "\x1b", "\n# ") if text in markdown + render_html(report)]
+
+
+def test_time_that_was_not_recorded_has_no_line(tmp_path: Path) -> None:
+    archive = record_failover(tmp_path)
+    report = read_report(archive, replace(read_failure(archive), started_at=get_time(30)), NOW)
+    assert render_html(report).partition('<path d="')[2].partition('"')[0].count("M") == 2
+
+
+def test_a_remembered_incident_without_a_recording_claims_nothing_that_is_unknown(tmp_path: Path) -> None:
+    archive = record_failover(tmp_path)
+    incident = replace(read_failure(archive), is_remembered=True, ended_at=None)
+    archive.recording.path.unlink()
+    markdown = render_markdown(read_report(archive, incident, NOW))
+    for text in ("**requests** unknown", "not over at 03:07:00 UTC", "There are no charts"):
+        assert text in markdown

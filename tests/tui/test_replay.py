@@ -1,0 +1,122 @@
+"""Replay in a console that may change the cluster, and charts that start in the past."""
+
+import asyncio
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+from msgspec.structs import replace
+from textual.pilot import Pilot
+
+from console.change.planning.registry import ACTIONS
+from console.recording.writer import RecordingWriter
+from console.replay.archive import Archive
+from console.tui.app import Console
+from console.tui.commands import list_commands
+from console.tui.feed import NOT_IN_REPLAY
+from console.tui.keymap import Keymap
+from console.tui.screens.node.actions import ActionMenu
+from console.tui.view import View
+from tests.replay.failover import CLUSTER, END_S, get_time, make_snapshot, record_failover
+from tests.tui.fakes import StillSession, opened, shown
+from tests.tui.records import FixedJournal, journal
+
+
+def get_console(pilot: Pilot[int]) -> Console:
+    assert isinstance(pilot.app, Console)
+    return pilot.app
+
+
+async def enter_command(pilot: Pilot[int], text: str) -> None:
+    pilot.app.screen.post_message(View.CommandEntered(text))
+    await asyncio.sleep(0.1)
+
+
+async def press(pilot: Pilot[int], *keys: str) -> None:
+    for key in keys:
+        await pilot.press(key)
+        await asyncio.sleep(0.1)
+
+
+def take_notices(app: Console) -> str:
+    messages = " ".join(notice.message for notice in app._notifications)
+    app.clear_notifications()
+    return messages
+
+
+async def test_keys_move_export_and_return_to_live(tmp_path: Path) -> None:
+    record_failover(tmp_path)
+    async with opened(StillSession(make_snapshot(END_S)), tmp_path) as pilot:
+        app = get_console(pilot)
+        await enter_command(pilot, "replay 03:04")
+        for key, seconds in ((".", 245), ("}", 300), ("n", 310), ("{", 300), (",", 295), (">", 355), ("<", 295)):
+            await press(pilot, key)
+            assert f"REPLAY 2026-11-23 {get_time(seconds):%T} UTC" in shown(pilot, "header")
+        await press(pilot, *"@+5s", "enter")
+        app.live_feed.refresh()
+        await press(pilot, "s", "enter")
+        assert "NO PRIMARY" in shown(pilot, "standing")
+        assert "B live ● HEALTHY" in shown(pilot, "keys")
+        assert "Exported 2026-11-23 03:00:00 to 03:07:00 UTC" in take_notices(app)
+        assert (
+            Archive.from_export(tmp_path / f"replay-{CLUSTER}-20261123T025000Z-20261123T032000Z.sqlite3").cluster
+            == CLUSTER
+        )
+        await press(pilot, "2", "B")
+        assert "REPLAY" not in shown(pilot, "header") + shown(pilot, "keys")
+        await press(pilot, "a")
+        assert isinstance(app.screen, ActionMenu)
+
+
+async def test_no_key_or_command_of_a_replay_reaches_the_session(tmp_path: Path) -> None:
+    record_failover(tmp_path)
+    async with opened(StillSession(make_snapshot(END_S)), tmp_path) as pilot:
+        app = get_console(pilot)
+        await enter_command(pilot, "replay 03:05")
+        dashboard = app.screen
+        for text in (*(f"{action.name} db1" for action in ACTIONS), "drain app1 app2", "runbooks", "interrupted"):
+            await enter_command(pilot, text)
+            assert (app.screen, take_notices(app)) == (dashboard, NOT_IN_REPLAY), text
+        for command in list_commands("dashboard", "view"):
+            if command.id not in ("view.filter", "view.command"):
+                await press(pilot, command.keys.split(",")[0], ".", ",", "enter")
+                assert vars(app.screen)["_feed"] is app.replay, command.id
+                assert "REPLAY" in shown(pilot, "header" if app.screen is dashboard else "title")
+                app.action_view("dashboard")
+        assert not app._reported_errors
+        assert all(name.startswith("theme") for name, *_ in app.list_palette_entries())
+
+
+async def test_a_journal_row_opens_its_moment_unless_that_was_not_recorded(tmp_path: Path) -> None:
+    record_failover(tmp_path)
+    record = next(journal().read_records())
+    records = (replace(record, seq=seconds, run=str(seconds), at=get_time(seconds)) for seconds in (338, 100))
+    async with opened(StillSession(make_snapshot(END_S), FixedJournal(*records)), tmp_path) as pilot:
+        app = get_console(pilot)
+        await press(pilot, "j", "p")
+        origin = app.screen
+        assert "03:01:40 UTC is not in the recording" in take_notices(app)
+        await press(pilot, "down", "p")
+        assert "REPLAY 2026-11-23 03:05:40" in shown(pilot, "header")
+        await press(pilot, "B")
+        assert app.screen is origin
+
+
+async def test_charts_start_in_the_past_and_reach_back_a_week(tmp_path: Path) -> None:
+    with RecordingWriter(tmp_path / "recordings" / f"{CLUSTER}.sqlite3", CLUSTER) as writer:
+        for minutes in (6 * 1440, 1200, 300, 50, 10):
+            writer.append(replace(make_snapshot(0), at=datetime.now(UTC) - timedelta(minutes=minutes)))
+    async with opened(StillSession(make_snapshot(0)), tmp_path) as pilot:
+        await press(pilot, "enter")
+        ages = {"15 MIN": "10 min", "1 H": "50 min", "6 H": "5 h", "24 H": "20 h", "7 DAYS": "6 d"}
+        for label, age in ages.items():
+            assert f"LAST {label}" in shown(pilot, "charts")
+            assert f"{age} ago" in shown(pilot, "charts")
+            await press(pilot, "z")
+
+
+async def test_an_own_key_stays_valid_if_replay_has_it_as_its_default(tmp_path: Path) -> None:
+    (tmp_path / "keys.toml").write_text('"dashboard.actions" = "z"\n"view.findings" = "i"\n"view.journal" = ","\n')
+    assert not Keymap.read(tmp_path).errors
+    async with opened(StillSession(make_snapshot(0)), tmp_path) as pilot:
+        await press(pilot, "z")
+        assert isinstance(pilot.app.screen, ActionMenu)
