@@ -19,6 +19,7 @@ from console.api import (
     parse_digits,
 )
 from plugins._shared.host.installation import LinuxInstallation
+from plugins._shared.inventory import InventoryReader
 from plugins._shared.text import fetch_document
 
 BOOT_ID_FILE = "/proc/sys/kernel/random/boot_id"
@@ -180,4 +181,4 @@ def _parse_meminfo_line(line: str) -> tuple[str, int]:
     raise ValueError(f"{line[:MAX_EXCERPT_LENGTH]!r} is not a line of /proc/meminfo")
 
 
-PROVIDES = {"application": LinuxInstallation, "facts": Linux}
+PROVIDES = {"inventory": InventoryReader, "application": LinuxInstallation, "facts": Linux}

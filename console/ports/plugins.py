@@ -32,7 +32,7 @@ if TYPE_CHECKING:  # not imported before the first frame, to start faster
 
 PORT_NAMES = ("replica_set", "balancer", "health", "shell", "facts", "service", "size", "journal", "probe")
 """Every port that a plugin may provide."""
-INIT_PORT_NAMES = ("config", "address", "application")
+INIT_PORT_NAMES = ("config", "address", "inventory", "application")
 """Readers of existing configurations and installations, which only bundled plugins provide."""
 ENTRY_POINT_GROUP = "watchkeeper.plugins"
 

@@ -140,6 +140,8 @@ def _apply_send(check: ParsedCheck, words: Sequence[str]) -> None:
         check.unsupported.append("computes the path")
     if options.keys() & {"body", "body-lf"}:
         check.unsupported.append("sends a body")
+    if token := re.search(r'"token"\s*:\s*"([^"\\]+)"', options.get("body", "")):
+        check.settings = replace(check.settings, body_token=token[1])
     _set_request(check, options.get("meth", ""), options.get("uri", ""), host)
 
 

@@ -43,6 +43,7 @@ class BalancerDraft(msgspec.Struct):
     """The backend whose health check a server has."""
     backends: dict[str, None] = msgspec.field(default_factory=dict)
     notes: dict[str, None] = msgspec.field(default_factory=dict)
+    check_notes: set[str] = msgspec.field(default_factory=set)
 
     def add_note(self, text: str) -> None:
         """Add a note unless it exists."""
@@ -109,6 +110,7 @@ def _parse_balancer(lines: Sequence[Line], parts: Sequence[str], files: api.File
         servers=tuple(replace(server, backends=tuple(draft.pools[key])) for key, server in draft.servers.items()),
         frontends=tuple(find_frontends(line for line in lines if not line.condition)),
         notes=(*notes, *draft.notes),
+        check_notes=tuple(sorted(draft.check_notes)),
     )
 
 
@@ -180,7 +182,9 @@ def _add_server(draft: BalancerDraft, name: str, host: str, port: int | None, ba
         draft.servers.setdefault(key, server)
         return
     for phrase in check.unsupported:
-        draft.add_note(f"HAProxy {phrase} to check {backend}, which Watchkeeper does not: adapt `health`")
+        note = f"HAProxy {phrase} to check {backend}, which Watchkeeper does not: adapt `health`"
+        draft.add_note(note)
+        draft.check_notes.add(note)
     first = draft.check_backends.setdefault(key, backend)
     if first == backend:
         draft.servers[key] = server

@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from console.ports.config.clusterfile import ClusterFile
-from console.ports.config.init_template import BalancerHost, InitTemplate, render_template
+from console.ports.config.init_template import BalancerHost, InitTemplate
+from console.ports.config.init_text import render_template
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.protocols.written import WrittenBalancer, WrittenFrontend
 from tests.cli.test_init import begun, written

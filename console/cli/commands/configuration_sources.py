@@ -9,6 +9,7 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from console.cli.common.settings import UsageError, get_settings
+from console.cli.setup.hosts import confirm_host_key
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
 from console.ports.config.files import LocalFiles, RemoteFiles
@@ -72,7 +73,7 @@ ParsedSource = tuple[ConfigurationSource, WrittenBalancer, BalancerHost | None]
 """A source, its content, and its host unless that is this machine."""
 
 
-async def read_sources(sources: Sequence[ConfigurationSource]) -> list[ParsedSource]:
+async def read_sources(sources: Sequence[ConfigurationSource], *, asks: bool = False) -> list[ParsedSource]:
     """Read them in order, over one connection per host. Raises UsageError for the first that cannot be read."""
     results: list[ParsedSource] = []
     async with AsyncExitStack() as stack:
@@ -83,7 +84,7 @@ async def read_sources(sources: Sequence[ConfigurationSource]) -> list[ParsedSou
                 if shells is None:
                     shells = _open_shells()
                     stack.push_async_callback(shells.close)
-                files = await _connect(source, shells)
+                files = await _connect(source, shells, asks=asks)
             config = await _read_config(source, files)
             host = BalancerHost(address=files.address, shell_name=files.host) if files.host else None
             results.append((source, config, host))
@@ -111,7 +112,7 @@ def _open_shells() -> Shells:
     return shells
 
 
-async def _connect(source: ConfigurationSource, shells: Shells) -> RemoteFiles:
+async def _connect(source: ConfigurationSource, shells: Shells, *, asks: bool) -> RemoteFiles:
     """The files of a host. Raises UsageError if its key, or that of a jump host, is unknown, or the login fails."""
     address = source.host
     try:
@@ -119,6 +120,8 @@ async def _connect(source: ConfigurationSource, shells: Shells) -> RemoteFiles:
             route = await shells.route(source.host)
             address = route.address
             for host in (*route.jumps, source.host):
+                if asks:
+                    await confirm_host_key(shells, host)
                 await _check_host_key(source, host, shells)
         await shells.on(source.host).run(["true"])
     except ShellError as problem:

@@ -1,8 +1,6 @@
 """The command `init`: writes a cluster file from load balancer configurations and a MongoDB URI."""
 
-import itertools
 import os
-import re
 import shlex
 import sys
 from collections.abc import Callable, Sequence
@@ -24,9 +22,14 @@ from console.cli.commands.status import run_blocking
 from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError, get_settings, with_common_options
 from console.cli.output.connections import print_connection_test
+from console.cli.setup import questions
+from console.cli.setup.discovery import discover_site
+from console.cli.setup.secret_files import store_secrets
 from console.cluster.text import clean, pluralize
 from console.ports.config.clusterfile import MAX_FILE_BYTES, ClusterFile
-from console.ports.config.init_template import InitTemplate, render_template
+from console.ports.config.init_template import InitTemplate
+from console.ports.config.init_text import render_template
+from console.ports.config.locations import get_site_dir
 from console.ports.protocols.written import ReadsSet, WrittenSet
 from console.ports.system.query_secrets import mask_query
 
@@ -34,7 +37,6 @@ T = TypeVar("T")
 SOURCE_METAVAR = "[NAME=]FILE|[NAME=]ssh://[USER@]HOST[:PORT]/FILE"
 WRITE_PROBE_QUESTION = "Test writes regularly, with one small document in the database `watchkeeper`"
 TOKEN_PLUGINS = {"/api/v1/app/health-check": "passwork"}
-ENV_VAR_PATTERN = re.compile(r"\$\{?(\w+)\}?")
 
 
 @click.command()
@@ -73,6 +75,21 @@ ENV_VAR_PATTERN = re.compile(r"\$\{?(\w+)\}?")
 )
 @click.option("--write-probe", is_flag=True, help="Test writes regularly, with one document in the console's database.")
 @click.option(
+    "--discover/--no-discover",
+    default=None,
+    help="Find services, sizes and paths on each host, over SSH (default: at a terminal, if a file is read over SSH).",
+)
+@click.option(
+    "--monitor-user", metavar="NAME=FILE", help="MongoDB user for monitoring, and the file with its password."
+)
+@click.option("--operator-user", metavar="NAME=FILE", help="MongoDB user for changes, and the file with its password.")
+@click.option(
+    "--health-token",
+    type=click.Path(exists=True, dir_okay=False, path_type=Path),
+    help="File with the token of Passwork's health check (default: that of a load balancer's check).",
+)
+@click.option("--domain", "domains", multiple=True, metavar="NODE,…=NAME", help="Failure domain. Can be repeated.")
+@click.option(
     "--out",
     type=click.Path(dir_okay=False, path_type=Path),
     help="File to write (default: NAME.toml in the configuration directory).",
@@ -94,29 +111,39 @@ def init(
     health_path: str,
     urls: tuple[str, ...],
     write_probe: bool,
+    discover: bool | None,
+    monitor_user: str | None,
+    operator_user: str | None,
+    health_token: Path | None,
+    domains: tuple[str, ...],
     out: Path | None,
     force: bool,
     test: bool | None,
 ) -> None:
-    """Write a cluster file from existing configuration files.
+    """Write a cluster file from existing configuration files, and from what runs on the hosts.
 
     Without options, it asks for the files. Exit code 3 if a connection test fails.
     """
     probes = [_check_url(url) for url in dict.fromkeys(urls)]
     has_sources = bool(haproxy_files or nginx_files or uri)
+    asks = sys.stdin.isatty() and (test is None or not has_sources)  # a command with all options asks nothing
+    users = {"monitor": monitor_user, "operator": operator_user}
+    logins = {use: questions.parse_login(use, text) for use, text in users.items() if text is not None}
     if not has_sources:
         if not sys.stdin.isatty():
             raise UsageError("Give --haproxy FILE, --nginx FILE or --mongodb URI (there is no terminal to ask on)")
         balancers, replica_set = _ask_for_sources()
     else:
-        balancers = _read_balancers("haproxy", haproxy_files, 0)
-        balancers += _read_balancers("nginx", nginx_files, len(balancers))
+        balancers = _read_balancers("haproxy", haproxy_files, 0, asks=asks)
+        balancers += _read_balancers("nginx", nginx_files, len(balancers), asks=asks)
         replica_set = _parse_uri(uri) if uri else None
     name = name or _ask("name of the cluster", "--name", "cluster")
     environment = environment or _ask("environment (production, test, …)", "--environment", "test")
     if write_probe and not replica_set:
         raise UsageError("--write-probe needs a replica set: give --mongodb URI")
-    if sys.stdin.isatty() and (test is None or not has_sources):  # a command with all options asks nothing
+    if logins and not replica_set:
+        raise UsageError("MongoDB users need a replica set: give --mongodb URI")
+    if asks:
         probes = probes or (_ask_for_probes() if balancers else [])
         write_probe = write_probe or bool(replica_set and click.confirm(WRITE_PROBE_QUESTION, err=True))
     template = InitTemplate(
@@ -130,23 +157,51 @@ def init(
         token_plugins=TOKEN_PLUGINS,
         probe_urls=probes,
         write_probe=write_probe,
+        logins=logins,
+        health_token=questions.refer_to_file(health_token) if health_token else None,
     )
+    if discover or (discover is None and asks and template.balancer_hosts):
+        template = _discover(template, asks=asks)
+    template = replace(template, domains=questions.parse_domains(template, domains))
+    if asks and template.inventories:
+        template = questions.ask_for_missing_values(template)
     path = out or get_settings().config_dir / "clusters" / f"{name.replace('/', '-')}.toml"
     _write(path, template, force)
+    _report(path, template, test)
+
+
+def _report(path: Path, template: InitTemplate, test: bool | None) -> None:
+    """Print what was written and what is left to do, and test the connections on request."""
     counts = (
-        pluralize(len(balancers), "load balancer"),
+        pluralize(len(template.balancers), "load balancer"),
         pluralize(len(template.machines), "application server"),
-        pluralize(len(replica_set.members) if replica_set else 0, "member"),
+        pluralize(sum("member" in node.roles for node in template.nodes), "member"),
     )
     echo(f"wrote {path}: {', '.join(counts)}", err=True)
     for note in template.notes:
         echo(f"to do: {clean(note, limit=1000)}", err=True)
+    if template.inventories:
+        command = _format_command(path, "config", "roles", "--use", "administrator")
+        echo(f"to do: grant the permissions that this prints: {command}", err=True)
     if test is None:
-        test = sys.stdin.isatty() and click.confirm("Test all connections now", default=True, err=True)
+        test = sys.stdin.isatty() and click.confirm(
+            "Test all connections now", default=not template.inventories, err=True
+        )
     if test and run_blocking(print_connection_test(path, as_json=False)):
         echo(f"{path} was kept; to test again: {_format_command(path, 'config', 'test')}", err=True)
         raise click.exceptions.Exit(3)
     echo(f"next: {_format_command(path) if test else _format_command(path, 'config', 'test')}", err=True)
+
+
+def _discover(template: InitTemplate, *, asks: bool) -> InitTemplate:
+    """Read the hosts, and show the result. Raises UsageError if the operator rejects it."""
+    echo("Reading the hosts over SSH. Nothing is changed there.", err=True)
+    template = run_blocking(discover_site(template, asks=asks))
+    for line in questions.describe_discovery(template):
+        echo(clean(line, limit=1000), err=True)
+    if asks and not click.confirm("Use these settings", default=True, err=True):
+        raise UsageError("Nothing was written. --no-discover writes a cluster file without these settings")
+    return template
 
 
 def _format_command(path: Path, *args: str) -> str:
@@ -197,9 +252,9 @@ def _ask_until_valid(prompt: str, parse: Callable[[str], T]) -> T | None:
     return None
 
 
-def _read_balancers(plugin: str, paths: Sequence[str], offset: int) -> list[ParsedSource]:
+def _read_balancers(plugin: str, paths: Sequence[str], offset: int, *, asks: bool = True) -> list[ParsedSource]:
     sources = (ConfigurationSource.parse(path, plugin, number) for number, path in enumerate(paths, offset + 1))
-    return run_blocking(read_sources(merge_sources(sources)))
+    return run_blocking(read_sources(merge_sources(sources), asks=asks))
 
 
 def _ask(prompt: str, option: str, default: str) -> str:
@@ -219,7 +274,7 @@ def _parse_uri(uri: str) -> WrittenSet:
 
 
 def _write(path: Path, template: InitTemplate, force: bool) -> None:
-    """Write a file that only its owner can read. Raises UsageError or ClusterFileError."""
+    """Write a file that only its owner can read, unless it is for the site. Raises UsageError or ClusterFileError."""
     text = render_template(template)
     if len(text.encode()) > MAX_FILE_BYTES:
         limit = f"{MAX_FILE_BYTES // 1024} KiB, the limit of a cluster file"
@@ -228,40 +283,12 @@ def _write(path: Path, template: InitTemplate, force: bool) -> None:
     question = f"{path} exists; replace it"
     if path.exists() and not force and not (sys.stdin.isatty() and click.confirm(question, default=False, err=True)):
         raise UsageError(f"{path} exists; give --force to replace it, or --out with another file")
-    if tokens := template.tokens:
-        folder = get_settings().config_dir / "secrets"
-        references = {token: store_token(token, number, folder, path.stem) for number, token in enumerate(tokens, 1)}
+    if references := store_secrets(template, get_settings().config_dir / "secrets", path.stem):
         text = render_template(replace(template, token_references=references))
+    mode = 0o664 if path.absolute().is_relative_to(get_site_dir()) else 0o600
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
+        with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode), "w", encoding="utf-8") as file:
             file.write(text)
     except OSError as error:
         raise UsageError(f"Cannot write {path}: {error.strerror}") from None
-
-
-def store_token(token: str, number: int, folder: Path, cluster: str) -> dict[str, str]:
-    """The reference to a token: a file that only its owner can read, or else an environment variable."""
-    if variable := ENV_VAR_PATTERN.fullmatch(token):
-        name, reason = variable[1], "the load balancer reads it from its environment"
-    else:
-        try:
-            path = _write_secret(token.encode(), folder, cluster)
-        except OSError as error:
-            name, reason = f"WK_HEALTH_TOKEN_{number}", f"cannot write to {folder}: {error.strerror}"
-        else:
-            echo(f"wrote {path}: the token of the health check", err=True)
-            return {"file": str(path)}
-    echo(f"to do: export {name} with the token of the health check ({reason})", err=True)
-    return {"env": name}
-
-
-def _write_secret(token: bytes, folder: Path, cluster: str) -> Path:
-    """A file with another token is kept: another cluster file may refer to it. Raises OSError."""
-    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    paths = (folder / f"{cluster}-health-{number}.token" for number in itertools.count(1))
-    path = next(path for path in paths if not path.exists() or path.read_bytes() == token)
-    if not path.exists():
-        with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
-            file.write(token)
-    return path

@@ -1,26 +1,28 @@
-"""Writes a first cluster file from the configurations that were read, with comments and without secrets."""
+"""The contents of a first cluster file, from the configurations and hosts that were read."""
 
-import json
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
+from typing import Any
 from urllib.parse import unquote_plus
 
 from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
-from console.cluster.identity.address import join_address
+from console.cluster.layout import NodeLine
 from console.cluster.text import join_names
 from console.ports.config.init_machines import Machine, group_servers
+from console.ports.protocols.inventory import Inventory
 from console.ports.protocols.written import WrittenBalancer, WrittenServer, WrittenSet
+from console.ports.secrets import Secret
 from console.ports.system.query_secrets import mask_query, split_query
 
 LOOPBACK_HOSTS = ("127.0.0.1", "::1", "localhost")
 WILDCARD_HOSTS = ("", "*", "0.0.0.0", "::")
 SecretReference = Mapping[str, str]
 """Where a secret is stored."""
-TomlValue = str | int | Sequence[str] | Sequence[int | str] | SecretReference | Mapping[str, SecretReference]
+TomlValue = str | int | Sequence[str] | Sequence[int | str] | Mapping[str, Any]
 DEFAULT_PORT = 80
 """The port of a server if no configuration has one."""
 
@@ -31,6 +33,13 @@ class BalancerHost(Immutable, kw_only=True):
     address: str
     shell_name: str
     """The name to pass to `Shells.on`."""
+
+
+class Login(Immutable):
+    """A user of the replica set."""
+
+    username: str
+    password: SecretReference | Secret
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -51,10 +60,57 @@ class InitTemplate:
     token_plugins: Mapping[str, str] = field(default_factory=dict)
     """Plugins with a setting `token`, by the end of the path that they check."""
     token_references: Mapping[str, SecretReference] = field(default_factory=dict)
-    """Where each of `tokens` is stored."""
+    """Where each of `tokens`, and each typed secret, is stored."""
     probe_urls: Sequence[str] = ()
     """The URLs that the operator has given."""
     write_probe: bool = False
+    shell_settings: Mapping[str, TomlValue] = field(default_factory=dict)
+    inventories: Mapping[str, Inventory] = field(default_factory=dict)
+    """By node; empty without discovery."""
+    virtual_probes: Sequence[tuple[Mapping[str, str], str]] = ()
+    """The table for each virtual address, and why its test has failed."""
+    logins: Mapping[str, Login] = field(default_factory=dict)
+    """`monitor` and `operator`."""
+    health_token: SecretReference | Secret | None = None
+    domains: Mapping[str, str] = field(default_factory=dict)
+
+    @cached_property
+    def nodes(self) -> tuple[NodeLine, ...]:
+        hosts = self.balancer_hosts.items()
+        balancers = [NodeLine(name=name, address=host.address, roles=("balancer",)) for name, host in hosts]
+        others = [
+            NodeLine(name=name, address=machine.server.address, roles=roles, port=machine.server.port)
+            for name, roles, machine in list_nodes(self)
+        ]
+        return *balancers, *others
+
+    @cached_property
+    def node_settings(self) -> Mapping[str, Mapping[str, Any]]:
+        """By node: its port, its name for SSH, and what was found on its host."""
+        settings: dict[str, dict[str, Any]] = {node.name: {} for node in self.nodes}
+        for name, host in self.balancer_hosts.items():
+            if host.shell_name != name:
+                settings[name]["ssh"] = host.shell_name
+        for name, _, machine in list_nodes(self):
+            if machine.server.port is not None and not machine.all_ports:
+                settings[name]["port"] = machine.server.port
+        for name, found in self.inventories.items():
+            settings[name].update(found.settings)
+        return settings
+
+    @property
+    def virtual_addresses(self) -> list[str]:
+        return sorted({address for found in self.inventories.values() for address in found.virtual_addresses})
+
+    @property
+    def lacks_token(self) -> bool:
+        """An application with its own health plugin was found, but no token for it."""
+        applications = {found.application for found in self.inventories.values()} - {""}
+        return bool(applications) and str(self.shared_health["plugin"]) not in applications
+
+    def refer_to(self, secret: SecretReference | Secret) -> SecretReference:
+        """Where a secret is stored; empty until a typed one has been stored."""
+        return self.token_references.get(secret.reveal(), {}) if isinstance(secret, Secret) else secret
 
     @cached_property
     def servers(self) -> tuple[WrittenServer, ...]:
@@ -90,7 +146,19 @@ class InitTemplate:
     @property
     def notes(self) -> tuple[str, ...]:
         """What the operator still has to do."""
-        notes = [f"{name}: {note}" for name, _, balancer in self.balancers for note in balancer.notes]
+        has_own_check = self.inventories and self.servers and "token" in self.shared_health
+        notes = [
+            f"{name}: {note}"
+            for name, _, balancer in self.balancers
+            for note in balancer.notes
+            if not (has_own_check and note in balancer.check_notes)
+        ]
+        notes += [f"{name}: {note}" for name, found in self.inventories.items() for note in found.notes]
+        notes += [
+            f"the probe {table['url']} is not active: {reason}" for table, reason in self.virtual_probes if reason
+        ]
+        if self.lacks_token:
+            notes.append("the application's own health check needs its token: repeat with --health-token FILE")
         notes += [
             f"{server.name} has a loopback address ({server.address} on {name}): give its node one reachable from here"
             for name, _, balancer in self.balancers
@@ -100,12 +168,14 @@ class InitTemplate:
         notes += self._describe_conflicts()
         if self.replica_set:
             notes += self.replica_set[1].notes
+        if self.replica_set and "operator" not in self.logins:
             notes.append(
                 "a replica set that requires a login can only be changed if [replica_set.operator] has a user for that"
             )
-        if self.balancers and not self.probe_urls:
+        if self.balancers and not self.probe_urls and all(reason for _, reason in self.virtual_probes):
             notes.append("no probe is active: remove the `#` before the [[probes]] that this machine can reach")
-        notes.append("failure domains are unknown: set `domain` of each node to its rack or data centre")
+        if not all(self.domains.get(node.name) for node in self.nodes):
+            notes.append("failure domains are unknown: set `domain` of each node to its rack or data centre")
         return tuple(map(mask_query, notes))
 
     def _describe_conflicts(self) -> Iterator[str]:
@@ -117,112 +187,16 @@ class InitTemplate:
                 yield f"{name} checks {join_names(other[:3])} differently from another load balancer: check `health`"
 
 
-def render_template(template: InitTemplate) -> str:
-    """The cluster file as TOML."""
-    return "\n".join(_render_lines(template)) + "\n"
-
-
-def _render_lines(template: InitTemplate) -> Iterator[str]:
-    yield "# Written by `watchkeeper init`."
-    yield "# `watchkeeper config check` validates this file, `watchkeeper config test` tests the connections."
-    yield from _render_pairs({"name": template.name, "environment": template.environment})
-    if template.replica_set:
-        plugin, replica_set = template.replica_set
-        yield "\n[replica_set]"
-        yield from _render_pairs({"plugin": plugin, "uri": replica_set.uri})
-        if replica_set.username:
-            yield from _render_pairs({"username": replica_set.username})
-            yield 'password = { env = "WK_MONGO_PASSWORD" }   # or { file = "…" } of mode 0600, or { keyring = "…" }'
-        else:
-            yield '# username = "watchkeeper"          # role clusterMonitor; only if the set requires a login'
-            yield '# password = { env = "WK_MONGO_PASSWORD" }'
-        setting = "write_probe = true" if template.write_probe else "# write_probe = true"
-        yield f"{setting:<36}# tests writes: updates one small document in the database `watchkeeper`"
-        yield "# [replica_set.operator]             # needed to change a set that requires a login"
-        yield '# username = "watchkeeper-operator" # roles clusterMonitor, clusterManager, readWrite on `watchkeeper`'
-        yield '# password = { env = "WK_MONGO_OPERATOR_PASSWORD" }'
-    for name, plugin, balancer in template.balancers:
-        yield "\n[[balancers]]"
-        yield from _render_pairs({"name": name, "plugin": plugin, **balancer.settings})
-    yield from _render_probes(template)
-    if template.servers:
-        yield "\n[health]"
-        yield from _render_pairs(template.shared_health)
-    if template.balancer_hosts:
-        yield "\n[shell]"
-        yield from _render_pairs({"plugin": template.shell_plugin})
-    yield from _render_nodes(template)
-
-
-def _render_nodes(template: InitTemplate) -> Iterator[str]:
-    for name, host in template.balancer_hosts.items():
-        yield "\n[[nodes]]"
-        yield from _render_pairs({"name": name, "address": host.address, "roles": ("balancer",)})
-        if host.shell_name != name:
-            yield from _render_pairs({"ssh": host.shell_name})
-    for node, roles, machine in _list_nodes(template):
-        server = machine.server
-        yield "\n[[nodes]]"
-        yield from _render_pairs({"name": node, "address": server.address, "roles": roles})
-        yield from _render_ports(machine)
-        if roles == ("app",) and (overrides := _find_health_overrides(machine, template)):
-            yield f"health = {{ {', '.join(_render_pairs(overrides))} }}"
-        if template.balancer_hosts:
-            yield '# ssh = ""                           # for a node without SSH'
-        yield '# domain = "rack-a"                  # failure domain: rack or data centre'
-
-
-def _render_ports(machine: Machine) -> Iterator[str]:
-    server = machine.server
-    if machine.all_ports:
-        ports = ", ".join(str(port) for port in (server.port, *machine.other_ports) if port)
-        yield f"# No `port`: changes apply to all pool entries with this address ({ports})."
-        return
-    if server.port is not None:
-        yield f"port = {server.port}"
-    if machine.other_ports:
-        yield from _render_pairs({"also": [join_address(server.address, port) for port in machine.other_ports]})
-
-
-def _render_probes(template: InitTemplate) -> Iterator[str]:
-    """Guessed addresses are comments: one that does not work from this machine would be a false alarm."""
-    for url in template.probe_urls:
-        yield "\n[[probes]]"
-        yield from _render_pairs({"url": url})
-    proposals = dict.fromkeys(tuple(table.items()) for table in _propose_probes(template))
-    if proposals:
-        yield "\n# Probes request the addresses that clients use. Remove the `#` before those that this machine can"
-        yield "# reach, then run `watchkeeper config test`. For https, `host` is the name in the certificate."
-    taken = dict.fromkeys(template.probe_urls, 1)
-    for table in map(dict, proposals):
-        if _make_unique(table["url"], taken) != table["url"]:  # the URL is the default of the name
-            table["name"] = _make_unique(table.get("host") or table.get("balancer", "site"), taken)
-        yield "\n# [[probes]]"
-        yield from (f"# {line}" for line in _render_pairs(table))
-
-
-def _propose_probes(template: InitTemplate) -> Iterator[dict[str, str]]:
-    owners = Counter(address for *_, config in template.balancers for address in {f.address for f in config.frontends})
-    for name, _, balancer in template.balancers:
-        remote = template.balancer_hosts.get(name)
-        own_address = remote.address if remote else LOOPBACK_HOSTS[0]
-        for frontend in balancer.frontends:
-            if remote and frontend.address in LOOPBACK_HOSTS:
-                continue
-            address = own_address if frontend.address in WILDCARD_HOSTS else frontend.address
-            table = {"url": f"{'https' if frontend.tls else 'http'}://{join_address(address, frontend.port)}/"}
-            if address == own_address or owners[address] == 1:  # else it is a virtual address
-                table["balancer"] = name
-            yield table | ({"host": frontend.host} if frontend.host else {})
-    if template.balancers and not (template.probe_urls or owners):
-        yield {"url": "https://PUBLIC-NAME/"}
-
-
 def _split_request(server: WrittenServer, template: InitTemplate) -> tuple[str, str, dict[str, str]]:
     """The plugin of a health check, its path without secrets, and these secrets by name."""
     path, secrets = split_query(template.health_path or server.check.path)
     for suffix, plugin in template.token_plugins.items():
-        if secrets.keys() == {"token"} and path.partition("?")[0].rstrip("/").endswith(suffix):
+        is_its_path = path.partition("?")[0].rstrip("/").endswith(suffix)
+        if template.health_token:
+            return plugin, path if is_its_path else suffix, {}
+        if is_its_path and server.check.body_token and template.inventories:
+            return plugin, path, {"token": server.check.body_token}
+        if is_its_path and secrets.keys() == {"token"}:
             return plugin, path, {"token": unquote_plus(secrets["token"])}
     return "http", path, secrets
 
@@ -240,8 +214,10 @@ def _make_health_table(server: WrittenServer, template: InitTemplate) -> dict[st
         settings["host"] = check.host
     default = {"env": "WK_HEALTH_TOKEN"}
     references = {name: template.token_references.get(token, default) for name, token in secrets.items()}
+    if template.health_token:
+        return {**settings, "token": template.refer_to(template.health_token)}
     if plugin != "http":
-        return {**settings, "method": "GET", **references}
+        return {**settings, **({} if check.body_token else {"method": "GET"}), **references}
     if references:
         settings["secret_query"] = references
     if check.statuses:
@@ -251,7 +227,7 @@ def _make_health_table(server: WrittenServer, template: InitTemplate) -> dict[st
     return settings
 
 
-def _find_health_overrides(machine: Machine, template: InitTemplate) -> dict[str, TomlValue]:
+def find_health_overrides(machine: Machine, template: InitTemplate) -> dict[str, TomlValue]:
     """The `health` of a server whose check is not the shared one."""
     server = machine.server
     own, shared = _make_health_table(server, template), dict(template.shared_health)
@@ -266,16 +242,16 @@ def _find_health_overrides(machine: Machine, template: InitTemplate) -> dict[str
     return {**{key: value for key, value in own.items() if shared.get(key) != value}, **port}
 
 
-def _list_nodes(template: InitTemplate) -> Iterator[tuple[str, tuple[str, ...], Machine]]:
+def list_nodes(template: InitTemplate) -> Iterator[tuple[str, tuple[str, ...], Machine]]:
     """Each host once: servers by their names in the load balancers, members by their host names."""
     taken = {name: 1 for name, _, _ in template.balancers}
     for machine in template.machines:
-        yield _make_unique(machine.server.name, taken), ("app",), machine
+        yield make_unique(machine.server.name, taken), ("app",), machine
     for member in template.replica_set[1].members if template.replica_set else ():
-        yield _make_unique(member.name, taken), ("member",), Machine(member)
+        yield make_unique(member.name, taken), ("member",), Machine(member)
 
 
-def _make_unique(name: str, taken: dict[str, int]) -> str:
+def make_unique(name: str, taken: dict[str, int]) -> str:
     """The name, with a number if it is taken; `taken` has the last number of each name."""
     unique = name
     while unique in taken:
@@ -283,16 +259,3 @@ def _make_unique(name: str, taken: dict[str, int]) -> str:
         unique = f"{name}-{taken[name]}"
     taken[unique] = 1
     return unique
-
-
-def _render_pairs(table: Mapping[str, TomlValue]) -> Iterator[str]:
-    for key, value in table.items():
-        yield f"{_render_value(key) if '.' in key or not key.isascii() else key} = {_render_value(value)}"
-
-
-def _render_value(value: TomlValue) -> str:
-    """JSON strings, numbers and lists are valid in TOML."""
-    if isinstance(value, Mapping):
-        return f"{{ {', '.join(_render_pairs(value))} }}"
-    plain = value if isinstance(value, str | int) else list(value)
-    return json.dumps(plain, ensure_ascii=False)

@@ -24,6 +24,8 @@ class WrittenCheck(Immutable, kw_only=True):
     """The accepted status codes, and ranges such as `200-399`; empty: those that are usual."""
     text: str = ""
     """What the answer must contain."""
+    body_token: str = ""
+    """The value of `token` in a JSON body."""
 
 
 class WrittenServer(Immutable, kw_only=True):
@@ -60,6 +62,8 @@ class WrittenBalancer(Immutable, kw_only=True):
     notes: tuple[str, ...] = ()
     """What the operator has to do before it can be read or changed."""
     frontends: tuple[WrittenFrontend, ...] = ()
+    check_notes: tuple[str, ...] = ()
+    """Those of the notes that are about parts of health checks which the plugin `http` lacks."""
 
 
 class WrittenSet(Immutable, kw_only=True):

@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from console.ports.config.init_template import InitTemplate, render_template
+from console.ports.config.init_template import InitTemplate
+from console.ports.config.init_text import render_template
 from console.ports.protocols.written import Files, WrittenBalancer, WrittenCheck
 from plugins.haproxy.discovery import ConfigReader
 

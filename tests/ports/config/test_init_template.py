@@ -3,7 +3,8 @@
 import tomllib
 from typing import Any
 
-from console.ports.config.init_template import InitTemplate, render_template
+from console.ports.config.init_template import InitTemplate
+from console.ports.config.init_text import render_template
 from console.ports.protocols.written import WrittenBalancer, WrittenCheck, WrittenServer, WrittenSet
 
 

@@ -1,0 +1,1 @@
+"""The discovery and the questions of `init`."""

@@ -1,0 +1,85 @@
+"""Logs in to the host of each node, and reads what runs there."""
+
+import asyncio
+from collections.abc import Mapping, Sequence
+
+import click
+from msgspec.structs import replace
+
+from console.cli.common.echo import echo
+from console.cli.common.settings import get_settings
+from console.cluster.identity import is_ip, normalize_host
+from console.cluster.layout import NodeLine
+from console.cluster.text import clean
+from console.ports.protocols import Refused, ShellError, Shells, TrustsHosts
+from console.ports.protocols.inventory import Inventory, ReadsInventory
+
+MAX_PARALLEL_LOGINS = 8
+"""sshd refuses more than 10 by default, which matters on a jump host."""
+
+
+async def confirm_host_key(shells: TrustsHosts, host: str) -> None:
+    """Trust an unknown key if the operator confirms its fingerprint. Raises ShellError or click.Abort."""
+    key = await shells.shown(host)
+    if key.trust != "unknown":
+        return
+    echo(clean(f"{host} has an unknown host key: {key.kind} {key.fingerprint}", limit=1000), err=True)
+    if click.confirm("Is this the key on that host", err=True):
+        try:
+            await shells.trust(key)
+        except Refused as refusal:
+            raise ShellError(str(refusal)) from None
+
+
+class HostSurvey:
+    """Reads the hosts of nodes, each under the first of its names that leads to the right machine."""
+
+    def __init__(self, shells: Shells, shell_names: Mapping[str, str], programs: Mapping[str, str]) -> None:
+        """`shell_names` and `programs` are those of the load balancers."""
+        self._shells, self._shell_names, self._programs = shells, shell_names, programs
+        self._reader: type[ReadsInventory] = get_settings().plugins.load("linux", "inventory")
+        self._slots = asyncio.Semaphore(MAX_PARALLEL_LOGINS)
+        users = {"".join(name.rpartition("@")[:2]) for name in shell_names.values()}
+        self._user_prefix = users.pop() if len(users) == 1 else ""
+
+    async def read(self, nodes: Sequence[NodeLine], *, asks: bool) -> dict[str, Inventory]:
+        """By name of node; a host that was not read has only a note."""
+        found = dict(
+            zip((node.name for node in nodes), await asyncio.gather(*map(self._read_node, nodes)), strict=True)
+        )
+        for node in nodes:
+            if asks and not found[node.name].has_address and isinstance(self._shells, TrustsHosts):
+                try:
+                    await confirm_host_key(self._shells, self._list_names(node)[0])
+                except ShellError:
+                    continue
+                found[node.name] = await self._read_node(node)
+        return found
+
+    def _list_names(self, node: NodeLine) -> list[str]:
+        if node.name in self._shell_names:
+            return [self._shell_names[node.name]]
+        short_name = node.address if is_ip(node.address) else node.address.partition(".")[0]
+        return [self._user_prefix + name for name in dict.fromkeys((node.name, node.address, short_name))]
+
+    async def _read_node(self, node: NodeLine) -> Inventory:
+        names, problems = self._list_names(node), []
+        fallback = names[0]
+        for name in names:
+            try:
+                async with self._slots:
+                    found = await self._reader.read(node, self._programs.get(node.name, ""), self._shells.on(name))
+                if found.has_address or await self._connects_to(name, node.address):
+                    ssh = {"ssh": name} if name != node.name else {}
+                    return replace(found, has_address=True, settings={**ssh, **found.settings})
+                problems.append(f"`ssh {name}` leads to a host without the address {node.address}")
+                fallback = "" if name == fallback else fallback
+            except ShellError as error:
+                problems.append(str(error))
+        note = f"not read: {problems[0]}. When `ssh {names[0]}` reaches it, repeat `init` with --force"
+        return Inventory(settings={"ssh": fallback} if fallback != node.name else {}, notes=(note,))
+
+    async def _connects_to(self, name: str, address: str) -> bool:
+        """Behind NAT, a host does not have the address under which it is known."""
+        shells = self._shells
+        return isinstance(shells, TrustsHosts) and (await shells.route(name)).address == normalize_host(address)

@@ -1,0 +1,59 @@
+"""Stores the secrets of a first cluster file in files that only their owner can read."""
+
+import itertools
+import os
+import re
+from pathlib import Path
+
+from console.cli.common.echo import echo
+from console.cli.common.settings import UsageError
+from console.cli.setup.questions import refer_to_file
+from console.ports.config.init_template import InitTemplate, SecretReference
+from console.ports.secrets import Secret
+
+ENV_VAR_PATTERN = re.compile(r"\$\{?(\w+)\}?")
+
+
+def store_secrets(template: InitTemplate, folder: Path, cluster: str) -> dict[str, SecretReference]:
+    """The reference for each secret that was found or typed. Raises UsageError."""
+    references: dict[str, SecretReference] = {}
+    for number, token in enumerate(template.tokens, 1):
+        stored = store_token(token, number, folder, cluster)
+        references[token] = refer_to_file(Path(stored["file"])) if template.inventories and "file" in stored else stored
+    passwords = ((use, "password", login.password) for use, login in template.logins.items())
+    for use, kind, secret in (*passwords, ("health", "token", template.health_token)):
+        if isinstance(secret, Secret):
+            try:
+                path = _write_secret(secret.reveal().encode(), folder, f"{cluster}-{use}", kind)
+            except OSError as error:
+                raise UsageError(f"Cannot write to {folder}: {error.strerror}") from None
+            echo(f"wrote {path}", err=True)
+            references[secret.reveal()] = refer_to_file(path)
+    return references
+
+
+def store_token(token: str, number: int, folder: Path, cluster: str) -> dict[str, str]:
+    """The reference to a token: a file that only its owner can read, or else an environment variable."""
+    if variable := ENV_VAR_PATTERN.fullmatch(token):
+        name, reason = variable[1], "the load balancer reads it from its environment"
+    else:
+        try:
+            path = _write_secret(token.encode(), folder, f"{cluster}-health", "token")
+        except OSError as error:
+            name, reason = f"WK_HEALTH_TOKEN_{number}", f"cannot write to {folder}: {error.strerror}"
+        else:
+            echo(f"wrote {path}: the token of the health check", err=True)
+            return {"file": str(path)}
+    echo(f"to do: export {name} with the token of the health check ({reason})", err=True)
+    return {"env": name}
+
+
+def _write_secret(token: bytes, folder: Path, prefix: str, kind: str) -> Path:
+    """A file with another token is kept: another cluster file may refer to it. Raises OSError."""
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    paths = (folder / f"{prefix}-{number}.{kind}" for number in itertools.count(1))
+    path = next(path for path in paths if not path.exists() or path.read_bytes() == token)
+    if not path.exists():
+        with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
+            file.write(token)
+    return path

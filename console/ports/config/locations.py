@@ -1,0 +1,24 @@
+"""Where cluster files and runbooks are found: in the operator's own directory, and in that of the site."""
+
+import os
+from contextlib import suppress
+from pathlib import Path
+
+SITE_DIR = "/etc/watchkeeper"
+
+
+def get_site_dir() -> Path:
+    return Path(os.environ.get("WATCHKEEPER_SITE_DIR") or SITE_DIR).absolute()
+
+
+def find_files(config_dir: Path, folder: str, suffixes: tuple[str, ...]) -> dict[str, Path]:
+    """Paths by name; the operator's own file has priority over that of the site."""
+    paths: list[Path] = []
+    for root in (get_site_dir(), config_dir):
+        with suppress(OSError):  # missing, or only for another group
+            paths += sorted((root / folder).iterdir())
+    return dict(sorted({path.stem: path for path in paths if path.suffix in suffixes}.items()))
+
+
+def find_clusters(config_dir: Path) -> dict[str, Path]:
+    return find_files(config_dir, "clusters", (".toml",))

@@ -1,0 +1,68 @@
+"""What `init` concludes from the answers of hosts that differ from the booted ones."""
+
+import json
+from collections.abc import Sequence
+from typing import Any, cast
+
+from console import api
+from plugins._shared.inventory import InventoryReader
+
+
+class ScriptedShell:
+    """Answers the commands that contain one of the keys; others are not installed."""
+
+    def __init__(self, answers: dict[str, str]) -> None:
+        self._answers = answers
+
+    async def run(self, argv: Sequence[str]) -> api.Completed:
+        text = next((text for key, text in self._answers.items() if key in " ".join(argv)), None)
+        return api.Completed(status=127 if text is None else 0, stdout=text or "", stderr="")
+
+
+async def read(role: str, port: int, answers: dict[str, str], program: str = "") -> api.Inventory:
+    node = api.NodeLine(name="node", address="10.0.0.1", roles=(role,), port=port)
+    return await InventoryReader.read(node, program, cast(api.Shell, ScriptedShell(answers)))
+
+
+def format_unit(name: str, command: str) -> str:
+    return f"Id={name}.service\nActiveState=active\nExecStart={{ path=x ; argv[]={command} ; pid=0 }}\n\n"
+
+
+def format_container(name: str, image: str, port: int, inside: str, outside: str) -> str:
+    ports: dict[str, Any] = {"1/tcp": [{"HostPort": str(port)}] if port else None}
+    return json.dumps([f"/{name}", image, None, [], [{"Destination": inside, "Source": outside}], ports, 2**30, 0])
+
+
+async def test_one_of_two_mongods_is_chosen_by_its_port_or_none() -> None:
+    units = {"systemctl": format_unit("a", "/bin/mongod -f /a.conf") + format_unit("b", "/bin/mongod --config=/b.conf")}
+    files = {"/a.conf": "storage: {dbPath: /a}", "/b.conf": "net: {port: 27018}\nstorage: {dbPath: /b}"}
+    found = await read("member", 27018, units | files)
+    assert (found.services, found.settings["data_path"]) == (("b.service",), "/b")
+    unreadable = await read("member", 27018, units | {"/a.conf": "{[", "/b.conf": "text"})
+    assert (unreadable.settings, len(unreadable.notes)) == ({}, 1)
+
+
+async def test_containers_give_the_paths_on_the_host() -> None:
+    containers = (
+        format_container("db", "mongo:8.0", 27017, "/data", "/srv/data"),
+        format_container("web", "vendor/nginx:1", 443, "/www", "/srv/passwork/www"),
+        format_container("php", "vendor/php", 0, "/www/init", "/srv/passwork/conf/keys"),
+    )
+    answers = {"docker ps": "1\n2\n3", "docker inspect": "\n".join(containers)}
+    member, server = await read("member", 27017, answers), await read("app", 443, answers)
+    assert (member.settings["data_path"], member.size.memory_bytes) == ("/srv/data/db", 2**30)
+    assert server.settings["service"] == {"plugin": "docker", "container": ["php", "web"]}
+    assert server.application_settings["directory"] == "/srv/passwork"
+
+
+async def test_another_application_is_found_by_its_socket() -> None:
+    units = format_unit("nginx", "/sbin/nginx") + format_unit("shop", "/bin/java")
+    socket = "LISTEN 0 5 *:8080 *:* ino:1 sk:1 cgroup:/system.slice/shop.service <->"
+    assert (await read("app", 8080, {"systemctl": units, "sport": socket})).services == ("shop.service",)
+
+
+async def test_without_its_configuration_the_virtual_address_is_an_additional_one() -> None:
+    addresses = "2: e0 inet 10.0.0.1/24 scope global e0\n2: e0 inet 10.0.0.9/24 scope global secondary e0\n"
+    answers = {"systemctl": format_unit("keepalived", "/sbin/keepalived"), "ip -o": addresses}
+    found = await read("balancer", 80, answers, "haproxy")
+    assert (found.has_address, found.virtual_addresses) == (True, ("10.0.0.9",))
