@@ -42,7 +42,7 @@ def list_completions(snapshot: Snapshot | None, themes: Sequence[str]) -> list[s
     """All valid inputs in the current state of the cluster; without one, no actions."""
     actions = [f"{action.name} {target}" for action in ACTIONS if snapshot for target in action.list_targets(snapshot)]
     actions += [f"{PROMOTE} {name}" for name in list_successors(snapshot)] if snapshot else []
-    return [*actions, *get_commands_by_title(), *(f"theme {theme}" for theme in themes)]
+    return [*actions, *get_commands_by_title(), "replay", *(f"theme {theme}" for theme in themes)]
 
 
 def parse_command(text: str, faults: Sequence[str] = ()) -> Command | tuple[str, str]:

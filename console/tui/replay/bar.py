@@ -18,7 +18,7 @@ KEY_GROUPS = {
     "event": ("previous-event", "next-event"),
     "minute": ("minute-back", "minute"),
     "go to": ("seek",),
-    "export": ("export",),
+    "to file": ("export",),
 }
 """The commands for each label, the most important first."""
 
@@ -31,7 +31,7 @@ def draw_replay_bar(feed: ReplayFeed, live_feed: Feed, keymap: Keymap, width: in
             cells += [Cell(f" {' '.join(keys[f'replay.{name}'] for name in names)} ", KEY_STYLE), Cell(f"{label} ")]
     if live_feed.verdict is not None:  # an operator who studies the past must notice a new failure
         cells[2:2] = [CONDITION_CELLS[live_feed.verdict.condition], Cell("  ")]
-    badge = [Cell(" REPLAY ", ALERT), Cell(" DAMAGED, see timeline " if feed.damage else " ", WARN)]
+    badge = [Cell(" REPLAY ", ALERT), Cell(" DAMAGED (e)  " if feed.damage else " ", WARN)]
     text, style = _describe_moment(feed)
     return [line(*badge, Cell(clean(text, max(10, width - line(*badge).cell_length)), style)), line(*cells)]
 

@@ -151,6 +151,7 @@ class TimelineScreen(ListView[Incident]):
         if (sources := (incidents, (*events, *self._journal_entries, *self._feed.recorded_actions))) != self._sources:
             self._sources, self._incidents = sources, build_timeline(*sources)
         today = self._feed.snapshot.at if self._feed.snapshot else None
+        is_first_list = not self.items
         self.items = {item.id: item for item in self._incidents}
         rows = tuple(Row(key, _make_cells(item, today)) for key, item in self.items.items())
         empty_text = "no incidents are known; the journal has not been read" if self._problem else NO_ROWS
@@ -158,6 +159,8 @@ class TimelineScreen(ListView[Incident]):
         changed = pluralize(sum(item.kind == "change" for item in self._incidents), "change")
         summary = Cell(f"{failures}, {changed}", MUTED) if rows else Cell("")
         self.query_one(Table).show(TableData("TIMELINE", summary, COLUMNS, rows, empty_text))
+        if is_first_list and rows and today and self._feed.is_replay:
+            self.query_one(Table).cursor = _find_row_at(self._incidents, today)
         redraw_blocks(self, "since")
         self.on_table_moved()
 
@@ -175,6 +178,13 @@ class TimelineScreen(ListView[Incident]):
         )
         warnings = (paragraph(Cell(" ▲ ", WARN), problem, width, WARN) for problem in problems)
         return [paragraph(Cell(" ", MUTED), sources, width, MUTED), *warnings]
+
+
+def _find_row_at(rows: tuple[Incident, ...], at: datetime) -> int:
+    """The index of the incident that was open at that time, else of the last row that began before it."""
+    begun = [index for index, row in enumerate(rows) if row.started_at <= at]
+    still_open = (index for index in begun if rows[index].is_failure and at <= (rows[index].ended_at or at))
+    return next(still_open, begun[0] if begun else len(rows) - 1)
 
 
 def _make_cells(incident: Incident, now: datetime | None) -> tuple[Cell, ...]:

@@ -70,7 +70,7 @@ def fill_panels(
         "grid": lambda width: (GRID_TITLE if frame else "", draw_grid(snapshot, width, heights["grid"] - frame)),
         "trends": lambda width: draw_trends(feed, width, heights["trends"] - frame, braille),
         "now": lambda width: running if width == now_width else draw_activity(feed, driver, width),
-        "events": lambda width: draw_events_panel(feed.events, width, max(0, events_height)),
+        "events": lambda width: draw_events_panel(feed.events, width, max(0, events_height), is_replay=feed.is_replay),
         "domains": lambda _: draw_domain_impact(snapshot),
     }
     for name, draw in parts.items():
@@ -192,7 +192,9 @@ def draw_activity(feed: Feed, driver: RunbookDriver, width: int) -> PanelContent
         lines.append(line(Cell(" reading…", CHANGING)))
     if not lines:
         lines = [line(Cell(" ● ", UP), "nothing is running, nothing was taken out of service")]
-    return "NOW", [row for text in lines for row in text.split("\n")]  # the panel's height is their number
+    return "AT THAT TIME" if feed.is_replay else "NOW", [
+        row for text in lines for row in text.split("\n")
+    ]  # the panel's height is their number
 
 
 def _list_out_of_service(snapshot: Snapshot) -> list[AppServer]:

@@ -149,15 +149,27 @@ class FindingsText:
 
 
 def draw_events(
-    events: Iterable[tuple[datetime, Change]], width: int, height: int | None = None, *, title: str = "EVENTS"
+    events: Iterable[tuple[datetime, Change]],
+    width: int,
+    height: int | None = None,
+    *,
+    title: str = "EVENTS",
+    is_replay: bool = False,
 ) -> list[Content]:
     """The title and the events, newest first; one line each where the height is given."""
-    title, lines = draw_events_panel(events, width, None if height is None else height - 1, title=title)
+    title, lines = draw_events_panel(
+        events, width, None if height is None else height - 1, title=title, is_replay=is_replay
+    )
     return [heading(title, width), *lines]
 
 
 def draw_events_panel(
-    events: Iterable[tuple[datetime, Change]], width: int, height: int | None = None, *, title: str = "EVENTS"
+    events: Iterable[tuple[datetime, Change]],
+    width: int,
+    height: int | None = None,
+    *,
+    title: str = "EVENTS",
+    is_replay: bool = False,
 ) -> PanelContent:
     """Events, newest first; one line each where the height is given."""
     if height == 0:  # room for the title only
@@ -173,7 +185,8 @@ def draw_events_panel(
             continue
         room = max(1, width - len(prefix.text))
         lines.append(line(prefix, change.message if len(change.message) <= room else f"{change.message[: room - 1]}…"))
-    return title, lines or [line(Cell("  no changes since this console was started", MUTED))]
+    period = "recorded in the hour before" if is_replay else "since this console was started"
+    return title, lines or [line(Cell(f"  no changes {period}", MUTED))]
 
 
 def _has_nodes(snapshot: Snapshot) -> bool:
