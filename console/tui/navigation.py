@@ -5,7 +5,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from textual.events import Key
+from textual.events import Event, Key
 from textual.timer import Timer
 from textual.widgets import Button
 
@@ -304,6 +304,14 @@ class NavigationApp(FailSafeApp):
         """Remove the marks after an action has started, so that the next one does not apply to these rows again."""
         for table in (table for screen in self.screen_stack for table in screen.query(Table)):
             table.marks = frozenset()
+
+    async def on_event(self, event: Event) -> None:
+        """In a table, run each key at once: a key with priority must not overtake those that select its row."""
+        if isinstance(event, Key) and not event.is_forwarded and isinstance(self.focused, Table):
+            for priority in (True, False):
+                if await self._check_bindings(event.key, priority):
+                    return
+        await super().on_event(event)
 
     def action_move_field(self, step: int) -> None:
         move_focus(self.screen, step)

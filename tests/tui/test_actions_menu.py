@@ -74,8 +74,7 @@ async def test_an_action_that_removes_something_is_never_preselected(monkeypatch
 )
 async def test_a_name_can_be_typed_ahead(typed: str, title: str) -> None:
     async with opened(StillSession(calm())) as pilot:
-        await pilot.press("tab", "down")
-        for key in (*typed, "enter"):
+        for key in (*["down"] * 4, "shift+tab", "tab", *typed, "enter"):
             hurry(pilot, key)
         await until(lambda: pilot.app.screen.key_scope == "plan")
         await pilot.pause()

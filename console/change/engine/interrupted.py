@@ -27,12 +27,12 @@ from console.change.engine.run import Run, RunRefused
 from console.change.journal import Journal, RecordedRun, find_confirmed_plan, find_run
 from console.change.model.events import EventKind
 from console.change.model.plan import Check, Plan, PlanError, describe_refusals
+from console.change.nodes.installation_checks import add_installation_checks
 from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.planner import make_plan
 from console.change.planning.prediction import predict_rollback_outage
 from console.change.planning.registry import find_action
 from console.change.pools.down_balancers import adapt_stored_plan, drop_skipped_pools
-from console.change.pools.installation_checks import add_installation_checks
 
 SETTLE_TIMEOUT_S = 2.0
 """Time in which the last operation takes effect; a step-down takes about one second."""

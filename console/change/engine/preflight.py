@@ -8,8 +8,8 @@ from console.change.engine.lease import describe_holder
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run, RunRefused
 from console.change.model.plan import Plan, describe_refusals
+from console.change.nodes.installation_checks import JOINING_EFFECTS
 from console.change.planning.planner import make_plan
-from console.change.pools.installation_checks import JOINING_EFFECTS
 
 RECOVERY_HINT = "`watchkeeper journal resume {0}` resumes it, `undo {0}` rolls it back, `close {0}` marks it as done"
 

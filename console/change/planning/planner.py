@@ -6,12 +6,12 @@ from msgspec.structs import replace
 
 from console.change.model.action import Reversal, Value
 from console.change.model.plan import Check, Plan, PlanError
+from console.change.nodes.installation_checks import add_installation_checks
 from console.change.planning.colleagues import add_hold_warning
 from console.change.planning.registry import find_action
 from console.change.pools import persist
 from console.change.pools.abilities import check_capabilities
 from console.change.pools.down_balancers import drop_skipped_pools
-from console.change.pools.installation_checks import add_installation_checks
 from console.cluster.identity import find_neighbours
 from console.cluster.snapshot import Lease, Snapshot
 from console.cluster.text import clean, inflect, join_names, pluralize

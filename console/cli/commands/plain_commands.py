@@ -183,6 +183,7 @@ PLAIN_COMMANDS = (
     PlainCommand(
         "run", "ACTION TARGET", "Show the plan, ask for confirmation, and run it; `run` can be omitted", short_for="run"
     ),
+    PlainCommand("promote", "MEMBER", "Make a secondary the Primary", short_for="run promote"),
     PlainCommand("follow", "", "Show the progress of the running or last change", _follow),
     PlainCommand("wayback", "", "Compare the cluster with before the last change, and reverse that change", _reverse),
     PlainCommand("unfinished", "", "List interrupted runs", short_for="journal unfinished"),

@@ -209,7 +209,7 @@ class Table(ScrollView, can_focus=True):
             index = tables.index(self) + rows if self in tables else -1
             if 0 <= index < len(tables):
                 tables[index].select(0 if rows > 0 else len(tables[index]._rows))
-                tables[index].focus()
+                self.screen.set_focus(tables[index])  # `focus()` would wait until the next keys are handled
 
     def select(self, row: int) -> None:
         """Select a row, or the nearest one that exists."""

@@ -41,7 +41,7 @@ LIST_ACTIONS = {
 class ActionMenu(ModalScreen[str | None]):
     """Returns the name of an action to plan; this changes nothing. Only keys change the list and the selection."""
 
-    BINDINGS = make_bindings("menu")
+    BINDINGS = make_bindings("menu", "everywhere")
     key_scope: ClassVar[str] = "menu"
 
     def __init__(self, feed: Feed, targets: tuple[str, ...]) -> None:
