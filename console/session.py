@@ -185,9 +185,9 @@ class Session:
         """Unprocessed output of the programs on a node, or of one tier. Raises OperatorError."""
         return await raw.read_raw_output(self.plugins, self.file.layout, node, tier=tier, secrets=self._secrets)
 
-    async def read_log(self, node: str, lines: int = logs.DEFAULT_LINES) -> LogTail:
+    async def read_log(self, node: str, lines: int = logs.DEFAULT_LINES, *, connections: bool = False) -> LogTail:
         """The last lines of a service's log, or the problem with reading them."""
-        return await logs.read_log(self.plugins, node, lines, secrets=self._secrets)
+        return await logs.read_log(self.plugins, node, lines, secrets=self._secrets, connections=connections)
 
     def test_connections(self, state_dir: Path) -> "AsyncGenerator[ConnectionRow]":
         """Test the connections of the current cluster file, with new connections; close the generator after use."""

@@ -145,6 +145,13 @@ COMMANDS = (
     Command("logs.follow", "f", "follow", "Start or stop reading the log every 2 s", "screen.follow"),
     Command("logs.faults", "exclamation_mark", "warnings", "Show only errors and warnings", "screen.toggle_problems"),
     Command("logs.more", "m", "more", "Read the last 1,000 lines instead of 200", "screen.read_more"),
+    Command(
+        "logs.connections",
+        "o",
+        "connections",
+        "Show or hide a member's lines about connections",
+        "screen.toggle_connections",
+    ),
     Command("logs.search", "slash", "search", "Search for text", "screen.search"),
     Command("logs.next", "n", "next match", "Go to the next match", "screen.go_to_match(1)"),
     Command("logs.previous", "N", "previous match", "Go to the previous match", "screen.go_to_match(-1)", False),

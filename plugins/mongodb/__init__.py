@@ -20,6 +20,7 @@ from .lease import CALL_TIMEOUT_S as LEASE_TIMEOUT_S
 from .lease import MongoLease
 from .log import parse_log_line
 from .member import MemberWatch
+from .member_logs import MemberLogs
 from .raw import read_raw_documents
 from .reconfigure import ReconfigureMixin
 from .rights import AllowedChanges
@@ -60,6 +61,7 @@ class MongoDB(ReconfigureMixin):
         self._spares = SpareReader(
             context, self._watches, self._users.connect_monitor, self._uri.port, settings.deadline_s
         )
+        self._logs = MemberLogs(context, self._uri.port, self._users.connect_monitor)
         operator = settings.operator.login if settings.operator else Login()
         self.lease = MongoLease(
             self._find_primary,
@@ -133,6 +135,11 @@ class MongoDB(ReconfigureMixin):
         user = self._settings.login.format_user(self._uri.options)
         await wait_for_tunnel(self._tunnel, [address])
         return await read_raw_documents(address, connect, user, self._settings.deadline_s)
+
+    async def read_member_log(
+        self, node: str, service: api.TellsLog | None, lines: int, *, connections: bool
+    ) -> api.MemberLog | None:
+        return await self._logs.read(node, service, lines, connections=connections)
 
     def explained(self, line: str) -> api.LogRecord | None:
         return parse_log_line(line)
@@ -246,7 +253,8 @@ class MongoDB(ReconfigureMixin):
         await wait_for_tunnel(self._tunnel, self._addresses)
         logins = self._users.monitor_login, self._users.operator_login
         await asyncio.gather(*map(self._users.find_database, logins))
-        return (make_set_permission(use, *logins, self._uri.options, await self._users.has_access_control()),)
+        roles = make_set_permission(use, *logins, self._uri.options, await self._users.has_access_control())
+        return (roles, *await self._logs.list_permissions())
 
     async def _find_primary(self) -> str | None:
         """The address of the Primary with the highest term; reads every member if none is known."""

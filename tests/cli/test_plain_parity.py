@@ -58,6 +58,7 @@ PLAIN = {
     "raw.again": "raw app2",
     "logs.again": "logs app2",
     "logs.more": "logs app2 --lines 1000",
+    "logs.connections": "logs db2 --connections",
     "logs.follow": "logs app2 --follow",
     "timeline.detail": "timeline",
     "timeline.export": "timeline --markdown",

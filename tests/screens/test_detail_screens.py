@@ -155,6 +155,10 @@ def log(*lines: str, problem: str = "") -> LogTail:
 
 
 SILENT = RawDocument(title="hello on 10.0.2.12:27017", problem="no answer within 1.5 s")
+FROM_MEMORY = (
+    "only the lines that mongod keeps in memory; this user may not read /var/log/mongodb/mongod.log: "
+    "`watchkeeper config roles` prints the rule for sudo"
+)
 WAITS = "requested 0"
 """What is on screen while nothing has come yet."""
 TOLD: dict[str, tuple[RawOutput | None, LogTail, Steps]] = {
@@ -175,6 +179,11 @@ TOLD: dict[str, tuple[RawOutput | None, LogTail, Steps]] = {
         None,
         replace(log(*MONGOD), records=tuple(map(parse_log_line, MONGOD))),
         telling("logs", "replica_set", "db2", "up", "up", "up", "enter"),
+    ),
+    "logs-incomplete": (
+        None,
+        replace(log(*MONGOD), records=tuple(map(parse_log_line, MONGOD)), hides_connections=True, note=FROM_MEMORY),
+        telling("logs", "replica_set", "db2"),
     ),
     "logs-refused": (None, log(problem=NO_RIGHT), telling("logs", "app", "app1")),
     "logs-empty": (None, log(), telling("logs", "app", "app1")),

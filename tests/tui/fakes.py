@@ -125,7 +125,8 @@ class StillSession(Session):
             raise OperatorError(f"there is no '{node}'")
         return self.told
 
-    async def read_log(self, node: str, lines: int = DEFAULT_LINES) -> LogTail:
+    async def read_log(self, node: str, lines: int = DEFAULT_LINES, *, connections: bool = False) -> LogTail:
+        self.reads_connections = connections
         self.logs_read += 1
         if self.waits:
             await asyncio.Event().wait()

@@ -48,6 +48,18 @@ async def test_y_and_l_open_the_vendors_own_words_of_the_selected_row_and_esc_le
             assert not isinstance(pilot.app.screen, screen)
 
 
+async def test_a_key_shows_and_hides_the_lines_about_connections() -> None:
+    member = session()
+    member.written = LogTail(node="db1", read_at=AT, lines=("a line",), hides_connections=True)
+    async with opened(member) as pilot:
+        await pilot.press("l")
+        await until_read(pilot)
+        for expected in (True, False):
+            await pilot.press("o")
+            await pilot.pause()
+            assert member.reads_connections is expected
+
+
 async def test_the_detail_screen_leads_to_both() -> None:
     async with opened(session("a line")) as pilot:
         await pilot.press("enter", "y")
@@ -184,7 +196,7 @@ async def test_m_reads_more_lines_if_there_may_be_some(
     asked: list[int] = []
     made = session(*["a line"] * written)
 
-    async def log(node: str, lines: int = 0) -> LogTail:
+    async def log(node: str, lines: int = 0, **_: bool) -> LogTail:
         asked.append(lines)
         return made.written
 

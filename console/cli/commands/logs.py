@@ -64,15 +64,21 @@ def raw(node: str, as_json: bool) -> None:
 )
 @click.option("--follow", is_flag=True, help="Print new lines as they are added, until Ctrl-C.")
 @click.option("--short", is_flag=True, help="Print time, severity, component and message of records, if possible.")
+@click.option(
+    "--connections/--no-connections",
+    default=None,
+    help="Show a member's routine lines about connections and logins (default: only with --json).",
+)
 @JSON_OPTION
 @with_common_options
-def logs(node: str, lines: int, follow: bool, short: bool, as_json: bool) -> None:
+def logs(node: str, lines: int, follow: bool, short: bool, connections: bool | None, as_json: bool) -> None:
     """Show the last lines of a service's log.
 
     Exit code 5 if the log cannot be read.
     """
+    connections = as_json if connections is None else connections
     with suppress(KeyboardInterrupt):
-        run_blocking(_print_log(get_settings().read_cluster_file(), node, lines, follow, short, as_json))
+        run_blocking(_print_log(get_settings().read_cluster_file(), node, lines, follow, short, connections, as_json))
 
 
 async def _read_raw(file: ClusterFile, node: str) -> RawOutput:
@@ -80,11 +86,14 @@ async def _read_raw(file: ClusterFile, node: str) -> RawOutput:
         return await session.read_raw(node)
 
 
-async def _print_log(file: ClusterFile, node: str, lines: int, follow: bool, short: bool, as_json: bool) -> None:
+async def _print_log(
+    file: ClusterFile, node: str, lines: int, follow: bool, short: bool, connections: bool, as_json: bool
+) -> None:
     async with open_session(file) as session:
         before: tuple[str, ...] = ()
+        notes: list[str] = []
         while True:
-            log = await session.read_log(node, lines)
+            log = await session.read_log(node, lines, connections=connections)
             if as_json:
                 echo_json(_make_document(log))
             elif not log.problem:
@@ -93,9 +102,9 @@ async def _print_log(file: ClusterFile, node: str, lines: int, follow: bool, sho
                     echo("lines may be missing here", err=True)
                 records = log.records[len(log.lines) - len(new) :] if short else ()
                 _print("\n".join(_format_record(*pair) for pair in zip_longest(new, records)))
-                if not log.lines and not before and not follow:
-                    echo("the log is empty", err=True)
-                before = log.lines
+                for note in (note for note in _list_notes(log, follow) if note not in notes):
+                    echo(clean(note, MAX_LINE_LENGTH), err=True)
+                before, notes = log.lines, _list_notes(log, follow)
             if log.problem:
                 echo(clean(f"{node}: {log.problem}", MAX_LINE_LENGTH), err=True)
             if not follow:
@@ -103,6 +112,13 @@ async def _print_log(file: ClusterFile, node: str, lines: int, follow: bool, sho
                     raise click.exceptions.Exit(EXIT_UNREADABLE)
                 return
             await asyncio.sleep(FOLLOW_INTERVAL_S)
+
+
+def _list_notes(log: LogTail, follow: bool) -> list[str]:
+    notes = [f"{log.node}: {log.note}"] if log.note else []
+    if log.hides_connections:
+        return [*notes, "lines about connections are hidden; --connections shows them"]
+    return notes if log.lines or follow else [*notes, "the log is empty"]
 
 
 def _format_record(line: str, record: LogRecord | None) -> str:
@@ -118,6 +134,7 @@ def _make_document(log: LogTail) -> dict[str, object]:
         "command": log.command,
         "lines": [clean(line, MAX_LINE_LENGTH) for line in log.lines],
         "problem": log.problem,
+        "note": log.note,
     }
 
 

@@ -5,12 +5,14 @@ from pathlib import Path
 
 from console.cluster.base.duration import format_span
 from console.cluster.base.freshness import is_unread
+from console.cluster.base.reason import ReasonCode, classify
 from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, warning
 from console.cluster.service.visibility import is_console_cut_off, is_console_impaired, is_silent
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, Snapshot
 from console.cluster.text import join_names
 
 MANUAL_SECTION = "This console"
+MAX_LISTED_NAMES = 6
 
 
 @diagnosis("console-suspended", warning=Rank.OUTAGE, step="wait until the cluster has been read again")
@@ -35,6 +37,22 @@ def detect_console_cut_off(snapshot: Snapshot) -> Iterator[Finding]:
     if is_console_cut_off(snapshot):
         message = "This console gets no answer from any node. It may be cut off from a cluster that still works."
         yield critical(snapshot.cluster, message)
+
+
+@diagnosis(
+    "tunnel-lost",
+    warning=Rank.CONSOLE + 4,
+    step="test SSH with `watchkeeper config test`",
+    is_based_on_timeouts=True,
+)
+def detect_lost_tunnel(snapshot: Snapshot) -> Iterator[Finding]:
+    """The SSH tunnel to a node or to the address of a probe does not work. What is behind it may work."""
+    tiers = snapshot.app_servers, snapshot.balancers, snapshot.replica_set.members
+    reasons = {part.name: part.reason for tier in tiers for part in tier if part.health is Health.UNKNOWN}
+    reasons |= {probe.name: probe.reason for probe in snapshot.probes}
+    if names := sorted(name for name, reason in reasons.items() if classify(reason).code is ReasonCode.TUNNEL_LOST):
+        listed = join_names(names) if len(names) <= MAX_LISTED_NAMES else f"{names[0]} and {len(names) - 1} others"
+        yield warning(snapshot.cluster, f"This console cannot see {listed}: {reasons[names[0]]}.")
 
 
 @diagnosis(

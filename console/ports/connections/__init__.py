@@ -5,6 +5,7 @@ from collections.abc import AsyncGenerator
 from functools import partial
 from pathlib import Path
 
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.balancers import make_probe_tests, make_server_and_balancer_tests
 from console.ports.connections.file import (
     ClusterLoader,
@@ -16,7 +17,9 @@ from console.ports.connections.file import (
 )
 from console.ports.connections.hosts import make_host_tests
 from console.ports.connections.replica_set import make_replica_set_tests
-from console.ports.connections.row import ConnectionRow, ConnectionTester, RowStatus
+from console.ports.connections.row import ConnectionRow, ConnectionTester, PendingTests, RowStatus
+from console.ports.connections.tunnel import propose_tunnel
+from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader
 from console.ports.system.resolver import Resolver
 
@@ -76,12 +79,19 @@ async def _run_tests(
     try:
         tests = [
             *await make_host_tests(runner, plugins),
-            *make_server_and_balancer_tests(runner, loader.file, plugins),
-            *make_probe_tests(runner, plugins),
-            *make_replica_set_tests(runner, loader.file, plugins),
+            *_make_service_tests(runner, loader.file, plugins),
         ]
         async with asyncio.TaskGroup() as group:
             for test in tests:
                 group.create_task(test)
+        await propose_tunnel(runner, loader.file, plugins, _make_service_tests)
     finally:
         await plugins.close()
+
+
+def _make_service_tests(runner: ConnectionTester, file: ClusterFile, plugins: PluginInstances) -> list[PendingTests]:
+    return [
+        *make_server_and_balancer_tests(runner, file, plugins),
+        *make_probe_tests(runner, plugins),
+        *make_replica_set_tests(runner, file, plugins),
+    ]

@@ -67,6 +67,8 @@ async def _test_balancer(
 
 async def _check_answers(port: BalancerPort, views: list[BalancerView]) -> str:
     view = await port.look()
+    if classify(view.reason).code is ReasonCode.NO_ANSWER:
+        view = await port.look()  # the first deadline may have included the login to its host
     if view.health is not Health.UP:
         raise CheckFailed(view.reason or str(view.health))
     views.append(view)
@@ -124,6 +126,8 @@ def make_probe_tests(runner: ConnectionTester, plugins: PluginInstances) -> list
 
 async def _check_probe(prober: Prober) -> str:
     reply = await prober.port.look()
+    if classify(reply.reason).code is ReasonCode.TUNNEL_LOST:
+        raise CheckFailed(reply.reason)
     if reply.failure:
         raise CheckFailed(reply.reason, FIX_BY_FAILURE.get(reply.failure, UNREACHABLE_FIX))
     latency = "" if reply.latency_ms is None else f" in {reply.latency_ms:.0f} ms"

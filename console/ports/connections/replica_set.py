@@ -1,5 +1,6 @@
 """The replica set in the connection test: each member, the majority, and the rights of the users."""
 
+import asyncio
 from collections import Counter
 from functools import partial
 
@@ -11,7 +12,7 @@ from console.ports.config.clusterfile import ClusterFile
 from console.ports.connections.hosts import make_network_tests
 from console.ports.connections.row import CheckFailed, CheckSkipped, ConnectionTester, PendingTests, RowStatus
 from console.ports.instances import PluginInstances
-from console.ports.protocols import KeepsLease, ReplicaSetPort, Right, TellsRights
+from console.ports.protocols import KeepsLease, ProvidesTunnel, ReplicaSetPort, Right, TellsRights
 
 ROW_SUBJECT = "replica set"
 
@@ -20,18 +21,20 @@ def make_replica_set_tests(runner: ConnectionTester, file: ClusterFile, plugins:
     """One test for all members, because one read covers them; none if the file has no replica set."""
     if plugins.replica_set is None:
         return []
-    tests: list[PendingTests] = [_test_set(runner, plugins.replica_set, NodeIndex(file.layout.role("member")))]
+    is_direct = not (isinstance(plugins.shells, ProvidesTunnel) and plugins.shells.tunnel)
+    nodes = NodeIndex(file.layout.role("member"))
+    tests: list[PendingTests] = [_test_set(runner, plugins.replica_set, nodes, is_direct)]
     if isinstance(plugins.replica_set, KeepsLease) and file.table.safety.lease:
         tests.append(runner.run(ROW_SUBJECT, "lease", partial(_check_lease, plugins.replica_set)))
     return tests
 
 
-async def _test_set(runner: ConnectionTester, port: ReplicaSetPort, nodes: NodeIndex) -> None:
+async def _test_set(runner: ConnectionTester, port: ReplicaSetPort, nodes: NodeIndex, is_direct: bool) -> None:
     views: list[MemberView] = []
     majority = await runner.run(ROW_SUBJECT, "majority", partial(_check_majority, port, views))
     sets = Counter(view.set_name for view in views if view.set_name)
-    for view in views:
-        await _test_member(runner, view, nodes, sets.most_common(1)[0][0] if sets else "")
+    set_name = sets.most_common(1)[0][0] if sets else ""
+    await asyncio.gather(*(_test_member(runner, view, nodes, set_name, is_direct) for view in views))
     if majority.status is RowStatus.OK and isinstance(port, TellsRights):
         rights: list[Right] = []
         await runner.run(ROW_SUBJECT, "rights", partial(_read_rights, port, rights))
@@ -54,11 +57,13 @@ async def _check_majority(port: ReplicaSetPort, views: list[MemberView]) -> str:
     return f"{count} answer; a majority is {needed}"
 
 
-async def _test_member(runner: ConnectionTester, view: MemberView, nodes: NodeIndex, set_name: str) -> None:
+async def _test_member(
+    runner: ConnectionTester, view: MemberView, nodes: NodeIndex, set_name: str, is_direct: bool
+) -> None:
     node = nodes.find(view.address) or nodes.find(view.itself.address)
     name = node.name if node else view.address
     host, port = split(view.address)
-    if view.itself.health is not Health.UP and port is not None:
+    if is_direct and view.itself.health is not Health.UP and port is not None:
         await runner.run_until_failure(name, make_network_tests(host, port))
     await runner.run(name, "status", partial(_check_status, view))
     if view.set_name:

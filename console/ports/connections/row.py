@@ -22,6 +22,7 @@ FIX_BY_REASON = {
     ReasonCode.CONNECTION_REFUSED: START_SERVICE_FIX,
     ReasonCode.CONNECTION_CLOSED: START_SERVICE_FIX,
     ReasonCode.NO_ANSWER: "Check the firewalls in between, and the load of the host",
+    ReasonCode.TUNNEL_LOST: "Repair the SSH connection that the message names; the service itself may work",
     ReasonCode.TLS: "Set the CA that signed the certificate, and use a name that the certificate contains",
     ReasonCode.CERTIFICATE_EXPIRED: "Renew the certificate",
     ReasonCode.HOST_KEY: "Compare its key with the one on the host itself, then: watchkeeper hosts trust NODE",
@@ -88,6 +89,8 @@ class ConnectionTester:
 
     def __init__(self, emit: Callable[[ConnectionRow], object]) -> None:
         self.emit = emit
+        self.failure_codes: dict[tuple[str, str], ReasonCode] = {}
+        """By subject and test."""
 
     async def run(
         self, subject: str, test: str, check: ConnectionCheck, timeout_s: float = TEST_TIMEOUT_S
@@ -95,7 +98,9 @@ class ConnectionTester:
         """Run one check, and return its final row."""
         row = ConnectionRow(subject=clean(subject, limit=80), test=test, status=RowStatus.TRYING, message="")
         self.emit(row)
-        row = await _run_check(row, check, timeout_s)
+        row, code = await _run_check(row, check, timeout_s)
+        if row.status is RowStatus.FAILED:
+            self.failure_codes[row.subject, test] = code
         self.emit(row)
         return row
 
@@ -105,7 +110,7 @@ class ConnectionTester:
                 return
 
 
-async def _run_check(row: ConnectionRow, check: ConnectionCheck, timeout_s: float) -> ConnectionRow:
+async def _run_check(row: ConnectionRow, check: ConnectionCheck, timeout_s: float) -> tuple[ConnectionRow, ReasonCode]:
     start_s = time.monotonic()
     fix = ""
     try:
@@ -122,5 +127,5 @@ async def _run_check(row: ConnectionRow, check: ConnectionCheck, timeout_s: floa
     except Exception as error:  # noqa: BLE001 - a plugin may raise anything; the other rows must continue
         status, message = RowStatus.FAILED, f"its plugin failed: {describe_error(error)}"
         fix = "Run `watchkeeper plugins` to see where the plugin is installed"
-    message, fix = clean(message, limit=1000), clean(fix, limit=400)
-    return replace(row, status=status, message=message, fix=fix, duration_s=time.monotonic() - start_s)
+    code, message, fix = classify(message).code, clean(message, limit=1000), clean(fix, limit=400)
+    return replace(row, status=status, message=message, fix=fix, duration_s=time.monotonic() - start_s), code

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
 from console.ports.instances import PluginInstances
-from console.ports.protocols import HostKey, Route, Shell, ShellError, TrustsHosts
+from console.ports.protocols import HostKey, ProvidesTunnel, Route, Shell, ShellError, TrustsHosts
 
 HOST_TIMEOUT_S = 20.0
 """The longest that one host may take, its jump hosts included."""
@@ -50,7 +50,8 @@ async def list_hosts(plugins: PluginInstances) -> HostList:
     nodes: dict[str, tuple[str, ...]] = {}
     for node, host in plugins.hosts.items():
         nodes[host] = (*nodes.get(host, ()), node)
-    order = [hop for host in nodes for hop in (*await _list_jumps(plugins, host), host)]
+    gateway = plugins.shells.tunnel_host if isinstance(plugins.shells, ProvidesTunnel) else ""
+    order = [hop for host in (gateway, *nodes) if host for hop in (*await _list_jumps(plugins, host), host)]
     return HostList(tuple(dict.fromkeys(order)), nodes)
 
 

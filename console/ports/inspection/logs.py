@@ -4,12 +4,14 @@ import asyncio
 from collections.abc import Collection, Iterator, Sequence
 from datetime import UTC, datetime
 
+from msgspec.structs import replace
+
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.reason import describe_timeout
 from console.cluster.text import suggest_name
 from console.ports.inspection.raw import redact
 from console.ports.instances import PluginInstances
-from console.ports.protocols import ExplainsLog, LogRecord, Refused, ShellError, TellsLog
+from console.ports.protocols import ExplainsLog, FindsMemberLogs, LogRecord, ShellError, TellsLog
 from console.ports.secrets import describe_error
 
 DEFAULT_LINES = 200
@@ -33,35 +35,49 @@ class LogTail(Immutable, kw_only=True):
     """For each line, the record in it; None if no plugin knows its format."""
     problem: str = ""
     """Why it cannot be read, with the fix; empty if it was read."""
+    note: str = ""
+    """What is missing in the lines, with the fix."""
+    hides_connections: bool | None = None
+    """Whether routine lines about clients were left out; None for a log that has none."""
 
 
 async def read_log(
-    plugins: PluginInstances, node: str, lines: int = DEFAULT_LINES, *, secrets: Collection[str] = ()
+    plugins: PluginInstances,
+    node: str,
+    lines: int = DEFAULT_LINES,
+    *,
+    secrets: Collection[str] = (),
+    connections: bool = False,
 ) -> LogTail:
     """The last lines, at most MAX_LINES; never raises: an error is in `problem`."""
-    lines, at = max(1, min(lines, MAX_LINES)), datetime.now(UTC)
-    try:
-        service = plugins.get_service(node)
-    except Refused:
-        hint = f"{nearest}otherwise " if (nearest := suggest_name(node, plugins.services)) else ""
-        reason = f"{node} has no `service` in the cluster file: {hint}add it to read its log"
-        return LogTail(node=node, read_at=at, problem=reason)
-    if not isinstance(service, TellsLog):
-        return LogTail(node=node, read_at=at, problem=f"the service plugin of {node} cannot read logs")
-    command = service.log_command(lines)
+    lines, port = max(1, min(lines, MAX_LINES)), plugins.services.get(node)
+    service = port if isinstance(port, TellsLog) else None
+    log = LogTail(node=node, read_at=datetime.now(UTC), command=service.log_command(lines) if service else "")
     try:
         async with asyncio.timeout(READ_TIMEOUT_S):
-            text = await service.log(lines)
+            members = plugins.replica_set if isinstance(plugins.replica_set, FindsMemberLogs) else None
+            if members and (found := await members.read_member_log(node, service, lines, connections=connections)):
+                log = replace(log, command=found.command, note=found.note, hides_connections=not connections)
+                text = "\n".join(found.lines)
+            elif service:
+                text = await service.log(lines)
+            else:
+                return replace(log, problem=_explain_missing_log(plugins, node))
     except ShellError as error:
-        return LogTail(node=node, read_at=at, command=command, problem=str(error))
+        return replace(log, problem=str(error))
     except TimeoutError:
-        return LogTail(node=node, read_at=at, command=command, problem=describe_timeout(READ_TIMEOUT_S))
+        return replace(log, problem=describe_timeout(READ_TIMEOUT_S))
     except Exception as failure:  # noqa: BLE001 - a plugin may raise anything
-        reason = f"its plugin failed: {describe_error(failure)}"
-        return LogTail(node=node, read_at=at, command=command, problem=reason)
+        return replace(log, problem=f"its plugin failed: {describe_error(failure)}")
     tail = redact(secrets, text)[-MAX_CHARACTERS:].splitlines()[-lines:]
-    records = tuple(_parse_lines(plugins, node, tail))
-    return LogTail(node=node, read_at=at, command=command, lines=tuple(tail), records=records)
+    return replace(log, lines=tuple(tail), records=tuple(_parse_lines(plugins, node, tail)))
+
+
+def _explain_missing_log(plugins: PluginInstances, node: str) -> str:
+    if node in plugins.services:
+        return f"the service plugin of {node} cannot read logs"
+    hint = f"{nearest}otherwise " if (nearest := suggest_name(node, plugins.services)) else ""
+    return f"{node} has no `service` in the cluster file: {hint}add it to read its log"
 
 
 def _parse_lines(plugins: PluginInstances, node: str, lines: Sequence[str]) -> Iterator[LogRecord | None]:
@@ -92,4 +108,7 @@ def find_new_lines(before: Sequence[str], after: Sequence[str]) -> tuple[tuple[s
         overlap = before[start:]
         if tuple(after[: len(overlap)]) == tuple(overlap):
             return tuple(after[len(overlap) :]), True
+    if before and after and after[0] in before and before[-1] in after:  # two merged logs also grow in the middle
+        known = set(before)
+        return tuple(line for line in after if line not in known), True
     return tuple(after), not before

@@ -41,6 +41,29 @@ class TellsLog(Protocol):
         """Return what `log` would run, as typed on the node; empty if nothing is configured."""
 
 
+class MemberLog(Immutable, kw_only=True):
+    """The last lines of a member's log, oldest first."""
+
+    lines: tuple[str, ...]
+    command: str
+    """What reads them, as typed on the node."""
+    note: str = ""
+    """What is missing in them, with the fix."""
+
+
+@runtime_checkable
+class FindsMemberLogs(Protocol):
+    """A replica set that finds the logs of its members, also outside the logs of their services."""
+
+    async def read_member_log(
+        self, node: str, service: TellsLog | None, lines: int, *, connections: bool
+    ) -> MemberLog | None:
+        """Return the last lines; routine ones about clients only with `connections`. None if the node is no member.
+
+        Raises ShellError with the fix.
+        """
+
+
 Level = Literal["fatal", "error", "warning", "info", "debug"]
 """The severity of a log record."""
 

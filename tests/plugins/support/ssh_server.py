@@ -33,7 +33,7 @@ class Door(asyncssh.SSHServer):
 
     def connection_requested(self, dest_host: str, dest_port: int, orig_host: str, orig_port: int) -> Any:
         self._server.destinations.append((dest_host, dest_port))
-        if dest_host.endswith(".invalid"):  # a name that only this server resolves
+        if dest_host.endswith(".invalid") or dest_host == self._server.own_address:  # only it reaches them
             return self._connection.forward_connection("127.0.0.1", dest_port)
         return True
 
@@ -61,6 +61,7 @@ class SSHServer:
         most_sessions: int = 10,
         principal: str = "127.0.0.1",
     ) -> None:
+        self.own_address = ""
         self._principal = principal
         self.destinations: list[tuple[str, int]] = []
         self.connections: list[asyncssh.SSHServerConnection] = []

@@ -181,6 +181,7 @@ class LogScreen(NodeOutputScreen):
     _line_count = logs.DEFAULT_LINES
     """The number of lines to read."""
     _following = False
+    _shows_connections = False
     _read_timer: Timer | None = None
     """Starts the next read; there is only one timer, also after manual reads."""
 
@@ -207,13 +208,19 @@ class LogScreen(NodeOutputScreen):
         self._show_lines(end=False)
         self._show_status()
 
+    def action_toggle_connections(self) -> None:
+        self._shows_connections = not self._shows_connections
+        self.action_reload()
+
     def action_read_more(self) -> None:
         """Read as many lines as possible."""
         self._line_count = logs.MAX_LINES
         self.action_reload()
 
     def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
-        """Offer more lines only if there may be some."""
+        """Offer more lines, and those about connections, only if there may be some."""
+        if action == "toggle_connections":
+            return self._output is not None and self._output.hides_connections is not None
         if action == "read_more":
             return self._output is not None and len(self._output.lines) >= self._line_count == logs.DEFAULT_LINES
         return super().check_action(action, parameters)
@@ -238,9 +245,9 @@ class LogScreen(NodeOutputScreen):
 
     async def _read(self) -> None:
         end = self._read_at is None or self.query_one(LogPager).at_end
-        log = await self._feed.session.read_log(self._node_name, self._line_count)
+        log = await self._feed.session.read_log(self._node_name, self._line_count, connections=self._shows_connections)
         if log.problem and self._output and self._output.lines:  # keep the previous lines and their age
-            self._output = replace(log, lines=self._output.lines, records=self._output.records)
+            self._output = replace(self._output, problem=log.problem)
         else:
             self._output, self._read_at = log, log.read_at
             self._show_lines(end=end)
@@ -262,7 +269,10 @@ class LogScreen(NodeOutputScreen):
             return []
         if self._output.problem:
             return [paragraph(Cell(" ? not read  ", UNKNOWN), self._output.problem, width)]
-        return [] if self._output.lines else [line(Cell(" the log is empty", MUTED))]
+        notes = [paragraph(Cell(" ▲ incomplete  ", WARN), self._output.note, width)] if self._output.note else []
+        if self._output.hides_connections:
+            return [*notes, line(Cell(" lines about connections are hidden: o shows them", MUTED))]
+        return notes if self._output.lines else [*notes, line(Cell(" the log is empty", MUTED))]
 
 
 def _format_documents(output: RawOutput) -> list[Line]:

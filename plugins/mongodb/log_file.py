@@ -1,0 +1,95 @@
+"""The log file of a mongod on its host: where it is, and its last lines."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import partial
+
+from console.api import MALFORMED, Permission, Shell, ShellError
+from plugins._shared.host.output import get_message
+from plugins._shared.host.processes import ProcessListError, find_option_values, list_processes
+from plugins._shared.host.sudo import SudoCommand, list_sudo_permissions
+
+from .log import CONNECTION_PATTERN
+from .uri import DEFAULT_PORT
+
+COMMAND_TIMEOUT_S = 8.0
+SEARCHED_LINES = 20_000
+"""Part of the rule for sudo, so it must not change. A short client writes about 20 lines."""
+PACKAGE_ARGUMENTS = ("--config", "/etc/mongod.conf")
+EXIT_DENIED = 77
+READ_SCRIPT = f"""path=$1 hidden=$2 lines=$3; shift 3
+if [ ! -r "$path" ] && {{ [ -e "$path" ] || [ ! -x "${{path%/*}}" ]; }}; then
+    sudo -n -l "$@" >/dev/null 2>&1 || exit {EXIT_DENIED}
+    set -- sudo -n "$@"
+fi
+"$@" | grep -avE "$hidden" | tail -n "$lines"
+"""
+"""It asks sudo first, because a refused command is reported as an incident."""
+
+
+class LogFile:
+    """The log file of the mongod with one port on one host."""
+
+    def __init__(self, shell: Shell, host: str, port: int, configured_path: str) -> None:
+        self.configured_path = configured_path
+        self._shell, self._host, self._port = shell, host, port
+        self._run = partial(shell.run, timeout_s=COMMAND_TIMEOUT_S)
+
+    async def find_path(self) -> str:
+        """By the options of the process, or of the package if none runs; empty if unknown. Raises ShellError."""
+        if self.configured_path:
+            return self.configured_path
+        try:
+            processes = await list_processes(self._shell, "^mongod$", COMMAND_TIMEOUT_S)
+        except ProcessListError:
+            processes = []
+        commands = [p.arguments for p in processes if not p.in_container] if processes else [PACKAGE_ARGUMENTS]
+        paths = [path for arguments in commands if (path := await self._read_path_option(arguments)) is not None]
+        return paths[0] if len(paths) == 1 and paths[0].startswith("/") else ""
+
+    async def read(self, path: str, lines: int, *, connections: bool) -> list[str]:
+        """Raises ShellError with the fix."""
+        hidden = "^$" if connections else CONNECTION_PATTERN.pattern
+        result = await self._run(["sh", "-c", READ_SCRIPT, "sh", path, hidden, str(lines), *make_tail_argv(path)])
+        if result.status == EXIT_DENIED:
+            raise ShellError(f"this user may not read {path}: `watchkeeper config roles` prints the rule for sudo")
+        if result.status or (result.stderr and not result.stdout):
+            raise ShellError(f"{self._host}: {get_message(result)}")
+        return result.stdout.splitlines()
+
+    async def list_permissions(self) -> tuple[Permission, ...]:
+        """The rule for sudo, if the file is found and needs one."""
+        with suppress(ShellError):
+            if (path := await self.find_path()) and (await self._run(["test", "-r", path])).status:
+                rules = await list_sudo_permissions(self._run, self._host, [SudoCommand(make_tail_argv(path))])
+                return tuple(rule for rule in rules if rule.text)
+        return ()
+
+    async def _read_path_option(self, arguments: Sequence[str]) -> str | None:
+        """The log path of a command line; None if it has another port."""
+        words = [word for argument in arguments for word in argument.split("=", 1)]
+
+        def get_option(name: str) -> str:
+            return next(iter(find_option_values(words, name)), "")
+
+        config_path = get_option("--config") or get_option("-f")
+        config = (await self._run(["cat", config_path])).stdout if config_path.startswith("/") else ""
+        if (get_option("--port") or find_setting(config, "net", "port") or str(DEFAULT_PORT)) != str(self._port):
+            return None
+        return get_option("--logpath") or find_setting(config, "systemLog", "path")
+
+
+def make_tail_argv(path: str) -> tuple[str, ...]:
+    return "tail", "-n", str(SEARCHED_LINES), path
+
+
+def find_setting(config: str, section: str, name: str) -> str:
+    """A value in the text of a mongod.conf; empty if it is missing, or the text is not understood."""
+    import yaml  # here, to start the console faster
+
+    try:
+        settings = yaml.load(config, yaml.BaseLoader)
+        value = settings.get(f"{section}.{name}") or settings[section][name]
+    except (yaml.YAMLError, *MALFORMED):
+        return ""
+    return value if isinstance(value, str) else ""

@@ -1,0 +1,71 @@
+"""A bastion that may only use port 22."""
+
+import asyncio
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import pytest
+
+from tests.live.hosts.layout import BASTION, HOSTS
+from tests.live.hosts.site.clusterfile import make_cluster_file
+from tests.live.hosts.site.files import LOG_PATH
+from tests.live.hosts.site.follower import follow_status
+from tests.live.hosts.site.operators import CLUSTER_FILE
+from tests.live.hosts.site.site import Site
+
+pytestmark = [pytest.mark.hosts, pytest.mark.timeout(600)]
+
+NODES = [host.name for host in HOSTS if host is not BASTION]
+
+
+@contextmanager
+def stop_ssh(site: Site) -> Iterator[None]:
+    for name in NODES:
+        site.lab.run(name, "sh", "-c", "systemctl stop ssh; pkill -KILL -x sshd; true")
+    yield
+    for name in NODES:
+        site.lab.run(name, "systemctl", "start", "ssh")
+
+
+@contextmanager
+def drop_ssh_packets(site: Site) -> Iterator[None]:
+    site.lab.run(BASTION.name, "nft", "insert rule inet site output tcp dport 22 drop")
+    yield
+    site.set_firewall(enabled=True)
+
+
+async def test_config_test_proposes_the_tunnel(site: Site) -> None:
+    await site.prepare()
+    site.alice.write(CLUSTER_FILE, make_cluster_file(site.layout, tunnel=False))
+    output, _ = await asyncio.gather(site.alice.call("config", "test", "--json"), site.bob.succeed("config", "test"))
+    row = json.loads(output.stdout.splitlines()[-1])
+    assert row["says"] == f"only SSH reaches app1, app2, db1, db2, db3 and http://{site.virtual_address}/"
+    assert "`tunnel = true`" in row["mend"]
+
+
+async def test_nothing_is_down_while_the_tunnel_is_lost(site: Site) -> None:
+    await site.prepare()
+    async with follow_status(site.alice) as follower:
+        for fault in (stop_ssh, drop_ssh_packets):
+            with fault(site):
+                await follower.wait_for(lambda state: {"tunnel-lost", "console-cut-off"} <= state.findings.keys())
+                await asyncio.sleep(5)
+            await follower.wait_for(lambda state: state.verdict == "HEALTHY" and "tunnel-lost" not in state.findings)
+        assert [state for state in follower.states if state.down or state.is_service_failing] == []
+        site.lab.run("app2", "systemctl", "stop", "nginx")
+        site.lab.run("db3", "systemctl", "kill", "--signal=KILL", "mongod")
+        await follower.wait_for(lambda state: state.down == ["app2", "db3"])
+
+
+async def test_logs_finds_the_log_file_of_a_member(site: Site) -> None:
+    await site.prepare()
+    site.lab.run("db2", "rm", "/etc/sudoers.d/watchkeeper")
+    without_rule = await site.alice.succeed("logs", "db2")
+    assert '"msg":' in without_rule.stdout
+    assert f"may not read {LOG_PATH}" in without_rule.stderr
+    assert "Connection accepted" in (await site.alice.succeed("logs", "db3", "--connections")).stdout
+    site.lab.run("db3", "systemctl", "kill", "--signal=KILL", "mongod")
+    log = (await site.alice.succeed("logs", "db3", "--short", "--lines", "1000")).stdout
+    assert "Connection accepted" not in log
+    assert log.rindex("Replica set state transition") < log.rindex("status=9/KILL")
