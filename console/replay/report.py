@@ -6,6 +6,7 @@ from operator import itemgetter
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
+from console.cluster.history.samples import Sample
 from console.cluster.history.series import Series, make_cluster_series
 from console.cluster.incidents.incident import Incident, Level, describe_interruptions, format_length
 from console.cluster.incidents.naming import join_subjects
@@ -57,7 +58,7 @@ def read_report(archive: Archive, incident: Incident, now: datetime) -> Incident
         notes.append("There are no charts, because this time is not in the recording")
     actions = ((action.at, action.describe()) for action in incident.actions)
     rows_by_title = {
-        "Impact": list(_describe_impact(incident, last)),
+        "Impact": list(_describe_impact(incident, last, samples)),
         "Cause": [Row("cause", incident.cause.text), Row("evidence", incident.cause.evidence)],
         "Sequence": _make_rows(_list_sequence(incident), incident, MAX_SEQUENCE_ROWS),
         "Actions of operators": _make_rows(actions, incident, MAX_ACTION_ROWS) or [Row("", "none is known")],
@@ -77,7 +78,9 @@ def read_report(archive: Archive, incident: Incident, now: datetime) -> Incident
     )
 
 
-def _describe_impact(incident: Incident, last: datetime) -> Iterator[Row]:
+def _describe_impact(incident: Incident, last: datetime, samples: Iterable[Sample]) -> Iterator[Row]:
+    during = (sample for sample in samples if incident.started_at.timestamp() <= sample.at_s <= last.timestamp())
+    errors_per_s = max((sample.errors_per_s or 0.0 for sample in during), default=0.0)
     for service in ("writes", "requests"):
         parts = [part for part in incident.interruptions if part.service == service]
         unaffected = (
@@ -85,6 +88,8 @@ def _describe_impact(incident: Incident, last: datetime) -> Iterator[Row]:
             if incident.is_remembered or not incident.is_start_known
             else "no failure was observed"
         )
+        if service == "requests" and errors_per_s:
+            unaffected = f"no outage was observed, but the load balancers counted up to {errors_per_s:.1f} errors/s"
         yield Row(service, describe_interruptions(*parts).removeprefix(f"{service} ") if parts else unaffected)
     length = f"at least {format_length(incident.get_offset_s(last))}" if incident.is_open else describe_length(incident)
     until = format_time(last, now=incident.started_at)

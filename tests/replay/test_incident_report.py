@@ -3,10 +3,12 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from console.cluster.incidents.incident import Consequence, Incident
+from console.recording.writer import RecordingWriter
 from console.replay.archive import Archive
 from console.replay.report import read_report
 from console.replay.report_formats import render_html, render_markdown
-from tests.replay.failover import END_S, get_time, record_failover
+from tests.cluster.pictures import with_pools
+from tests.replay.failover import END_S, get_time, make_snapshot, record_failover
 
 NOW = get_time(END_S)
 
@@ -37,6 +39,13 @@ def test_a_long_incident_with_markup_in_its_texts_stays_one_safe_page(tmp_path: 
     assert "46 more" in markdown
     assert "db1 recovered" in markdown
     assert not [text for text in ("<script>", "\x1b", "\n# ") if text in markdown + render_html(report)]
+
+
+def test_errors_that_are_no_outage_are_a_part_of_the_impact(tmp_path: Path) -> None:
+    archive = record_failover(tmp_path)
+    with RecordingWriter(archive.recording.path, archive.cluster) as writer:
+        writer.append(with_pools(make_snapshot(302), "app1", balancer="lb1", backend="app", errors_s=1.5))
+    assert "counted up to 1.5 errors/s" in render_markdown(read_report(archive, read_failure(archive), NOW))
 
 
 def test_time_that_was_not_recorded_has_no_line(tmp_path: Path) -> None:

@@ -24,5 +24,5 @@ def print_charts(archive: Archive, period: str, name: str) -> None:
     echo(f"{name or archive.cluster} since {format_time(datetime.fromtimestamp(samples[0].at_s, UTC), now=now)}")
     for series in charts:
         highest, at_s = max((value, at_s) for at_s, value in series.points if value is not None)
-        values = f"{min(series.known_values):g} to {highest:g} {series.unit}".rstrip()
+        values = f"{min(series.known_values):.1f} to {highest:.1f} {series.unit}".rstrip()
         echo(f"  {series.title}: {values}, highest near {format_time(datetime.fromtimestamp(at_s, UTC), now=now)}")
