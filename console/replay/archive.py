@@ -63,7 +63,7 @@ class Archive(Immutable):
 def shorten_damage(notes: list[str]) -> list[str]:
     """As many as fit on a screen or in a report."""
     more = len(notes) - MAX_DAMAGE_NOTES
-    return notes[:MAX_DAMAGE_NOTES] + [f"{more} more: `watchkeeper --plain replay` lists all damage"] * (more > 0)
+    return notes[:MAX_DAMAGE_NOTES] + [f"Further damaged parts: {more}"] * (more > 0)
 
 
 def make_file_stem(*parts: str | datetime) -> str:

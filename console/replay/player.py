@@ -10,7 +10,7 @@ from console.cluster.snapshot import Snapshot
 from console.ports.config.clusterfile import ClusterFile
 from console.recording.database import RecordingError
 from console.recording.reader import Event, Frame
-from console.replay.archive import Archive
+from console.replay.archive import Archive, shorten_damage
 
 RECENT_EVENTS = timedelta(hours=1)
 MAX_FRAME_DISTANCE = timedelta(seconds=15)
@@ -46,7 +46,9 @@ class Player:
         """The last snapshot at or before a time, or with `later` the first at or after it; else the nearest one."""
         frame = self._recording.read_frame(at)
         if frame is None:
-            raise RecordingError(f"{self._recording.path} has no readable snapshot: it is empty or damaged")
+            damage = shorten_damage(self._recording.find_damage())
+            hint = "`watchkeeper report` may still read its incidents" if damage else "Nothing has been recorded yet"
+            raise RecordingError(". ".join([f"{self._recording.path} has no readable snapshot", *damage, hint]))
         if later and frame.snapshot.at < at:
             following = self._recording.read_next(frame)
             frame = following if following and following.snapshot.at >= at else frame

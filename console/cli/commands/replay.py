@@ -20,7 +20,7 @@ from console.cluster.events.grouping import EventLog
 from console.ports.config.clusterfile import ClusterFile
 from console.presentation.status_json import change_to_json, status_to_json
 from console.replay.archive import EXPORT_MARGIN, Archive
-from console.replay.player import Moment, Player, ReplayStart
+from console.replay.player import RECENT_EVENTS, Moment, Player, ReplayStart
 from console.replay.typed_time import parse_time
 
 PRINTED_EVENTS = 10
@@ -99,7 +99,9 @@ def read_time(text: str, archive: Archive) -> datetime:
 
 def _print_moment(player: Player, moment: Moment, as_json: bool) -> None:
     recording, changes = player.archive.recording, player.read_recent_events(moment)
-    notes = [*filter(None, [moment.note]), *recording.find_damage()]
+    # A search of the whole file takes seconds for a week, so it needs a reason.
+    is_suspect = moment.note or recording.find_damage(moment.at - RECENT_EVENTS, moment.at + RECENT_EVENTS)
+    notes = list(filter(None, [moment.note, *recording.find_damage()])) if is_suspect else []
     if as_json:
         details = {"notes": notes, "events": [change_to_json(*event) for event in changes]}
         echo_json({**status_to_json(moment.snapshot), "replay": details})

@@ -44,7 +44,7 @@ def report(path: Path | None, at: str | None, incident_id: str | None, as_html: 
     incidents = [row for row in rows if row.is_failure]
     if not incidents:
         damage = [] if file else archive.recording.find_damage()
-        raise UsageError(". ".join([f"No incident of {archive.cluster} is known, so there is no report", *damage]))
+        raise UsageError(". ".join(["No incident is known, so there is no report", *damage]))
     page = read_report(archive, _select_incident(incidents, wanted, incident_id), now)
     echo(render_html(page) if as_html else render_markdown(page), nl=False)
 
