@@ -37,7 +37,10 @@ def _is_related(problem: Problem, incident: Incident, snapshot: Snapshot) -> boo
         return True
     if problem.level is Level.NODE:
         return False
-    now, tiers = snapshot.at, {cause.tier for cause in incident.problems if cause.level <= max(level, 1)}
+    now, tiers = (
+        snapshot.at,
+        {cause.tier for cause in incident.problems if cause.level <= max(level, Level.REPLICA_SET)},
+    )
     is_recent = any(now - (other.ended_at or other.started_at) <= CONSEQUENCE_DELAY for other in incident.problems)
     if problem.level is Level.REPLICA_SET:
         return "replica_set" in tiers and (is_recent or _is_interrupted(incident, "writes", now))

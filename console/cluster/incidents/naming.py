@@ -19,9 +19,9 @@ def make_id(at: datetime, subject: str) -> str:
     return f"{at.astimezone(UTC):%Y%m%d-%H%M%S}-{re.sub(r'[^A-Za-z0-9_.]+', '-', subject)[:60]}"
 
 
-def start_incident(problem: Problem) -> Incident:
-    at = problem.started_at
-    return Incident(id=make_id(at, problem.subject), cause=_name_cause([problem]), started_at=at, problems=(problem,))
+def start_incident(problems: Sequence[Problem]) -> Incident:
+    at, subject = problems[0].started_at, problems[0].subject
+    return Incident(id=make_id(at, subject), cause=_name_cause(problems), started_at=at, problems=tuple(problems))
 
 
 def name_incident(incident: Incident) -> Incident:

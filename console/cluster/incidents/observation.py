@@ -8,6 +8,7 @@ from console.cluster.service.visibility import is_console_cut_off, is_console_im
 from console.cluster.snapshot import Snapshot
 
 MAX_SNAPSHOT_DISTANCE = timedelta(seconds=20)
+MIN_CLOCK_STEP = timedelta(seconds=3)
 NOT_OBSERVED = "not-observed"
 
 
@@ -45,12 +46,14 @@ class Observation:
         self.until, self._gap_reason, self._suspension = now, "", None
         if not reason and before and now - before > MAX_SNAPSHOT_DISTANCE:
             reason = "this console did not run, or its clock was set forward"
+        elif not reason and before and before - now > MIN_CLOCK_STEP:
+            reason = "the clock was set back"
         if reason:
             self.since = now
         if not reason or before is None:
             return None
         start, end = suspension or (before, now)
-        return UnobservedPeriod(started_at=min(max(start, before), end), ended_at=end, reason=reason)
+        return UnobservedPeriod(started_at=max(start, before), ended_at=max(end, before), reason=reason)
 
 
 def report_gap(gap: UnobservedPeriod, former: tuple[str, int | None] | None, snapshot: Snapshot) -> Incident:

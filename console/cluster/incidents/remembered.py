@@ -16,6 +16,7 @@ from console.cluster.snapshot.past import MemberHistory, PastElection, SetHistor
 from console.cluster.text import pluralize
 
 MAX_AGE_S = 7 * 86400
+MAX_GROUPS = 50
 CLUSTER_START = timedelta(minutes=1)
 """What starts within this time after the oldest process is the start of the cluster."""
 FIRST_CHECK_S = 2
@@ -43,7 +44,7 @@ def recall_incidents(snapshot: Snapshot) -> list[Incident]:
 
 def _make_incident(problems: Sequence[Problem]) -> Incident:
     ends = [problem.ended_at for problem in problems if problem.ended_at]
-    incident = replace(start_incident(problems[0]), problems=tuple(problems), is_remembered=True)
+    incident = replace(start_incident(problems), is_remembered=True)
     return name_incident(replace(incident, ended_at=max(ends) if len(ends) == len(problems) else None))
 
 
@@ -53,7 +54,7 @@ def _group_by_time(problems: Sequence[Problem]) -> list[list[Problem]]:
         if not groups or problem.started_at - groups[-1][0].started_at > SIMULTANEOUS:
             groups.append([])
         groups[-1].append(problem)
-    return groups
+    return groups[-MAX_GROUPS:]
 
 
 def _recall_election(

@@ -49,7 +49,7 @@ class Timer:
     def skip(self, gap: UnobservedPeriod, snapshot: Snapshot) -> None:
         """Note an unobserved period that ended before this snapshot."""
         self._working_at = None
-        lasts = gap.duration_s <= MAX_BRIDGED_GAP_S and self._is_failing(snapshot)
+        lasts = _is_short(gap, snapshot) and self._is_failing(snapshot)
         if self.latest and self.is_running and not lasts:
             self.latest = replace(self.latest, ended_at=max(gap.started_at, self.latest.started_at), is_minimum=True)
 
@@ -89,6 +89,10 @@ class Timer:
         raise NotImplementedError
 
 
+def _is_short(gap: UnobservedPeriod, snapshot: Snapshot) -> bool:
+    return 0 <= (snapshot.at - gap.started_at).total_seconds() <= MAX_BRIDGED_GAP_S
+
+
 class RequestTimer(Timer):
     """Times failed requests by the readings of probes and counters."""
 
@@ -112,7 +116,7 @@ class RequestTimer(Timer):
         periods = [
             period
             for period in snapshot.service.request_failures
-            if self._noticed_at - DETECTION_DELAY <= period.start[1] <= self._failing_at + MIN_RECOVERY / 10
+            if self._noticed_at - DETECTION_DELAY <= period.start[1] <= self._failing_at
             and (period.end is None or period.end[1] >= self._noticed_at - MIN_RECOVERY)
         ]
         if not periods or interruption.is_minimum:
@@ -165,8 +169,8 @@ class WriteTimer(Timer):
 
     def skip(self, gap: UnobservedPeriod, snapshot: Snapshot) -> None:
         super().skip(gap, snapshot)
-        self._is_recovery_proved = gap.duration_s > MAX_BRIDGED_GAP_S or self._is_recovery_proved
-        if gap.duration_s > MAX_BRIDGED_GAP_S or snapshot.replica_set.primary:
+        self._is_recovery_proved = self._is_recovery_proved or not _is_short(gap, snapshot)
+        if snapshot.replica_set.primary or not _is_short(gap, snapshot):
             self._primary, self._succeeded_at, self._has_writer = None, None, False
 
     def advance(self, snapshot: Snapshot) -> None:

@@ -69,7 +69,7 @@ class IncidentTracker:
             return ()
         gap = self._observation.advance(snapshot.at)
         since = self._observation.since or snapshot.at
-        finished = self._skip(gap, snapshot) if gap else []
+        changed = self._report(self._skip(gap, snapshot) if gap else [])
         problems = list(list_problems(snapshot))
         planned = self._planned.update(snapshot, activity, problems)
         self._forget_planned(planned)
@@ -82,8 +82,8 @@ class IncidentTracker:
             if incident.id in self._open:
                 self._open[incident.id] = incident
             else:
-                finished.append(incident)
-        return self._report([*finished, *self._review(snapshot)])
+                changed |= self._report([incident])
+        return tuple((changed | self._report(self._review(snapshot))).values())
 
     def _resume_timers(self, incident: Incident) -> None:
         for index, interruption in enumerate(incident.interruptions):
@@ -112,7 +112,7 @@ class IncidentTracker:
                 del self._open[incident.id]  # the first signs of this console's own trouble
             elif is_long and any(problem.ended_at is None for problem in incident.problems):
                 self._append(incident.id, "unobserved", gap)
-        return [report_gap(gap, self._primary, snapshot)] if is_long else []
+        return [*self._review(snapshot), *([report_gap(gap, self._primary, snapshot)] if is_long else [])]
 
     def _forget_planned(self, planned: set[str]) -> None:
         """The lease of another console may be read a moment after the stop that it explains."""
@@ -145,17 +145,25 @@ class IncidentTracker:
                 elif now.level >= known.level or not has_other_cause:  # otherwise it was no consequence after all
                     kept.append(lifecycle.update_problem(known, current.pop(known.key)))
             self._change(incident.id, problems=tuple(kept))
+        subjects = {problem.subject for incident in self._open.values() for problem in incident.problems}
+        groups: dict[tuple[str, str], list[Problem]] = {}
         for problem in sorted(current.values(), key=rank_problem):
-            self._add_problem(problem, snapshot)
+            groups.setdefault((problem.code, problem.subject if problem.subject in subjects else ""), []).append(
+                problem
+            )
+        for group in groups.values():
+            self._add_problems(group, snapshot)
 
-    def _add_problem(self, problem: Problem, snapshot: Snapshot) -> None:
+    def _add_problems(self, group: Sequence[Problem], snapshot: Snapshot) -> None:
+        """The same new problem of one or many nodes."""
+        problem = group[0]
         relapsed = (i for i in self._open.values() if lifecycle.is_relapse(problem, i))
         if incident := next(relapsed, None) or find_incident(problem, self._open.values(), snapshot):
             problems = {known.key: known for known in incident.problems}
-            problems[problem.key] = lifecycle.update_problem(problems.get(problem.key, problem), problem)
+            problems |= {new.key: lifecycle.update_problem(problems.get(new.key, new), new) for new in group}
             self._change(incident.id, problems=tuple(problems.values()))
             return
-        incident = replace(start_incident(problem), is_start_known=snapshot.at != self._observation.since)
+        incident = replace(start_incident(group), is_start_known=snapshot.at != self._observation.since)
         while incident.id in self._open or incident.id in self._reported:
             incident = replace(incident, id=f"{incident.id}-2")
         self._open[incident.id] = incident
@@ -215,11 +223,11 @@ class IncidentTracker:
             else:
                 self.events += closed.entries
 
-    def _report(self, incidents: Iterable[Incident]) -> tuple[Incident, ...]:
+    def _report(self, incidents: Iterable[Incident]) -> dict[str, Incident]:
         changed = {incident.id: incident for incident in incidents if incident != self._reported.get(incident.id)}
         self._reported |= changed
         if (excess := len(self._reported) - MAX_INCIDENTS) > 0:
             closed = (incident for incident in self._reported.values() if not incident.is_open)
             for incident in sorted(closed, key=lambda incident: incident.started_at)[:excess]:
                 del self._reported[incident.id]
-        return tuple(changed.values())
+        return changed

@@ -1,0 +1,26 @@
+"""The length of an interruption of requests, from readings through the store to the incident."""
+
+import pytest
+
+from console.cluster.incidents.tracker import IncidentTracker
+from console.cluster.layout import Layout
+from console.cluster.merging.observation_store import ObservationStore
+from console.cluster.snapshot import BalancerFacts, Health, Route
+from console.cluster.views import BalancerView
+from tests.cluster.incidents.series import at
+
+
+@pytest.mark.parametrize("start_s", [20.1, 20.5, 20.9])
+@pytest.mark.parametrize("length_s", [2.0, 9.3, 70.6])
+def test_counters_time_errors_among_the_few_that_every_service_has(start_s: float, length_s: float) -> None:
+    store, tracker = ObservationStore(Layout(cluster="shop")), IncidentTracker()
+    for second in range(1, 110):
+        errors = second + round(300 * min(max(0.0, second - start_s), length_s))
+        facts = BalancerFacts(frontends=(Route(name="web", requests=1000 * second, errors=errors),))
+        store.put(BalancerView(balancer="lb1", health=Health.UP, facts=facts), second)
+        tracker.advance(store.make_snapshot(second, at(second)))
+    [incident] = tracker.incidents
+    [interruption] = incident.interruptions
+    assert interruption.is_measured
+    assert interruption.is_partial
+    assert interruption.duration_s == pytest.approx(length_s, abs=1.0)
