@@ -25,7 +25,7 @@ def present_incident(incident: Incident) -> list[Row]:
         is_observed = incident.is_start_known and not incident.is_remembered
         rows = rows or [Row("impact", "no failed requests or writes were seen" if is_observed else "unknown")]
         rows.append(Row("cause", incident.cause.evidence or incident.cause.text))
-    rows += (Row("then", add_time(part.at, part.text)) for part in incident.consequences)
+    rows += (Row("consequences", add_time(part.at, part.text)) for part in incident.consequences)
     if incident.kind != "change":
         rows += (Row("operators", add_time(action.at, action.describe())) for action in incident.actions)
     for gap in incident.unobserved:
@@ -59,7 +59,7 @@ def describe_history_problem(snapshot: Snapshot | None) -> str:
     return f"Past elections may be missing: {history.problem}" if history and history.problem else ""
 
 
-def describe_recent_incident(incidents: Iterable[Incident], now: datetime) -> tuple[str, int]:
+def describe_recent_incident(incidents: Iterable[Incident], now: datetime, width: int) -> tuple[str, int]:
     """The line for the dashboard, and the number of other recent incidents; the findings show what is still wrong."""
     recent = [
         i for i in incidents if i.is_failure and i.started_at <= now and now - (i.ended_at or now) <= RECENT_PERIOD
@@ -69,8 +69,11 @@ def describe_recent_incident(incidents: Iterable[Incident], now: datetime) -> tu
     newest = max(incident.started_at for incident in candidates)
     shown = max(candidates, key=lambda i: (bool(i.interruptions) and newest - i.started_at <= SAME_TIME, i.started_at))
     formatter = format_clock if now - shown.started_at < RECENT_PERIOD else format_time
-    state = ", recovered" * (not shown.interruptions and (shown.ended_at or now) <= now)
-    return f"{formatter(shown.started_at, 'minutes', zone=False)} {shown.summary}{state}", len(recent) - 1
+    state = "recovered" if (shown.ended_at or now) <= now else "not yet recovered"
+    time, impact = formatter(shown.started_at, "minutes", zone=False), shown.impact or (state,)
+    versions = (shown.title, *impact), (shown.title, impact[0]), (shown.cause.text, impact[0])
+    texts = [f"{time} {', '.join(parts)}" for parts in versions]
+    return next((text for text in texts if len(text) <= width), f"{texts[-1][: width - 1]}…"), len(recent) - 1
 
 
 def incident_to_json(incident: Incident) -> dict[str, object]:

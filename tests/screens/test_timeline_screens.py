@@ -7,12 +7,13 @@ from pathlib import Path
 import pytest
 from textual.pilot import Pilot
 
-from console.cluster.analysis.simulation import with_member_down
 from console.cluster.incidents.tracker import IncidentTracker
 from console.cluster.snapshot import Snapshot
 from console.tui.app import Console
 from console.tui.screens.timeline import TimelineScreen
 from console.tui.widgets.table import Table
+from tests.cluster.incidents.series import fail_over
+from tests.cluster.incidents.test_recall import REPAIRED
 from tests.cluster.pictures import calm, primary_lost
 from tests.screens.approved import Gallery
 from tests.tui.fakes import StillSession, console_on
@@ -23,12 +24,14 @@ def later(snapshot: Snapshot, seconds: float) -> Snapshot:
     return replace(snapshot, at=calm().at + timedelta(seconds=seconds))
 
 
-TAKEN_OVER = with_member_down(calm(), "db1")
-ELECTION = (calm(), later(primary_lost(), 1), later(primary_lost(), 4), later(TAKEN_OVER, 11))
+ELECTION = (calm(), later(primary_lost(), 1), later(primary_lost(), 4), later(fail_over(), 11))
+REMEMBERED = (later(REPAIRED, 80), later(REPAIRED, 400))
 SCREENS: dict[str, tuple[tuple[Snapshot, ...], FixedJournal, tuple[str, ...]]] = {
     "timeline": (ELECTION, journal(), ()),
     "timeline-incident": (ELECTION, journal(), ("enter",)),
     "timeline-filter": (ELECTION[:3], journal(), ("slash", "d", "b", "1", "enter")),
+    "timeline-remembered": (REMEMBERED, FixedJournal(), ("down",)),
+    "dashboard-after-incident": (REMEMBERED, FixedJournal(), ("escape",)),
     "timeline-done-only": ((), journal(), ()),
     "timeline-empty": ((), FixedJournal(), ()),
     "timeline-loading": ((), SlowJournal(), ()),

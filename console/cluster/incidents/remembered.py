@@ -99,11 +99,11 @@ def _find_lost_members(
 def _recall_loss(member: MemberHistory, at: datetime, snapshot: Snapshot) -> Problem:
     name = snapshot.get_member_name(member.address)
     if member.lost_at:
-        return make_problem("member-down", name, at, f"The other members have had no heartbeat of {name} since then.")
+        return make_problem("member-down", name, at, f"{name} has stopped sending heartbeats.")
     if member.started_at and member.started_at > at:
-        problem = make_problem("member-down", name, at, f"The process of {name} was started after that.")
+        problem = make_problem("member-down", name, at, f"{name} was away, and has been restarted since.")
         return replace(problem, ended_at=max(member.started_at, member.returned_at or at))
-    problem = make_problem("member-silent", name, at, f"The other members reached {name} again without a restart.")
+    problem = make_problem("member-silent", name, at, f"{name} was unreachable, and returned without a restart.")
     return replace(problem, ended_at=member.returned_at)
 
 

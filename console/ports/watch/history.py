@@ -21,10 +21,15 @@ class HistoryReader:
         self._plugin = plugin if isinstance(plugin, ReadsHistory) else None
         self._store = store
         self._term = 0
+        self._processes: dict[str, str] = {}
+        """By address, the process that answers; empty if none does."""
         self._is_due = asyncio.Event()
 
     def note_view(self, view: MemberView) -> None:
-        """Read again when a new Primary has acknowledged its first write."""
+        """Read again when a new Primary has acknowledged its first write, and when a member is back."""
+        before, self._processes[view.address] = self._processes.get(view.address), view.itself.process_id
+        if view.itself.process_id not in ("", before):
+            self._is_due.set()
         if view.facts.is_commit_point_advancing and (view.itself.term or 0) > self._term:
             self._term = view.itself.term or 0
             self._is_due.set()

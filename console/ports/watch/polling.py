@@ -146,7 +146,7 @@ class Poller:
                 self._reschedule()
             self._refresh_health(self._checks.update(newest))
             self._refresh_services(_collect_health(last), _collect_health(newest))
-            if newest != last:
+            if newest != last or newest.replica_set.history is not last.replica_set.history:
                 last, published_s = newest, time.monotonic()
                 yield newest
                 pause_s = max(PUBLISH_INTERVAL_S, min(MAX_PAUSE_S, PAUSE_FACTOR * (time.thread_time() - start_s)))

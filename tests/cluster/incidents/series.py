@@ -52,7 +52,8 @@ def kill(snapshot: Snapshot, *names: str, reason: str = "connection refused") ->
 def fail_over(*, is_repaired: bool = False) -> Snapshot:
     """db2 is Primary in term 8."""
     snapshot = kill(with_member_down(calm(), "db1"), "db1")
-    return with_member(snapshot, "db1", health=Health.UP, state=MemberState.SECONDARY) if is_repaired else snapshot
+    repaired = {"health": Health.UP, "state": MemberState.SECONDARY, "term": 8, "lag_s": 0.0, "reason": ""}
+    return with_member(snapshot, "db1", believes_primary=None, **repaired) if is_repaired else snapshot
 
 
 def set_facts(snapshot: Snapshot, **values: Any) -> Snapshot:

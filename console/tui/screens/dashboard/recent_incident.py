@@ -6,15 +6,15 @@ from console.presentation.incidents import describe_recent_incident
 from console.tui.feed import Feed
 from console.tui.widgets.styled_text import MUTED, WARN, Cell, line
 
+MARK = " ○ "
+
 
 def draw_recent_incident(feed: Feed, width: int) -> list[Content]:
     """One line, or none."""
     if feed.tracker is None or feed.snapshot is None:
         return []
-    text, others = describe_recent_incident(feed.tracker.incidents, feed.snapshot.at)
+    text, others = describe_recent_incident(feed.tracker.incidents, feed.snapshot.at, width - len(MARK))
     if not text:
         return []
-    text, hint = f" ○ {text}", f"  e shows {others} more" if others else "  e shows details"
-    if len(text) > width:  # whole parts of the sentence, if possible
-        text = f"{text[: width - 1].rpartition(',')[0] or text[: width - 1]}…"
+    text, hint = MARK + text, f"  e shows {others} more" if others else "  e shows details"
     return [line(Cell(text, WARN), Cell(hint if len(text + hint) <= width else "", MUTED))]
