@@ -29,13 +29,17 @@ STREAM_OPTIONS: dict[int, int] = {
 }
 LONG_FRACTION = re.compile(rb'(":-?\d++\.\d{3})\d++(?=[,}])')
 """Digits after the third decimal are noise, and would double the size of a recording."""
+EXACT_AGE = re.compile(rb'(age_s":\d++\.\d)\d++(?=[,}])')
+"""Ages differ in every snapshot, and are shown with one decimal."""
 
 
 def encode(value: object) -> bytes:
     document = msgspec.json.encode(value, enc_hook=str.__str__)
     if secrets := [secret for secret in list_secret_values() if _escape(secret) in document]:
         document = msgspec.json.encode(_map_texts(value, partial(hide_secrets, secrets=secrets)), enc_hook=str.__str__)
-    return b"".join(LONG_FRACTION.split(document))
+    for pattern in (EXACT_AGE, LONG_FRACTION):
+        document = b"".join(pattern.split(document))
+    return document
 
 
 def decode(document: bytes, kind: type[T]) -> T | None:

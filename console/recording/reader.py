@@ -23,6 +23,8 @@ from console.recording.summaries import choose_step_s, get_summary_ids, merge_ma
 
 T = TypeVar("T")
 Event = tuple[datetime, Change]
+NEARBY_S = 600.0
+"""Searched first, because listing all segments takes longer than unpacking one."""
 
 
 class RecordingInfo(Immutable, kw_only=True):
@@ -95,11 +97,11 @@ class Recording:
         """
         at_s = at.timestamp()
         with self.open() as database:
-            segments = list_segments(database)
-            earlier = [segment for segment in segments if segment.start_s <= at_s]
-            earlier.sort(key=lambda segment: min(segment.end_s, at_s))
-            frame = _decode_first(row for row in _read_backwards(database, earlier) if row.start_s <= at_s)
-            return frame or _decode_first(_read_forwards(database, sorted(segments, key=attrgetter("start_s"))))
+            for since_s in (at_s - NEARBY_S, -inf):
+                earlier = sorted(list_segments(database, since_s, at_s), key=lambda segment: min(segment.end_s, at_s))
+                if frame := _decode_first(row for row in _read_backwards(database, earlier) if row.start_s <= at_s):
+                    return frame
+            return _decode_first(_read_forwards(database, sorted(list_segments(database), key=attrgetter("start_s"))))
 
     def read_next(self, frame: Frame) -> Frame | None:
         with self.open() as database:
@@ -143,10 +145,9 @@ class Recording:
             summaries = list(database.read(Table.SUMMARIES, ids, start_s, end_s))
             yield from filter(None, (unpack(row.data, Sample) for row in summaries))
             start_s = summaries[-1].end_s if summaries else start_s  # the rest has no summary yet
-            for segment in list_segments(database):
-                if segment.end_s >= start_s and segment.start_s <= end_s:
-                    rows = read_documents(database, Table.SAMPLES, segment)
-                    yield from filter(None, (decode(row.data, Sample) for row in rows if start_s <= row.end_s <= end_s))
+            for segment in list_segments(database, start_s, end_s):
+                rows = read_documents(database, Table.SAMPLES, segment)
+                yield from filter(None, (decode(row.data, Sample) for row in rows if start_s <= row.end_s <= end_s))
 
     def find_damage(self, start: datetime | None = None, end: datetime | None = None) -> list[str]:
         """One sentence for each part that is missing. This reads every row of the period."""

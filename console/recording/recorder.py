@@ -1,7 +1,7 @@
 """Follows one session: finds its events and incidents, and stores them with its snapshots."""
 
 import asyncio
-import time
+import os
 from collections.abc import Callable
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
@@ -23,8 +23,8 @@ from console.recording.reader import Recording
 from console.recording.write_queue import WriteQueue, describe_failure
 from console.recording.writer import MAX_DELAY_S, RecordingWriter
 
-TICK_OFFSET_S = 0.01
-"""A timer must not fire just before the step of the clock that it waits for."""
+TICK_OFFSET_S = 0.2
+"""Each step of the charts gets a snapshot this long after its start."""
 LOAD_WAIT_S = 2.0
 """How long the start of a console waits for the stored incidents."""
 
@@ -60,7 +60,7 @@ class Recorder:
         """Called with the former and the new state of each incident that changes."""
         self._session = session
         self._changes = ChangeTracker()
-        self._failure = ""
+        self._failure = self._read_problem = ""
         self._has_own_incidents = False
         """The tracker continues the stored incidents, and no other process has written since."""
         self._ready = asyncio.Event()
@@ -69,7 +69,7 @@ class Recorder:
     @property
     def problem(self) -> str:
         """Why nothing is recorded at present, with the fix; empty if all is well."""
-        return self._failure or self.queue.problem
+        return self._failure or self._read_problem or self.queue.problem
 
     async def start(self) -> None:
         """Call this after the first complete read, whose results are no events; further calls do nothing."""
@@ -112,19 +112,24 @@ class Recorder:
         self._ready.set()
         self.observe()
         while True:
-            is_urgent = any(incident.is_open for incident in self.incidents)
-            interval_s = METRICS_INTERVAL_S if is_urgent else SAMPLE_INTERVAL_S
-            await asyncio.sleep(interval_s - time.time() % interval_s + TICK_OFFSET_S)
+            previous = self.snapshot
+            is_urgent = (previous and previous.service.failing) or any(incident.is_open for incident in self.incidents)
+            elapsed_s = previous.at.timestamp() % SAMPLE_INTERVAL_S if previous else 0.0
+            await asyncio.sleep(METRICS_INTERVAL_S if is_urgent else SAMPLE_INTERVAL_S - elapsed_s + TICK_OFFSET_S)
             if self.is_enabled and not self._has_own_incidents and not self.queue.has_other_writer:
                 await self._load_incidents()  # otherwise an open incident of the former writer would be stored twice
-            self.observe()
+            if not is_urgent or self.snapshot is previous:
+                self.observe()
 
     async def _load_incidents(self) -> None:
         is_writer = self.is_enabled and await self.queue.try_lock()
+        self._read_problem = ""
         try:
             stored, until = await asyncio.to_thread(self._read_stored)
-        except RecordingError:
+        except RecordingError as error:
             stored, until = [], None
+            if self.queue.has_other_writer and not os.access(self.recording.path, os.R_OK) and self.recording.exists():
+                self._read_problem = str(error)  # a writer reports its problems when it writes
         now = datetime.now(UTC)
         if until and (self.snapshot or not is_writer) and now - until < timedelta(seconds=MAX_DELAY_S):
             until = now  # the cluster has been observed since its last stored snapshot

@@ -6,6 +6,7 @@ Segments are numbered in the order of writing, so a step of the clock neither mi
 import struct
 from collections.abc import Iterator
 from itertools import groupby
+from math import inf
 from typing import NamedTuple
 
 from console.recording.codec import decompress_stream
@@ -34,11 +35,11 @@ class Segment(NamedTuple):
         return Row(self.number, self.start_s, self.end_s, SEGMENT_DATA.pack(self.frame_count, self.is_continuation))
 
 
-def list_segments(database: Database) -> list[Segment]:
-    """All segments in the order of writing; if their table is damaged, the snapshots show the missing ones."""
+def list_segments(database: Database, start_s: float = -inf, end_s: float = inf) -> list[Segment]:
+    """Those that overlap a period, in the order of writing; if their table is damaged, the snapshots show the rest."""
     segments = {
         row.id: Segment(row.id, row.start_s, row.end_s, *SEGMENT_DATA.unpack(row.data))
-        for row in database.read(Table.SEGMENTS)
+        for row in database.read(Table.SEGMENTS, start_s=start_s, end_s=end_s)
         if len(row.data) == SEGMENT_DATA.size
     }
     if Table.SEGMENTS in database.damaged_tables:
@@ -46,7 +47,7 @@ def list_segments(database: Database) -> list[Segment]:
             rows = list(group)
             frame_count = rows[-1].id % MAX_FRAMES + 1
             segments.setdefault(number, Segment(number, rows[0].start_s, rows[-1].end_s, frame_count, False))
-    return sorted(segments.values())
+    return sorted(segment for segment in segments.values() if segment.end_s >= start_s and segment.start_s <= end_s)
 
 
 def read_blocks(database: Database, table: Table, segment: Segment) -> Iterator[Row]:

@@ -192,6 +192,6 @@ def make_read_client(address: str, options: Options, login: Login | None, timeou
 
 
 def get_ping_ms(client: Client) -> float | None:
-    """The average round-trip time that the driver measures at each heartbeat; None before the first one."""
+    """The average round-trip time that the driver measures; None before its first heartbeat."""
     [server] = client.topology_description.server_descriptions().values()
     return None if server.round_trip_time is None else server.round_trip_time * 1000

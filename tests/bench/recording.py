@@ -113,12 +113,31 @@ def measure_reading(week: Recording) -> Iterator[tuple[str, str]]:
         yield f"chart of {format_span(span_s)}", _time_calls([read_chart] * 5)
 
 
+def measure_replay(week: Recording) -> Iterator[tuple[str, str]]:
+    """A jump in the full-screen replay at 120x40: snapshot, events and charts are read and drawn."""
+    argv = [sys.executable, "-m", "console", "replay", str(week.path), "--state-dir", str(week.path.parent)]
+    with closing(Terminal(argv)) as terminal:
+        terminal.until(b"REPLAY")
+        process, times_ms = psutil.Process(terminal.process.pid), []
+        for key in (b"", *[b"<", b"<", b">"] * 4):
+            start_s = sum(process.cpu_times()[:2])
+            terminal.press(key)
+            while terminal.idle(0.5)[0] > 2:
+                pass
+            times_ms += [1000 * (sum(process.cpu_times()[:2]) - start_s)] if key else []
+    yield "a jump in the replay", _format_times(times_ms)
+
+
 def _time_calls(calls: Iterable[Callable[[], object]]) -> str:
     times_ms = []
     for call in calls:
         start_s = time.process_time()
         assert call()
         times_ms.append(1000 * (time.process_time() - start_s))
+    return _format_times(times_ms)
+
+
+def _format_times(times_ms: list[float]) -> str:
     return f"median {median(times_ms):.0f} ms, maximum {max(times_ms):.0f} ms of CPU time"
 
 
@@ -135,7 +154,8 @@ def main(minutes: int = MINUTES) -> None:
             print_rows(measure_recorder(str(status.cluster_file), state_dir, minutes))
         finally:
             lab.down(LAB_NAME, state_dir)
-        print_rows(measure_reading(extend_to_week(_find_recording(state_dir), state_dir / "week")))
+        week = extend_to_week(_find_recording(state_dir), state_dir / "week")
+        print_rows((*measure_reading(week), *measure_replay(week)))
 
 
 if __name__ == "__main__":

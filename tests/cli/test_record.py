@@ -39,7 +39,6 @@ def test_the_recorder_reports_an_incident_and_ends_at_sigterm(tmp_path: Path) ->
     assert len(Recording(tmp_path / RECORDING).read_incidents()) == 1
 
 
-@pytest.mark.virtual_time
 @pytest.mark.parametrize(
     ("command", "settings", "message"),
     [
@@ -48,7 +47,7 @@ def test_the_recorder_reports_an_incident_and_ends_at_sigterm(tmp_path: Path) ->
         ("record --metrics {port}", "", "Address already in use"),
         ("record --write-probe", "", "needs `write_probe = true`"),
         ("record --no-metrics", 'directory = "{folder}/shared"\ngroup = "no-such"', "no group 'no-such'"),
-        ("record --no-metrics --for 1", 'min_free_bytes = "9000TB"', "must stay free for the journal"),
+        ("record --no-metrics --for 0", 'min_free_bytes = "9000TB"', "must stay free for the journal"),
         ("config check", 'webhook.url = "ftp://127.0.0.1"', "$.recording.webhook"),
         ("config check", 'directory = "here"', "expected an absolute path"),
         ("config check", 'group = "staff"', "set directory too"),

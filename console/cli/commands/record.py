@@ -12,6 +12,7 @@ from console.cli.common.settings import DurationRange, UsageError, get_settings,
 from console.cluster.identity.address import split
 from console.cluster.snapshot import Health
 from console.ports.config.clusterfile import ClusterFile
+from console.ports.system.coarse_loop import CoarseEventLoop
 from console.recording.database import RecordingError
 from console.recording.notifications import IncidentNotifier, make_receiver
 from console.recording.recorder import Recorder
@@ -21,6 +22,8 @@ METRICS_HOST, METRICS_PORT = "127.0.0.1", 9478
 GC_THRESHOLD = 10_000
 """Lower than for short commands, so that the memory of closed connections is freed soon."""
 PROBLEM_INTERVAL_S = 5.0
+HOST_INTERVAL_FACTOR = 2
+"""Commands on hosts are run less often than in a console; a failure still causes a read of the service at once."""
 
 
 @click.command()
@@ -54,10 +57,10 @@ def record(address: str, no_metrics: bool, write_probe: bool, seconds: float | N
         raise UsageError(
             "--write-probe needs `write_probe = true` in [replica_set], and does not work with --read-only"
         )
-    _drop_unused_credentials(file, write_probe)
+    _adapt_file(file, write_probe)
     gc.set_threshold(GC_THRESHOLD)
-    with suppress(KeyboardInterrupt, asyncio.CancelledError):
-        asyncio.run(_record(file, listen_address, write_probe, seconds))
+    with suppress(KeyboardInterrupt, asyncio.CancelledError), asyncio.Runner(loop_factory=CoarseEventLoop) as runner:
+        runner.run(_record(file, listen_address, write_probe, seconds))
 
 
 def _parse_address(address: str) -> tuple[str, int]:
@@ -67,8 +70,10 @@ def _parse_address(address: str) -> tuple[str, int]:
     return host, port
 
 
-def _drop_unused_credentials(file: ClusterFile, write_probe: bool) -> None:
-    """The recorder can share the cluster file of the operators without access to their secrets."""
+def _adapt_file(file: ClusterFile, write_probe: bool) -> None:
+    """Drop the operators' credentials, so that the recorder can share their file without access to their secrets."""
+    file.table.watch.hosts_s *= HOST_INTERVAL_FACTOR
+    file.table.watch.services_s *= HOST_INTERVAL_FACTOR
     file.table.journal.clear()
     if file.table.replica_set and not write_probe:
         file.table.replica_set.pop("operator", None)
