@@ -37,7 +37,7 @@ def detect_different_files(snapshot: Snapshot) -> Iterator[Finding]:
 @diagnosis(
     "server-files-not-checked",
     info=Rank.NOTICE + 90,
-    step="check [application] in the cluster file, and `watchkeeper config roles`",
+    step="check [application], and run `watchkeeper config roles`",
     scope=Scope.REQUIREMENT,
 )
 def detect_unchecked_files(snapshot: Snapshot) -> Iterator[Finding]:

@@ -58,7 +58,9 @@ class Rig:
         self.locks: list[ClusterLock] = []
         self.write_s, self.secrets, self.plugins = 0.0, (), SimpleNamespace(balancers={})
         self.safety = SimpleNamespace(lease_ttl_s=60, block_s=300)
-        self.watch = SimpleNamespace(snapshot=lambda: self.snapshot, forget_lost_state=self.forgotten.append)
+        self.watch = SimpleNamespace(
+            snapshot=lambda: self.snapshot, set_holds=lambda holds: None, forget_lost_state=self.forgotten.append
+        )
         self.journal = SimpleNamespace(
             path=folder / "journal", cluster="prod", append=self.record, list_unfinished=list
         )

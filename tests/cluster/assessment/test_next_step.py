@@ -141,7 +141,7 @@ def test_a_forbidden_service_is_not_offered() -> None:
 def test_every_documented_finding_has_a_next_step() -> None:
     finding = Finding(code="", severity=Severity.WARNING, subject="x1", message="")
     has_action = {"server-drained", "server-not-in-pool", "agent-check-off", "pool-split", "pool-membership"}
-    has_action |= {"weights-differ", "drain-lost", "hold-not-kept", "hold-expired"}
+    has_action |= {"weights-differ", "drain-lost", "hold-not-kept", "hold-expired", "node-stopped"}
     assert len(DOCUMENTED) > 50
     assert {code for code, declared in FINDING_TYPES.items() if declared.step == DEFAULT_NEXT_STEP} == has_action
     for code in DOCUMENTED:
