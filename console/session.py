@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from console.cluster.diagnoses.console_state import report_cluster_file_changed, report_not_recording
+from console.cluster.diagnoses.console_state import report_not_recording
 from console.cluster.diagnoses.finding import sort_findings
 from console.cluster.history.samples import Sample
 from console.cluster.merging.observation_store import ObservationStore
@@ -27,6 +27,7 @@ from console.ports.instances import PluginInstances
 from console.ports.protocols import KeepsLease, LeaseStore, ProbesWrites, TellsSizing
 from console.ports.system.resolver import Resolver
 from console.ports.watch.polling import Poller
+from console.reloading import FileReloader
 
 if TYPE_CHECKING:
     from console.change.drills.results import DrillHistory
@@ -47,8 +48,6 @@ READ_ONCE_INTERVALS = WatchTable(
     health_s=DAY_S, balancers_s=DAY_S, hosts_s=DAY_S, services_s=DAY_S, lease_s=DAY_S, probes_s=DAY_S
 )
 """Intervals for a command that reads the cluster once, and ends before the next read."""
-FILE_CHECK_INTERVAL_S = 5.0
-"""How often the cluster file is compared with the one in use."""
 SHUTDOWN_REASON = "the end of the console"
 """Why a run stops if the session ends by an error or is cancelled."""
 
@@ -74,7 +73,8 @@ class Session:
         self.run: Run | None = None
         self.recorder: Recorder | None = None
         self._state_dir = state_dir
-        self._file_changed = False
+        self.reloader = FileReloader(self)
+        self._probes_writes = False
         self._copier = _make_copier(journal, plugins)
         self._baseline: tuple[Run, Baseline] | None = None
 
@@ -91,6 +91,7 @@ class Session:
         Resolver.install()
         plugins = await asyncio.to_thread(PluginInstances.from_file, file)
         journal, problem = (None, "this session is read-only") if read_only else _open_journal(file, state_dir)
+        session = None
         try:
             if journal:  # before the cluster is read: the first time may take long enough to make its data stale
                 await asyncio.to_thread(journal.update_checkpoint)
@@ -101,13 +102,13 @@ class Session:
                     session.start_write_probe()
                 async with (
                     session._copy_journal(),
-                    session._watch_file(),
+                    session.reloader.watch_file(),
                     session._record(state_dir) if record else nullcontext(),
                     session._finish_run_on_exit(),
                 ):
                     yield session
         finally:
-            await plugins.close()
+            await (session.plugins if session else plugins).close()
             if journal:
                 journal.close()
 
@@ -160,8 +161,30 @@ class Session:
         """The application vendor's sizing table, if the plugin has one."""
         return self.plugins.health.sizing() if isinstance(self.plugins.health, TellsSizing) else None
 
+    async def use_file(self, file: ClusterFile, plugins: PluginInstances) -> None:
+        """Continue with another version of the cluster file; only the reloader calls this."""
+        self.file, self.plugins = file, plugins
+        if self.journal:
+            for secret in self._secrets:
+                self.journal.add_secret(secret)
+        if self._probes_writes:
+            self.start_write_probe()
+        if self._copier:
+            await self._copier.close()
+        self._copier = _make_copier(self.journal, plugins)
+        if self._copier:
+            self._copier.start()
+
+    async def prepare_target(self, action: "Action", target: str, domain: str = "") -> str:
+        """Read what a plan needs, and return the name of its target, which may be a new host. Raises OperatorError."""
+        if action.adds_role and target:
+            target = await self.reloader.propose_node(action.adds_role, target, domain)
+        await self.refresh(target)
+        return target
+
     def start_write_probe(self) -> None:
         """Start the write probe if the cluster file has one; a session that may make changes does so by itself."""
+        self._probes_writes = True
         if isinstance(self.plugins.replica_set, ProbesWrites):
             self.plugins.replica_set.start_write_probe()
 
@@ -294,8 +317,7 @@ class Session:
         if snapshot.expired_lease and (self.lease_store is None or self._is_run_dead(snapshot.expired_lease.run)):
             snapshot = replace(snapshot, expired_lease=None)
         findings = [finding for state in self.journal_copies for finding in state.findings]
-        if self._file_changed:
-            findings += report_cluster_file_changed(self.cluster, self.file.path)
+        findings += self.reloader.findings
         if self.recorder and self.recorder.problem:
             findings += report_not_recording(self.cluster, self.recorder.problem)
         return replace(snapshot, findings=sort_findings((*snapshot.findings, *findings))) if findings else snapshot
@@ -321,21 +343,6 @@ class Session:
         finally:
             if self._copier:
                 await self._copier.close()
-
-    @asynccontextmanager
-    async def _watch_file(self) -> AsyncIterator[None]:
-        """Notice a change of the cluster file; it is not applied, because a run may depend on the former version."""
-
-        async def watch() -> None:
-            while True:
-                await asyncio.sleep(FILE_CHECK_INTERVAL_S)
-                self._file_changed = await asyncio.to_thread(self.file.has_changed)
-
-        task = asyncio.create_task(watch())
-        try:
-            yield
-        finally:
-            task.cancel()
 
     @asynccontextmanager
     async def _finish_run_on_exit(self) -> AsyncIterator[None]:
@@ -386,6 +393,8 @@ class Session:
         from console.change.planning.planner import make_plan
 
         plan = make_plan(self.plugins, snapshot, name, target, parameters)
+        if plan.effect is Effect.ADD:
+            plan = replace(plan, new_node=self.reloader.applied_nodes.get(plan.target))
         return add_interruption_note(plan, history) if (history := self._drill_history) else plan
 
     @property

@@ -3,6 +3,8 @@
 import asyncio
 from pathlib import Path
 
+import pytest
+
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
 from console.cluster.snapshot import Admin
@@ -10,6 +12,7 @@ from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from plugins.memory import cluster_file, world
+from tests.change.test_new_node import TEXT, open_without_spares
 
 
 async def until_reported(session: Session, *, reported: bool) -> None:
@@ -38,3 +41,41 @@ async def test_it_is_reported_and_not_applied_to_a_running_change(tmp_path: Path
         assert world("other").commands == []
         path.write_text(cluster_file("edited"))
         await until_reported(session, reported=False)
+
+
+async def test_it_is_applied_after_a_runbook_without_a_gap(tmp_path: Path) -> None:
+    async with open_without_spares(tmp_path) as session:
+        findings = session.snapshot.findings
+        with session.reloader.pause():
+            session.file.path.write_text(TEXT.replace("rack-a", "rack-z"))
+            await until_reported(session, reported=True)
+            assert session.snapshot.nodes[0].domain == "rack-a"
+        await session.reloader.reload()
+        assert (session.snapshot.nodes[0].domain, session.snapshot.findings) == ("rack-z", findings)
+        run = session.start(session.make_plan("drain", "app2"), Confirmation("a test"))
+        session.file.path.write_text(TEXT)
+        await session.reloader.reload()
+        assert session.snapshot.nodes[0].domain == "rack-z"
+        assert await run.wait() is Outcome.DONE
+        await asyncio.sleep(30)
+        assert session.snapshot.nodes[0].domain == "rack-a"
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "problem"),
+    [
+        ("[health]", "[health", "not valid TOML"),
+        ('plugin = "memory"', 'plugin = "memry"', "did you mean 'memory'"),
+        ('address = "app1"', 'address = "http://app1"', "$.nodes[0].address"),
+    ],
+)
+async def test_a_broken_file_leaves_the_former_one_in_use(tmp_path: Path, old: str, new: str, problem: str) -> None:
+    async with open_without_spares(tmp_path) as session:
+        session.file.path.write_text(TEXT.replace(old, new))
+        await asyncio.sleep(10)
+        [finding] = [finding for finding in (await session.refresh()).findings if finding.code.startswith("cluster-")]
+        assert problem in finding.message
+        assert not session.make_plan("drain", "app2").refusals
+        session.file.path.write_text(TEXT)
+        await asyncio.sleep(10)
+        assert finding not in session.snapshot.findings

@@ -1,7 +1,7 @@
 """Observations, and whether they are recent enough to count."""
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any, Generic, TypeVar
 
 from console.cluster.base.freshness import NOT_READ_YET
@@ -70,6 +70,14 @@ class LatestObservations:
     def put(self, key: tuple[type[View], str], observed: Observed[View]) -> None:
         kind, name = key
         self._by_kind[kind][name] = observed
+
+    def replace_sources(self, other: "LatestObservations", unchanged_nodes: Collection[str]) -> None:
+        """Take the observations of `other`. Own ones stay for the same source, and for unchanged nodes."""
+        for kind in self._by_kind.keys() | other._by_kind.keys():
+            own, new = self._by_kind[kind], other._by_kind[kind]
+            is_of_node = _SOURCE_NAME_FIELDS.get(kind) == "node" or kind in (HealthView, SpareView)
+            kept = own.keys() & (unchanged_nodes if is_of_node else new.keys())
+            self._by_kind[kind] = new | {name: own[name] for name in kept}
 
     def get_all(self, kind: type[ViewT]) -> Mapping[str, Observed[ViewT]]:
         """The observations of one kind, by the name of their source."""

@@ -13,6 +13,7 @@ from console.presentation.status_json import round_number
 
 def plan_to_json(plan: Plan) -> dict[str, Any]:
     """`plan --json`."""
+    node = plan.new_node
     return {
         "title": plan.title,
         "result": present_result(plan).status.label,
@@ -38,6 +39,7 @@ def plan_to_json(plan: Plan) -> dict[str, Any]:
             for check in plan.checks
         ],
         "notes": list(plan.notes),
+        "new_node": node and {"file": node.path, "lines": node.lines, "writable": not node.write_problem},
         "steps": [
             {
                 "does": step.description,

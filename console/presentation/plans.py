@@ -36,11 +36,21 @@ def present_check(check: Check) -> Row:
     return Row("", check.describe(), Status(check.result, CHECK_LEVELS[check.result]))
 
 
-def present_plan(plan: Plan) -> tuple[Section, Section]:
-    """The checks, failed ones first, and the steps."""
+def present_plan(plan: Plan) -> tuple[Section, ...]:
+    """New lines of the cluster file; the checks, failed ones first, and the steps."""
     checks = [present_check(check) for result in CHECK_LEVELS for check in plan.checks if check.result == result]
     steps = [_present_step(number, step) for number, step in enumerate(plan.steps, 1)]
-    return Section("Checks", checks), Section("Steps", steps or [make_remark("none")])
+    return *present_new_node(plan), Section("Checks", checks), Section("Steps", steps or [make_remark("none")])
+
+
+def present_new_node(plan: Plan) -> list[Section]:
+    """The lines for a target that is not in the cluster file."""
+    if (node := plan.new_node) is None:
+        return []
+    text = f"Will be added to {node.path} before step 1:"
+    if node.write_problem:
+        text = f"{node.path} is not changed, because {node.write_problem}. Have its owner add:"
+    return [Section("Cluster file", [Row("", text, details=[Row("", line) for line in node.lines.splitlines()])])]
 
 
 def describe_rollback(step: Step) -> str:

@@ -141,6 +141,8 @@ class Console(ReplayApp):
                     callback,
                 )
             for action in self.feed.session.actions:
+                if action.adds_role:
+                    yield f"{action.name} (new host)", action.description, partial(self.open_plan, action.name, "")
                 for target in action.list_targets(self.feed.snapshot):
                     yield f"{action.name} {target}", action.description, partial(self.open_plan, action.name, target)
         for theme in self.theme_library.themes:

@@ -56,7 +56,8 @@ def parse_command(text: str, faults: Sequence[str] = ()) -> Command | tuple[str,
     matches = [name for name in verbs if name.startswith(verb)] if rest else []
     if verb in verbs or len(matches) == 1:
         verb = verb if verb in verbs else matches[0]
-        if not rest.strip() and (verb not in actions or find_action(verb).needs_target):
+        action = find_action(verb) if verb in actions else None
+        if not rest.strip() and (action is None or (action.needs_target and not action.adds_role)):
             raise InvalidCommandError(f"{verb} needs a target; type: {verb} NAME")
         return verb, rest.strip()
     if (command := _find_command(text)) is not None:

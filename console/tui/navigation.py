@@ -74,10 +74,14 @@ class NavigationApp(FailSafeApp):
 
     def open_plan(self, action: str, target: str, values: "Mapping[str, Value] | None" = None) -> None:
         """Show a plan; this changes nothing in the cluster."""
+        from console.tui.new_hosts import is_new_host, open_new_host
         from console.tui.screens.plan.screen import PlanScreen
 
         try:
-            self.push_screen(PlanScreen(self.feed, action, target, values or {}), self._show_started_run)
+            if is_new_host(self.feed.session, action, target):
+                open_new_host(self, self.feed, action, target, values or {}, self._show_started_run)
+            else:
+                self.push_screen(PlanScreen(self.feed, action, target, values or {}), self._show_started_run)
         except OperatorError as error:
             self.show_notice(str(error), "error")
 
@@ -229,6 +233,10 @@ class NavigationApp(FailSafeApp):
                 return
         if step.action:
             self.open_plan(step.action, step.target)
+        elif step.adopted_member:
+            from console.tui.new_hosts import open_adoption
+
+            open_adoption(self, session, step.adopted_member)
         elif step.runbook:
             self.push_screen(RunbookPreviewScreen(self.feed, load_runbook(step.runbook, self.config_dir)))
         elif row:

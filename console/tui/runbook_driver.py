@@ -3,7 +3,7 @@
 import asyncio
 import time
 from collections import deque
-from contextlib import aclosing, suppress
+from contextlib import aclosing, nullcontext, suppress
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Literal
 
@@ -85,21 +85,21 @@ class RunbookDriver:
         """Start a runbook. Raises JournalError or PlanError."""
         from console.change.runbook.execution import RunbookRun
 
-        self.run_in_background(await RunbookRun.start(session, self, runbook, values, reason))
+        self.run_in_background(await RunbookRun.start(session, self, runbook, values, reason), session)
 
     async def resume(self, session: "Session", id: str) -> None:
         """Resume an interrupted run. Raises JournalError or PlanError."""
         from console.change.runbook.execution import RunbookRun
 
-        self.run_in_background(await RunbookRun.resume(session, self, id))
+        self.run_in_background(await RunbookRun.resume(session, self, id), session)
 
-    def run_in_background(self, run: "RunbookRun") -> None:
+    def run_in_background(self, run: "RunbookRun", session: "Session | None" = None) -> None:
         self.run, self.question, self.task, self.plan, self.problem = run, None, None, None, ""
         self.requested_end = ""
         for collection in (self.events, self._started_s, self._durations_s):
             collection.clear()
         self._finished.clear()
-        self._owner.run_worker(self._run_to_end(run), name="runbook")
+        self._owner.run_worker(self._run_to_end(run, session), name="runbook")
 
     async def answer(self, question: "StageQuestion") -> "Answer":
         """Wait for the operator's answer to a question of the runbook."""
@@ -136,11 +136,12 @@ class RunbookDriver:
             async with asyncio.timeout(FINAL_RECORD_TIMEOUT_S):
                 await self._finished.wait()
 
-    async def _run_to_end(self, run: "RunbookRun") -> None:
+    async def _run_to_end(self, run: "RunbookRun", session: "Session | None") -> None:
         try:
-            async with aclosing(run.execute()) as events:
-                async for event in events:
-                    self._record_event(event)
+            with session.reloader.pause() if session else nullcontext():
+                async with aclosing(run.execute()) as events:
+                    async for event in events:
+                        self._record_event(event)
         except OperatorError as error:
             self.problem = str(error)
         except Exception as crash:  # noqa: BLE001 - the operator must see a crash

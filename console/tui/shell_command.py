@@ -38,7 +38,7 @@ def format_run(plan: Plan, reason: str, confirm_text: str | None = None, flags: 
     by_name = {parameter.name: parameter for parameter in find_action(plan.action).parameters}
     values = {name: value for name, value in plan.parameters.items() if value != by_name[name].default}
     options = [f"--{name}={by_name[name].format_value(value)}" for name, value in values.items()]
-    target = [plan.target] if plan.target else []
+    target = plan.new_node.arguments if plan.new_node else [plan.target] if plan.target else []
     confirmed = ["--reason", reason or REASON_PLACEHOLDER, *_list_confirm_options(confirm_text or plan.confirm_text)]
     return _format_command("run", plan.action, *target, *options, *confirmed, *flags, "--plan", plan.hash)
 

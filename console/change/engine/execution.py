@@ -8,6 +8,7 @@ from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.holds import record_holds
 from console.change.engine.interrupted import check_resumed_run, check_rollback
 from console.change.engine.live_cluster import LiveCluster
+from console.change.engine.new_node import save_new_node
 from console.change.engine.preflight import check_new_run
 from console.change.engine.run import Run, RunRefused
 from console.change.engine.step_runner import CHECK_CLUSTER_HINT, StepRunner
@@ -60,6 +61,7 @@ async def _check_run(run: Run, mode: RunMode, cluster: LiveCluster, lock: Cluste
     match mode:
         case RunMode.START:
             await check_new_run(run, cluster, lock)
+            await save_new_node(run, cluster)
             return 1
         case RunMode.RESUME:
             return await check_resumed_run(run, cluster, lock)

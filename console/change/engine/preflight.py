@@ -2,6 +2,8 @@
 
 import shlex
 
+from msgspec.structs import replace
+
 from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.holds import refresh_holds
 from console.change.engine.lease import describe_holder
@@ -31,7 +33,7 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> No
         raise RunRefused(f"this plan now {fresh.confirmation_reason}. Read it again")
     if run.confirmation.plan_hash is None and fresh.fingerprint_hash == plan.fingerprint_hash:
         # The state is the same and no certain plan was confirmed: details such as the likely successor may differ.
-        run.plan = plan = fresh
+        run.plan = plan = replace(fresh, new_node=plan.new_node)
     if fresh.hash != plan.hash:
         last = f"; last changed: {describe_holder(lock.last_holder)}" if lock.last_holder else ""
         raise RunRefused(f"the cluster has changed since this plan was made: {plan.describe_difference(fresh)}{last}")

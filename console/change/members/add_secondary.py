@@ -63,8 +63,7 @@ def _find_spare(snapshot: Snapshot, name: str) -> SpareMember:
         if member and member.configured:
             names = ", ".join(spares) or "none"
             raise PlanError(f"{name} is already a member of the replica set; spare members: {names}")
-        table = '[[nodes]] with name, address, roles = ["member"] and spare = true'
-        advice = f". Add a new member to the cluster file first: {table}"
+        advice = ". For a new host whose name does not resolve, give NAME=ADDRESS"
         raise PlanError.from_unknown_name("spare member", name, spares, advice)
     return spare
 
@@ -153,6 +152,7 @@ ACTION = Action(
     description="Add a spare member to the replica set, wait for its initial sync, then give it a vote",
     tier="replica_set",
     effect=Effect.ADD,
+    adds_role="member",
     draft_plan=make_plan,
     find_reversal=make_reversal_finder("remove-member"),
     capabilities=(Reconfigures,),

@@ -148,6 +148,8 @@ class Action(Immutable, kw_only=True):
     """Whether it repairs a target, as `ready` does for a drained server: preselected in menus."""
     is_destructive: bool = False
     """Removes or forces something: last in menus, and never preselected."""
+    adds_role: str = ""
+    """The role that its target gets if that is not in the cluster file; empty: it must be there."""
     repairs_replica_set: bool = False
     """Repairs a set without a Primary: allowed without the lease, which such a set cannot store."""
     check_resume: Callable[[Snapshot, Plan], tuple[Check, ...]] | None = None

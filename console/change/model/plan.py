@@ -19,6 +19,7 @@ from console.cluster.base.immutable import Immutable, list_compared_fields
 from console.cluster.snapshot import Admin
 from console.cluster.snapshot.activity import Effect
 from console.cluster.text import suggest_name
+from console.ports.config.editing import NewNode
 from console.ports.system.error import OperatorError
 
 
@@ -134,6 +135,8 @@ class Plan(Immutable, kw_only=True):
     """None: no hold is recorded."""
     held_by: str = ""
     """Another operator, whose stop or hold of the target this plan ends."""
+    new_node: NewNode | None = None
+    """The lines for a target that is not in the cluster file."""
     hash_version: int = 2
     """1 for a plan that Watchkeeper 0.1 has stored."""
 

@@ -147,7 +147,8 @@ def _find_candidate(snapshot: Snapshot, name: str) -> AppServer:
     names = [spare.name for spare in snapshot.spare_servers]
     hint = suggest_name(name, names) or suggest_name(name, servers)
     choices = f"there are: {', '.join(names)}" if names else "none has `spare = true` in the cluster file"
-    raise PlanError(f"no spare application server '{name}'; {hint}{choices}", unknown_name=name)
+    advice = "For a new host whose name does not resolve, give NAME=ADDRESS"
+    raise PlanError(f"no spare application server '{name}'; {hint}{choices}. {advice}", unknown_name=name)
 
 
 def _make_entries(snapshot: Snapshot, server: AppServer, weight: int) -> tuple[ServerSpec, ...]:
@@ -198,6 +199,7 @@ ACTION = Action(
     description="Add a spare application server to every pool, and raise its weight in steps while no request fails",
     tier="app",
     effect=Effect.ADD,
+    adds_role="app",
     draft_plan=skip_down_balancers(make_plan),
     find_reversal=_find_reversal,
     capabilities=(AddsServers,),

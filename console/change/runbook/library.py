@@ -1,10 +1,11 @@
-"""Finds runbooks: bundled ones, and those of the operator."""
+"""Finds runbooks: bundled ones, and those of the site and of the operator."""
 
 from pathlib import Path
 
 from console.change.runbook.error import RunbookError
 from console.change.runbook.format import Runbook
 from console.cluster.text import suggest_name
+from console.ports.config.locations import find_files
 
 BUNDLED_DIR = Path(__file__).resolve().parents[2] / "runbooks"
 FILE_SUFFIXES = (".toml", ".md")
@@ -12,14 +13,8 @@ FILE_SUFFIXES = (".toml", ".md")
 
 def find_runbooks(config_dir: Path) -> dict[str, Path]:
     """Paths by name; a bundled runbook has priority over one of the operator with the same name."""
-    folders = (config_dir / "runbooks", BUNDLED_DIR)
-    return {
-        path.stem: path
-        for folder in folders
-        if folder.is_dir()
-        for path in sorted(folder.iterdir())
-        if path.suffix in FILE_SUFFIXES
-    }
+    bundled = {path.stem: path for path in sorted(BUNDLED_DIR.iterdir()) if path.suffix in FILE_SUFFIXES}
+    return find_files(config_dir, "runbooks", FILE_SUFFIXES) | bundled
 
 
 def load_runbook(name: str, config_dir: Path) -> Runbook:

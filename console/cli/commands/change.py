@@ -5,7 +5,7 @@ import contextlib
 import signal
 import sys
 import time
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from datetime import UTC, datetime
 from functools import partial
 from typing import Any, TypeVar
@@ -224,9 +224,13 @@ def _make_command(action: Action, body: Callable[..., None], options: list[Any])
                 **flag,
             )
         )
+    description = f"{action.description}."
+    if action.adds_role:
+        arguments.append(click.option("--domain", metavar="NAME", help="Failure domain of a new host."))
+        description += "\n\nTARGET is a spare node, or a host that is not in the cluster file: [NAME=]HOST[:PORT]."
     for option in reversed((*arguments, *options, with_common_options)):  # in the order of decorators
         body = option(body)
-    return click.command(action.name, help=action.description + ".")(body)
+    return click.command(action.name, help=description)(body)
 
 
 def _format_help(parameter: Parameter) -> str:
@@ -240,9 +244,20 @@ def _collect_values(parameters: dict[str, Value]) -> dict[str, Value]:
 
 
 async def _make_plan(file: ClusterFile, action: Action, target: str, parameters: dict[str, Value]) -> Plan:
-    async with open_session(file) as session:
-        await session.refresh(target)
-        return session.make_plan(action.name, target, parameters)
+    async with open_session(file) as session, _prepare_plan(session, action, target, parameters) as plan:
+        return plan
+
+
+@contextlib.asynccontextmanager
+async def _prepare_plan(session: Session, action: Action, target: str, values: dict[str, Value]) -> AsyncIterator[Plan]:
+    """The plan on fresh data. A new host is only watched afterwards if a run was started."""
+    known, last_run = {*session.reloader.new_nodes}, session.run
+    name = await session.prepare_target(action, target, str(values.pop("domain", "")) if action.adds_role else "")
+    try:
+        yield session.make_plan(action.name, name, values)
+    finally:
+        if name not in known and session.run is last_run:
+            session.reloader.withdraw_node(name)
 
 
 async def _run(
@@ -254,17 +269,20 @@ async def _run(
     as_json: bool,
     watch_after_s: float,
 ) -> int:
-    async with open_session(file, read_only=get_settings().read_only) as session:
-        await session.refresh(target)
+    async with (
+        open_session(file, read_only=get_settings().read_only) as session,
+        _prepare_plan(session, action, target, parameters) as plan,
+    ):
         for interrupted in session.list_unfinished_runs():
             echo(f"interrupted: {clean(interrupted.summary, limit=1000)}", err=True)
-        plan = session.make_plan(action.name, target, parameters)
         confirmation = await ask(plan)
         if watch_after_s:
             echo(f"watching {session.cluster} for {BASELINE_PERIOD_S:g} s before the change", err=True)
             await asyncio.sleep(BASELINE_PERIOD_S)
         started = session.start(plan, confirmation)
         exit_code = await follow_run(started, as_json)
+        if (node := plan.new_node) and node.write_problem and started.outcome is not Outcome.REFUSED:
+            echo(f"{node.path} was not changed, because {node.write_problem}. Add:\n{node.lines}", err=True)
         if watch_after_s and session.assess_last_change() is not None:
             await _watch_aftercare(session, started, as_json, watch_after_s)
         for copy in await session.sync_journal_copies():

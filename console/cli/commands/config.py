@@ -10,6 +10,7 @@ import console
 from console.change.journal import JOURNAL_FILE
 from console.change.model.action import Action
 from console.change.planning.registry import ACTIONS
+from console.cli.commands.adopt import adopt
 from console.cli.commands.roles import roles
 from console.cli.commands.status import run_blocking
 from console.cli.common.echo import echo, echo_json
@@ -17,6 +18,7 @@ from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, get_sett
 from console.cli.output.connections import print_connection_test
 from console.ports.config.addresses import find_address_errors
 from console.ports.config.clusterfile import ClusterFileError, ClusterTable
+from console.ports.config.locations import get_site_dir
 from console.ports.instances import PluginInstances
 from console.ports.plugins import find_bundled_dir
 from console.recording.notifications import make_receiver
@@ -35,6 +37,7 @@ def info(as_json: bool) -> None:
         "python": platform.python_version(),
         "libraries": {name: version(name) for name in LIBRARIES},
         "config_dir": str(current.config_dir),
+        "site_dir": str(get_site_dir()),
         "clusters": {name: str(path) for name, path in current.find_clusters().items()},
         "state_dir": str(current.state_dir),
         "journal": str(current.state_dir / JOURNAL_FILE),
@@ -54,6 +57,7 @@ def config() -> None:
     """Check and test the cluster file, and print the permissions that it needs."""
 
 
+config.add_command(adopt)
 config.add_command(roles)
 
 

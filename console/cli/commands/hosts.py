@@ -133,7 +133,8 @@ async def _select_hosts(shells: TrustsHosts, routes: HostList, nodes: Sequence[s
     wanted: dict[str, None] = {}
     for node in nodes:
         if node not in by_name:
-            raise UsageError(f"No host '{node}'; {suggest_name(node, by_name)}available: {', '.join(by_name)}")
+            choices = f"{suggest_name(node, by_name)}available: {', '.join(by_name)}"
+            raise UsageError(f"No host '{node}'; {choices}. For one outside the cluster file, connect once with `ssh`")
         for host in (*(await shells.route(by_name[node])).jumps, by_name[node]):
             wanted.setdefault(host)
     return list(wanted)

@@ -87,6 +87,7 @@ async def _record(file: ClusterFile, address: tuple[str, int] | None, write_prob
         session = await stack.enter_async_context(
             Session.open(file, get_settings().state_dir, read_only=True, record=True)
         )
+        session.reloader.adapt_file = lambda edited: _adapt_file(edited, write_probe)
         recorder = session.recorder
         assert recorder is not None
         recorder.is_enabled = True

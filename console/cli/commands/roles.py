@@ -1,18 +1,21 @@
 """The command `config roles`: the minimal permissions for each use, as text to enter in each system."""
 
 import asyncio
+import re
 from collections.abc import Sequence
 from typing import Any
 
 import click
+from msgspec.structs import replace
 
 from console.cli.commands.status import run_blocking
 from console.cli.common.echo import echo, echo_json
-from console.cli.common.settings import JSON_OPTION, get_settings, with_common_options
+from console.cli.common.settings import JSON_OPTION, UsageError, get_settings, with_common_options
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.protocols import Permission, TellsPermissions, Use
 
+GROUP_PATTERN = re.compile(r"\w[\w.-]*", re.ASCII)
 USE_DESCRIPTIONS = {
     Use.READ_ONLY: "all views, no changes",
     Use.OPERATOR: "also drain, ready, maint, weights, step-down, stop, start and restart",
@@ -26,16 +29,21 @@ USE_DESCRIPTIONS = {
     type=click.Choice([use.value for use in Use]),
     help="Only the permissions for this use (default: each use).",
 )
+@click.option(
+    "--group", "unix_group", default="", metavar="NAME", help="Print the rules for all users of this Unix group."
+)
 @JSON_OPTION
 @with_common_options
-def roles(use: str | None, as_json: bool) -> None:
+def roles(use: str | None, unix_group: str, as_json: bool) -> None:
     """Print the minimal permissions for read-only, operator and administrator use.
 
     They are text for mongosh, haproxy.cfg, sudoers and others. Nothing is changed. Exit code 3 if a part is missing,
     for example because a host cannot be reached.
     """
+    if unix_group and not GROUP_PATTERN.fullmatch(unix_group):
+        raise UsageError("--group: expected the name of a Unix group, such as operators")
     uses = [Use(use)] if use else [*Use]
-    by_use = run_blocking(_list_permissions(get_settings().read_cluster_file(), uses))
+    by_use = run_blocking(_list_permissions(get_settings().read_cluster_file(), uses, unix_group))
     if as_json:
         echo_json([{"use": name, "permissions": [_make_document(p) for p in group]} for name, group in by_use.items()])
     else:
@@ -44,23 +52,27 @@ def roles(use: str | None, as_json: bool) -> None:
         raise click.exceptions.Exit(3)
 
 
-async def _list_permissions(file: ClusterFile, uses: Sequence[Use]) -> dict[Use, list[Permission]]:
+async def _list_permissions(file: ClusterFile, uses: Sequence[Use], unix_group: str) -> dict[Use, list[Permission]]:
     """The permissions of all plugins of a cluster for each use."""
     plugins = PluginInstances.from_file(file)
     groups = (plugins.balancers, plugins.services, plugins.sizes, plugins.installations, plugins.journal_copies)
     ports: list[object] = [plugins.replica_set, *(port for group in groups for port in group.values())]
     providers = [port for port in ports if isinstance(port, TellsPermissions)]
     try:
-        return {use: _merge(await asyncio.gather(*(port.permissions(use) for port in providers))) for use in uses}
+        return {
+            use: _merge(await asyncio.gather(*(port.permissions(use) for port in providers)), unix_group)
+            for use in uses
+        }
     finally:
         await plugins.close()
 
 
-def _merge(answers: Sequence[Sequence[Permission]]) -> list[Permission]:
+def _merge(answers: Sequence[Sequence[Permission]], unix_group: str) -> list[Permission]:
     """One permission for each place, with every line once."""
     by_location: dict[str, list[Permission]] = {}
     for permission in (item for group in answers for item in group):
-        by_location.setdefault(permission.where, []).append(permission)
+        text = (unix_group and permission.group_text.replace("{group}", unix_group)) or permission.text
+        by_location.setdefault(permission.where, []).append(replace(permission, text=text))
     return [
         Permission(
             where=where,

@@ -132,7 +132,7 @@ async def follow_runbook(
     """Run it until it ends or stops, and print its progress."""
     await session.refresh()
     run = await start(session, operator)
-    with stop_on_signals(run.stop):
+    with stop_on_signals(run.stop), session.reloader.pause():
         async for event in run.execute():
             with ignore_output_errors():
                 _print_progress(event, run, as_json)

@@ -13,6 +13,7 @@ import platformdirs
 
 from console.cluster.base.duration import DURATION_HINT, Duration
 from console.ports.config.clusterfile import ClusterFile
+from console.ports.config.locations import find_clusters
 from console.ports.plugins import PluginLoader, find_bundled_dir
 
 if TYPE_CHECKING:
@@ -89,8 +90,8 @@ class Settings:
         return PluginLoader((find_bundled_dir("plugins"), self.config_dir / "plugins"))
 
     def find_clusters(self) -> dict[str, Path]:
-        """The cluster files in the user's directory, by name."""
-        return {path.stem: path for path in sorted((self.config_dir / "clusters").glob("*.toml"))}
+        """The cluster files of the user and of the site, by name."""
+        return find_clusters(self.config_dir)
 
     @property
     def ambiguous_clusters(self) -> list[Path]:

@@ -9,7 +9,7 @@ from console.cluster.base.reason import ReasonCode, classify
 from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, warning
 from console.cluster.service.visibility import is_console_cut_off, is_console_impaired, is_silent
 from console.cluster.snapshot import AppServer, Balancer, Finding, Health, Member, Snapshot
-from console.cluster.text import join_names
+from console.cluster.text import clean, join_names
 
 MANUAL_SECTION = "This console"
 MAX_LISTED_NAMES = 6
@@ -79,13 +79,21 @@ def detect_unread_nodes(snapshot: Snapshot) -> Iterator[Finding]:
 @diagnosis(
     "cluster-file-changed",
     warning=Rank.CONSOLE + 20,
-    step="restart this console",
-    advice="restart the console to use the new version",
+    step="finish the running change, or restart this console",
+    advice="it is used when the change or runbook has ended; a new `name` needs a restart",
     scope=Scope.CALLER,
 )
-def report_cluster_file_changed(cluster: str, path: Path) -> Iterator[Finding]:
-    """The cluster file was edited while this console was running."""
-    yield warning(cluster, f"{path} has changed. This console uses the former version until it is restarted.")
+def report_cluster_file_changed(cluster: str, path: Path, until: str) -> Iterator[Finding]:
+    """The cluster file was edited, and this console cannot use the new version yet."""
+    yield warning(cluster, f"{path} has changed. This console uses the former version until {until}.")
+
+
+@diagnosis("cluster-file-invalid", warning=Rank.CONSOLE + 21, step="correct the cluster file", scope=Scope.CALLER)
+def report_cluster_file_invalid(cluster: str, problem: str) -> Iterator[Finding]:
+    """The cluster file was edited, and now has an error."""
+    yield warning(
+        cluster, f"This console uses the former cluster file, because of an error in {clean(problem, limit=600)}"
+    )
 
 
 @diagnosis(

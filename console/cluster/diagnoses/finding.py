@@ -56,6 +56,8 @@ class NextStep(Immutable, kw_only=True):
     target: str = ""
     """The target of the action."""
     runbook: str = ""
+    adopted_member: str = ""
+    """The address of a member to add to the cluster file."""
 
 
 StepChooser = Callable[[Finding, Snapshot], NextStep | None]

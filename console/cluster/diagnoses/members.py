@@ -166,10 +166,10 @@ def detect_missing_heartbeats(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def _list_diagnosable(snapshot: Snapshot) -> list[Member]:
-    """Every member; before the configuration has been read, only those that were asked and did not answer."""
+    """Watched members; before the configuration has been read, only those that were asked and did not answer."""
     members = snapshot.replica_set.members
     if snapshot.replica_set.known:
-        return list(members)
+        return [member for member in members if member.age_s is not None or not member.is_unlisted]
     return [member for member in members if member.age_s is not None and member.health is not Health.UP]
 
 

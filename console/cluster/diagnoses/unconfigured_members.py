@@ -1,8 +1,10 @@
-"""Findings on mongod processes that are not in the replica set's configuration."""
+"""Findings on mongod processes that are not in the replica set's configuration, or not in the cluster file."""
 
+import shlex
 from collections.abc import Iterator
 
 from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, info, warning
+from console.cluster.identity import split
 from console.cluster.snapshot import Finding, Health, Severity, Snapshot
 
 MANUAL_SECTION = "Members"
@@ -47,3 +49,28 @@ def detect_unconfigured_member(snapshot: Snapshot) -> Iterator[Finding]:
                 f"directory, and run `add-secondary {member.name}`."
             )
             yield warning(member.name, message)
+
+
+def _suggest_adoption(finding: Finding, _: Snapshot) -> NextStep:
+    return NextStep(label=f"add {finding.subject} to the cluster file", adopted_member=finding.subject)
+
+
+@diagnosis(
+    "member-unlisted",
+    warning=Rank.REDUNDANCY + 19,
+    info=Rank.NOTICE + 11,
+    preferred_steps=(_suggest_adoption,),
+    advice="press Enter on the finding, or run `watchkeeper config adopt MEMBER`",
+)
+def detect_unlisted_member(snapshot: Snapshot) -> Iterator[Finding]:
+    """It is in the replica set, but not in the cluster file. A warning if this console therefore cannot read it."""
+    for member in snapshot.replica_set.members:
+        if member.is_unlisted:
+            host, port = split(member.address)
+            states = " or ".join(sorted({str(peer.state) for _, peer in member.seen_by})) or "unknown"
+            message = (
+                f"{member.address} is not in the cluster file; the other members see it as {states}. Run `watchkeeper "
+                f'config adopt {shlex.quote(member.address)}`, or add [[nodes]] with a name, address = "{host}", '
+                f'{f"port = {port}, " if port else ""}roles = ["member"].'
+            )
+            yield (warning if member.age_s is None else info)(member.name, message)

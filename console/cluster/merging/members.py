@@ -82,6 +82,8 @@ def merge_replica_set(
     trusted = sorted((w for w in witnesses if w.is_up), key=lambda w: w.authority, reverse=True)
     reports = _Reports(roster, witnesses)
     members = (*(_merge_member(entry, roster, reports) for entry in config), *others)
+    if not roster.identity_problems and all(witness.view.asked for witness in witnesses):
+        members = tuple(_mark_unlisted(member, roster, reports) if config else member for member in members)
     votes = sum(member.voting for member in members)
     members = tuple(_judge_by_peers(member, members, reports) for member in members)
     replica_set = ReplicaSet(
@@ -101,6 +103,15 @@ def merge_replica_set(
         facts=_merge_facts([w.view.facts for w in trusted]),
     )
     return replica_set, roster
+
+
+def _mark_unlisted(member: Member, roster: Roster, reports: _Reports) -> Member:
+    """A cluster file without any member node does not need one for a member that can be read."""
+    if not member.configured or member.address in roster.nodes:
+        return member
+    if reports.own[member.address]:
+        return replace(member, is_unlisted=bool(roster.nodes))
+    return replace(member, is_unlisted=True, reason="not in the cluster file")
 
 
 def _judge_by_peers(member: Member, members: Sequence[Member], reports: _Reports) -> Member:

@@ -116,6 +116,12 @@ class ObservationStore:
     def put_set_history(self, history: SetHistory) -> None:
         self._set_history = sanitize(history)
 
+    def switch_layout(self, first_read: "ObservationStore") -> None:
+        """Continue with the layout and the sources of another store; history and rates are kept."""
+        unchanged = {node.name for node in {*self.layout.nodes} & {*first_read.layout.nodes}}
+        self._latest.replace_sources(first_read._latest, unchanged)
+        self.layout, self._nodes, self._servers = first_read.layout, NodeMerger(), AppServerMerger()
+
     def set_console_state(self, state: ConsoleState) -> None:
         """Note what disturbs this console. Errors counted while it was suspended may be old, so they are ignored."""
         if state.suspended_s and state.suspended_s != self._console.suspended_s:

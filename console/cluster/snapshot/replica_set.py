@@ -98,6 +98,8 @@ class Member(Immutable, kw_only=True):
     """Added, but its vote does not count yet."""
     configured: bool = True
     """It is in the configuration; False: only in the cluster file, or removed."""
+    is_unlisted: bool = False
+    """It is in the configuration, and no node of the cluster file can be this member."""
     options: tuple[str, ...] = ()
     """Its other options in the configuration, in MongoDB's syntax, to add it again."""
     lag_s: float | None = None

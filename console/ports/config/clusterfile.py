@@ -109,7 +109,8 @@ class ClusterFile:
         """Every secret that a plugin was given; the journal must not contain them."""
         self.plugins = plugins
         self._load_plugin = cache(plugins.load)
-        self._text = ""
+        self.text = ""
+        self._is_stored = False
 
     @classmethod
     def read(cls, path: Path, plugins: PluginLoader) -> "ClusterFile":
@@ -123,13 +124,13 @@ class ClusterFile:
         except ValueError as error:
             raise ClusterFileError(f"{path}: {error}") from None
         file = cls.decode(text, path, plugins)
-        file._text = text
+        file._is_stored = path.is_file()  # a pipe cannot be read again
         return file
 
     def has_changed(self) -> bool:
         """Whether the file now has another text than when it was read; a file that is missing for a moment has not."""
         try:
-            return bool(self._text) and decode_text(read_limited(self.path, MAX_FILE_BYTES)) != self._text
+            return self._is_stored and decode_text(read_limited(self.path, MAX_FILE_BYTES)) != self.text
         except OSError:
             return False
         except ValueError:
@@ -154,7 +155,9 @@ class ClusterFile:
             _require_unique("$.journal", [get_copy_name(copy) for copy in table.journal], required_key="plugin")
         except (ClusterFileError, InvalidValueError) as error:
             raise ClusterFileError(f"{path}: {error}") from None
-        return cls(table, path, plugins)
+        file = cls(table, path, plugins)
+        file.text = text
+        return file
 
     def has_shell(self, node: NodeTable) -> bool:
         """There is a `[shell]` table, and the node is not excluded with `ssh = \"\"`."""

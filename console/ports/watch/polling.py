@@ -55,13 +55,8 @@ class Poller:
     ) -> None:
         """With `read_only`, nothing will be changed, so what only a change needs is not read."""
         self._store = store
-        self._replica_set = plugins.replica_set
-        self._sources = make_sources(plugins, store.layout, intervals, read_only=read_only)
-        self._probes = [make_probe_source(prober, intervals.probes_s, self._has_counters) for prober in plugins.probers]
-        self._sources += self._probes
-        spread_reads(self._sources, self._probes)
-        self._set_history = HistoryReader(plugins.replica_set, store.put_set_history)
         self._reads_once = read_only
+        self._set_sources(plugins, intervals)
         self._requests_fail = False
         self._stalls = StallDetector()
         self._first_read_s: float | None = None
@@ -81,17 +76,39 @@ class Poller:
         self._checks = BalancerChecks()
 
     async def __aenter__(self) -> "Poller":
-        loops = [*map(self._poll, self._sources), self._resolve_names(), self._detect_suspension()]
-        if self._replica_set:
-            loops += [self._follow_members(self._replica_set), self._poll_members()]
-            loops += [] if self._reads_once else [self._set_history.follow()]
-        self._tasks = [asyncio.create_task(loop) for loop in loops]
+        self._start_tasks()
         return self
 
     async def __aexit__(self, *_: object) -> None:
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
+
+    def switch_plugins(self, plugins: PluginInstances, first_read: ObservationStore, intervals: WatchTable) -> None:
+        """Continue with the plugins of another version of the cluster file, and with what they have read."""
+        for task in self._tasks:
+            task.cancel()
+        for source in self._sources:
+            source.last_read_s = float("inf")  # nobody waits for it any longer
+        self._store.switch_layout(first_read)
+        self._set_sources(plugins, intervals)
+        self._revision += 1
+        self._start_tasks()
+
+    def _set_sources(self, plugins: PluginInstances, intervals: WatchTable) -> None:
+        self._replica_set = plugins.replica_set
+        self._sources = make_sources(plugins, self._store.layout, intervals, read_only=self._reads_once)
+        self._probes = [make_probe_source(prober, intervals.probes_s, self._has_counters) for prober in plugins.probers]
+        self._sources += self._probes
+        spread_reads(self._sources, self._probes)
+        self._set_history = HistoryReader(plugins.replica_set, self._store.put_set_history)
+
+    def _start_tasks(self) -> None:
+        loops = [*map(self._poll, self._sources), self._resolve_names(), self._detect_suspension()]
+        if self._replica_set:
+            loops += [self._follow_members(self._replica_set), self._poll_members()]
+            loops += [] if self._reads_once else [self._set_history.follow()]
+        self._tasks = [asyncio.create_task(loop) for loop in loops]
 
     def snapshot(self) -> Snapshot:
         """The present snapshot, ages included."""
@@ -159,7 +176,9 @@ class Poller:
         due = [s for s in self._sources if (s.node in nodes if s.node else background or not s.background)]
         # Files change rarely, and runbooks refresh twice a second.
         due = [s for s in due if not s.installation or s.installation in nodes or s.last_read_s < 0]
-        return await self._read(due)
+        sources = self._sources
+        snapshot = await self._read(due)
+        return snapshot if sources is self._sources else await self.refresh(background=background, nodes=nodes)
 
     async def read_installations(self) -> None:
         """Read the files of all application servers again."""
@@ -267,9 +286,10 @@ class Poller:
             await self._changed.wait_for(lambda: all(source.last_read_s >= start_s for source in due))
 
     async def _read_members(self) -> None:
-        if self._replica_set:
+        if replica_set := self._replica_set:
             start_s = self._members_read_s = time.monotonic()
-            for view in await self._replica_set.look():
+            views = await replica_set.look()
+            for view in views if replica_set is self._replica_set else ():
                 # This view is complete, so a shorter one that arrived meanwhile must not replace it.
                 await self._put(view, max(start_s, self._pushed_s.get(view.address, start_s)))
 

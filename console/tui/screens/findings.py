@@ -102,6 +102,6 @@ class FindingsScreen(ListView[Finding]):
 
 def _make_cells(finding: Finding, step: NextStep) -> tuple[Cell, ...]:
     severity = SEVERITY_CELLS[finding.severity]
-    style = CHANGING if step.action or step.runbook else ""
+    style = CHANGING if step.action or step.runbook or step.adopted_member else ""
     message = Cell(finding.message, DOWN if severity.style == DOWN else "")
     return severity, Cell(finding.subject), message, Cell(step.label, style)

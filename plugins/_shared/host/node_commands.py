@@ -113,7 +113,11 @@ class CommandRunner:
         except ReadError as problem:
             return (Permission(where=location, problem=str(problem)),)
         command = shlex.join(["usermod", "--append", "--groups", group, user])
-        return (Permission(where=location, text=command, note=note),)
+        for_group = (
+            "for user in $(getent passwd | cut -d: -f1); do if id -nGz $user | grep -qzxF {group}; "
+            f"then usermod --append --groups {group} $user; fi; done"
+        )
+        return (Permission(where=location, text=command, note=note, group_text=for_group),)
 
     async def _run_or_raise(self, argv: Sequence[str]) -> Completed:
         """As `run_unchecked`, but raises ShellError."""

@@ -161,7 +161,8 @@ async def list_sudo_permissions(run: RunCommand, host: str, commands: Sequence[S
         for command in commands:
             line = await make_sudoers_line(run, command.argv, command.pattern)
             missing = "" if line else f"{command.argv[0]} or sudo is not installed on {host}"
-            permissions.append(Permission(where=where, text=line, problem=missing))
+            for_group = line and "%{group}" + line[line.index(" ALL=(") :]
+            permissions.append(Permission(where=where, text=line, problem=missing, group_text=for_group))
     except ShellError as problem:
         return (Permission(where=where, problem=str(problem)),)
     return tuple(permissions)

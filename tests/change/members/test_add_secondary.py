@@ -203,7 +203,7 @@ def test_missing_permission_is_refused() -> None:
 
 
 def test_a_member_outside_the_cluster_file_is_refused_with_what_to_add() -> None:
-    with pytest.raises(PlanError, match=r"no spare member '10.0.2.99:27017'; there are: db4.*spare = true"):
+    with pytest.raises(PlanError, match=r"no spare member '10.0.2.99:27017'; there are: db4.*NAME=ADDRESS"):
         plan(with_spare(calm()), "10.0.2.99:27017")
     with pytest.raises(PlanError, match="did you mean 'db4'"):
         plan(with_spare(calm()), "dbb4")

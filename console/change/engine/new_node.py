@@ -1,0 +1,23 @@
+"""Adds the target of a confirmed plan to the cluster file."""
+
+import asyncio
+
+from console.change.engine.live_cluster import LiveCluster
+from console.change.engine.run import Run, RunRefused
+from console.change.model.events import EventKind
+from console.ports.config.clusterfile import ClusterFileError
+from console.ports.config.editing import save_node
+
+
+async def save_new_node(run: Run, cluster: LiveCluster) -> None:
+    """Write the node before the first step, so that an interrupted run can be resumed. Raises RunRefused."""
+    node = run.plan.new_node
+    if node is None or node.write_problem:
+        return
+    detail = {"says": f"add {node.name} to {node.path}", "lines": node.lines}
+    await cluster.journal.append("file.edit", target=node.name, reason=run.confirmation.reason, detail=detail)
+    try:
+        await asyncio.to_thread(save_node, node)
+    except ClusterFileError as error:
+        raise RunRefused(str(error)) from None
+    await run.emit(EventKind.PROVED, None, f"{node.name} was added to {node.path}")

@@ -1,0 +1,123 @@
+"""Adds a node to the cluster file: atomically, and without changing any other line."""
+
+import fcntl
+import os
+import shutil
+import tempfile
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from console.cluster.base.immutable import Immutable
+from console.ports.config.clusterfile import MAX_FILE_BYTES, ClusterFileError
+from console.ports.system.files import read_limited
+from console.ports.toml.textfile import BYTE_ORDER_MARKS, TextError, decode_text, parse_toml
+
+
+class NewNode(Immutable, kw_only=True):
+    """A node to add to the cluster file."""
+
+    name: str
+    address: str
+    """With a port if the operator gave one."""
+    domain: str
+    lines: str
+    """Its `[[nodes]]` table."""
+    path: str
+    write_problem: str = ""
+    """Why this user cannot change the file; empty if they can."""
+
+    @property
+    def arguments(self) -> list[str]:
+        """The arguments that name it on the command line."""
+        return [f"{self.name}={self.address}", *([f"--domain={self.domain}"] if self.domain else [])]
+
+
+def format_node_table(settings: Mapping[str, Any]) -> str:
+    import tomlkit  # here, because only few plans need it
+
+    table = tomlkit.table()
+    for key, value in settings.items():
+        table[key] = _make_inline_table(value) if isinstance(value, dict) else value
+    return f"[[nodes]]\n{table.as_string()}"
+
+
+def _make_inline_table(values: Mapping[str, Any]) -> Any:
+    import tomlkit
+
+    table = tomlkit.inline_table()
+    table.update(values)
+    return table
+
+
+def append_node(text: str, lines: str) -> str:
+    """The text of a cluster file with one more node. Raises ValueError if it is not valid TOML."""
+    import tomlkit
+
+    newline = "\r\n" if "\r\n" in text else "\n"
+    extended = text + ("" if text.endswith("\n") else newline) + f"\n{lines}".replace("\n", newline)
+    with suppress(TextError):
+        parse_toml(extended)
+        return extended
+    document: Any = tomlkit.parse(text)  # the nodes are written as `nodes = [{…}, …]`
+    document["nodes"].append(_make_inline_table(parse_toml(lines)["nodes"][0]))
+    return tomlkit.dumps(document)
+
+
+def check_writable(path: Path) -> str:
+    """Why this user cannot replace the file; empty if they can."""
+    file = path.resolve()
+    if not file.is_file() or not os.access(file, os.W_OK):
+        return "you may not write to it"
+    return "" if os.access(file.parent, os.W_OK) else "you may not write to its directory"
+
+
+def save_node(node: NewNode) -> None:
+    """Add the node to the file as it is now, unless it is already there. Raises ClusterFileError."""
+    path = Path(node.path).resolve()
+    try:
+        if problem := check_writable(path):
+            raise ValueError(problem)
+        folder = os.open(path.parent, os.O_RDONLY)
+        try:
+            fcntl.flock(folder, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            _add_to_file(path, node)
+            os.fsync(folder)
+        finally:
+            os.close(folder)
+    except BlockingIOError:
+        raise ClusterFileError(f"Cannot add {node.name} to {node.path}: another program is changing it") from None
+    except (OSError, ValueError) as error:
+        reason = error.strerror if isinstance(error, OSError) else error
+        raise ClusterFileError(f"Cannot add {node.name} to {node.path}: {reason}") from None
+
+
+def _add_to_file(path: Path, node: NewNode) -> None:
+    content = read_limited(path, MAX_FILE_BYTES)
+    listed, [table] = parse_toml(decode_text(content)).get("nodes", []), parse_toml(node.lines)["nodes"]
+    if not isinstance(listed, list):
+        raise TextError("its `nodes` are not a list of tables")
+    if table in listed:
+        return
+    if any(isinstance(other, dict) and other.get("name") == node.name for other in listed):
+        raise ValueError("it now has another node with this name")
+    mark, encoding = next((pair for pair in BYTE_ORDER_MARKS if content.startswith(pair[0])), (b"", "utf-8"))
+    text = append_node(content.removeprefix(mark).decode(encoding, "surrogateescape"), node.lines)
+    _replace_file(path, mark + text.encode(encoding, "surrogateescape"))
+
+
+def _replace_file(path: Path, content: bytes) -> None:
+    """Group, mode and access control lists are kept, so that colleagues can still use the file."""
+    status = path.stat()
+    descriptor, name = tempfile.mkstemp(prefix=f".{path.name}.", dir=path.parent)
+    try:
+        with os.fdopen(descriptor, "wb") as file:
+            os.fchown(descriptor, status.st_uid if os.geteuid() == 0 else -1, status.st_gid)
+            shutil.copystat(path, name)
+            file.write(content)
+            file.flush()
+            os.fsync(descriptor)
+        Path(name).replace(path)
+    finally:
+        Path(name).unlink(missing_ok=True)

@@ -1,0 +1,173 @@
+"""Keeps a session on the current version of its cluster file, and on hosts that are about to be added to it."""
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager
+from typing import TYPE_CHECKING, Protocol
+
+from console.cluster.diagnoses.console_state import report_cluster_file_changed, report_cluster_file_invalid
+from console.cluster.merging.observation_store import ObservationStore
+from console.cluster.snapshot import Finding
+from console.cluster.snapshot.activity import Activity
+from console.ports.config.clusterfile import ClusterFile, ClusterFileError
+from console.ports.instances import PluginInstances
+from console.ports.secrets import describe_error, hide_secrets
+from console.ports.watch.polling import Poller
+
+if TYPE_CHECKING:
+    from console.ports.config.editing import NewNode
+
+CHECK_INTERVAL_S = 5.0
+CLOSE_DELAY_S = 10.0
+"""Reads that began with the former plugins have this time to end."""
+BUSY_MESSAGE = "A change or runbook is running in this console: add the host after it has ended"
+
+
+class ReloadableSession(Protocol):
+    """The part of a session that depends on the cluster file."""
+
+    file: ClusterFile
+    plugins: PluginInstances
+    watch: Poller
+
+    @property
+    def activity(self) -> Activity | None: ...
+    async def use_file(self, file: ClusterFile, plugins: PluginInstances) -> None: ...
+
+
+class FileReloader:
+    """Replaces the file and the plugins of a session; never while a change or a runbook is running."""
+
+    def __init__(self, session: ReloadableSession) -> None:
+        self.findings: tuple[Finding, ...] = ()
+        self.new_nodes: dict[str, NewNode] = {}
+        """By name: nodes that the session should use although they are not in the file."""
+        self.adapt_file: Callable[[ClusterFile], None] = lambda file: None
+        """Called with each new version before it is used."""
+        self._session = session
+        self._stored = session.file
+        """The version in use, without the new nodes."""
+        self.applied_nodes: dict[str, NewNode] = {}
+        """The new nodes in use; a withdrawn one stays until the next check."""
+        self._pauses = 0
+        self._lock = asyncio.Lock()
+        self._former_plugins: list[tuple[float, PluginInstances]] = []
+
+    @asynccontextmanager
+    async def watch_file(self) -> AsyncIterator[None]:
+        async def poll() -> None:
+            while True:
+                await asyncio.sleep(CHECK_INTERVAL_S)
+                await self.reload()
+                while self._former_plugins and self._former_plugins[0][0] <= asyncio.get_running_loop().time():
+                    await self._former_plugins[0][1].close()
+                    del self._former_plugins[0]
+
+        task = asyncio.create_task(poll())
+        try:
+            yield
+        finally:
+            task.cancel()
+            await asyncio.wait([task])
+            await asyncio.gather(*(plugins.close() for _, plugins in self._former_plugins))
+
+    @contextmanager
+    def pause(self) -> Iterator[None]:
+        """Keep the version in use, also between changes."""
+        self._pauses += 1
+        try:
+            yield
+        finally:
+            self._pauses -= 1
+
+    async def reload(self) -> None:
+        """Use the file as it is now; if that is not possible, `findings` has the reason."""
+        async with self._lock:
+            stored, cluster = self._stored, self._stored.table.name
+            try:
+                if await asyncio.to_thread(stored.has_changed):
+                    stored = await asyncio.to_thread(ClusterFile.read, stored.path, stored.plugins)
+                    self.adapt_file(stored)
+                until = ""
+                if stored.table.name != cluster:  # journal, locks and recording belong to the name
+                    until = "it is restarted, because the name of the cluster has changed"
+                elif not await self._apply(stored) and stored is not self._stored:
+                    until = "its running change or runbook has ended"
+                self.findings = tuple(report_cluster_file_changed(cluster, stored.path, until)) if until else ()
+            except Exception as error:  # noqa: BLE001 - a plugin may raise anything; the former version still works
+                problem = hide_secrets(str(error)) if isinstance(error, ClusterFileError) else describe_error(error)
+                self.findings = tuple(report_cluster_file_invalid(cluster, problem))
+
+    async def propose_node(self, role: str, host: str, domain: str = "") -> str:
+        """Watch an unlisted host as a spare node, and return its name; an unknown name is returned as it is.
+
+        The file is only changed by a confirmed plan. Raises ClusterFileError.
+        """
+        from console.ports.config.new_node import draft_node, find_listed_node, resolve_host
+
+        await self.reload()
+        async with self._lock:
+            file = self._session.file
+            is_name = any(node.name == host for node in file.table.nodes)
+            if name := host if is_name else find_listed_node(file, role, host):
+                if domain and not any((node.name, node.domain) == (name, domain) for node in file.table.nodes):
+                    raise ClusterFileError(f"{name} is already in the cluster file: set its `domain` there")
+                return name
+            if not (resolved := await resolve_host(file, self._session.plugins.shells, role, host)):
+                return host
+            if self.findings:
+                raise ClusterFileError(self.findings[0].message)
+            node = draft_node(file, role, resolved, domain, spare=True)
+            self.new_nodes[node.name] = node
+            try:
+                if not await self._apply(self._stored):
+                    raise ClusterFileError(BUSY_MESSAGE)
+            except BaseException:
+                self.withdraw_node(node.name)
+                raise
+            return node.name
+
+    def withdraw_node(self, name: str) -> None:
+        """Stop watching a proposed host, from the next check of the file on."""
+        self.new_nodes.pop(name, None)
+
+    @property
+    def _is_busy(self) -> bool:
+        return bool(self._pauses) or self._session.activity is not None
+
+    async def _apply(self, stored: ClusterFile) -> bool:
+        """Use this version with the new nodes; False if that has to wait. Raises ClusterFileError."""
+        if stored is self._stored and self.new_nodes == self.applied_nodes:
+            return True
+        from console.ports.config.addresses import find_address_errors
+        from console.ports.config.editing import append_node
+
+        if errors := sorted({*find_address_errors(stored.table)} - {*find_address_errors(self._stored.table)}):
+            raise ClusterFileError(f"{stored.path}: {errors[0]}")
+        listed = {node.name for node in stored.table.nodes}
+        nodes = {name: node for name, node in self.new_nodes.items() if name not in listed}
+        file = stored
+        for node in nodes.values():
+            file = ClusterFile.decode(append_node(file.text, node.lines), file.path, file.plugins)
+        if file.table != self._session.file.table and (self._is_busy or not await self._switch(file)):
+            return False
+        for name in listed & self.new_nodes.keys():
+            self.withdraw_node(name)
+        self._stored, self.applied_nodes = stored, nodes
+        return True
+
+    async def _switch(self, file: ClusterFile) -> bool:
+        """The new plugins connect and read first, so that no part of the cluster is unknown in between."""
+        session, store = self._session, ObservationStore(file.layout)
+        unused = plugins = await asyncio.to_thread(PluginInstances.from_file, file)
+        try:
+            async with Poller(plugins, store, file.table.watch) as first_read:
+                await first_read.refresh()
+            if self._is_busy:
+                return False
+            unused = session.plugins
+            session.watch.switch_plugins(plugins, store, file.table.watch)
+            await session.use_file(file, plugins)
+            return True
+        finally:
+            self._former_plugins.append((asyncio.get_running_loop().time() + CLOSE_DELAY_S, unused))

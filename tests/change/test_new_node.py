@@ -1,0 +1,88 @@
+"""A host that is not in the cluster file is added to the cluster, or adopted."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+import pytest
+
+from console.change.engine.run import Confirmation
+from console.change.model.events import Outcome
+from console.change.model.plan import Plan
+from console.change.planning.plan_storage import decode_plan, encode_plan
+from console.change.planning.registry import find_action
+from console.ports.config.clusterfile import ClusterFile, ClusterFileError
+from console.ports.plugins import PluginLoader, find_bundled_dir
+from console.session import Session
+from plugins.memory import WORLDS, cluster_file, world
+
+TEXT = "# Ask Ann first.\n" + cluster_file("growing").partition('\n[[nodes]]\nname = "app4"')[0]
+
+
+@asynccontextmanager
+async def open_without_spares(folder: Path) -> AsyncIterator[Session]:
+    WORLDS.pop("growing", None)
+    (folder / "shop.toml").write_text(TEXT)
+    file = ClusterFile.read(folder / "shop.toml", PluginLoader((find_bundled_dir("plugins"),)))
+    async with Session.open(file, folder / "state") as session:
+        await session.refresh()
+        yield session
+
+
+async def plan_host(session: Session, action: str = "add-secondary", host: str = "db4=db4") -> Plan:
+    return session.make_plan(action, await session.prepare_target(find_action(action), host, "rack-d"))
+
+
+async def run_plan(session: Session, plan: Plan) -> Outcome:
+    return await session.start(plan, Confirmation("growth", plan.confirm_text)).wait()
+
+
+@pytest.mark.parametrize(("action", "name"), [("add-secondary", "db4"), ("add-server", "app4")])
+async def test_only_the_run_writes_the_lines_of_the_plan(tmp_path: Path, action: str, name: str) -> None:
+    async with open_without_spares(tmp_path) as session:
+        plan = await plan_host(session, action, f"{name}={name}")
+        assert plan.new_node
+        assert decode_plan(encode_plan(plan)).new_node == plan.new_node
+        assert session.file.path.read_text() == TEXT
+        assert await run_plan(session, plan) is Outcome.DONE
+        assert session.file.path.read_text() == f"{TEXT}\n{plan.new_node.lines}"
+        await session.reloader.reload()
+        added = session.snapshot.member(name) or session.snapshot.app_server(name)
+        assert added
+        assert (added.domain, session.reloader.new_nodes, session.reloader.findings) == ("rack-d", {}, ())
+        assert name in session.plugins.services
+
+
+async def test_a_withdrawn_host_is_no_longer_watched(tmp_path: Path) -> None:
+    async with open_without_spares(tmp_path) as session:
+        await plan_host(session)
+        session.reloader.withdraw_node("db4")
+        await asyncio.sleep(10)
+        assert session.snapshot.node("db4") is None
+
+
+async def test_a_file_that_is_not_writable_stays_as_it_is(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("console.ports.config.new_node.check_writable", lambda _: "read-only")  # root may write
+    async with open_without_spares(tmp_path) as session:
+        assert await run_plan(session, await plan_host(session)) is Outcome.DONE
+        await session.reloader.reload()
+        assert session.snapshot.member("db4")
+        assert session.file.path.read_text() == TEXT
+
+
+@pytest.mark.parametrize("edit", ['[[nodes]]\nname = "db4"\naddress = "other"\n', "[broken"])
+async def test_a_conflicting_edit_refuses_the_run(tmp_path: Path, edit: str) -> None:
+    async with open_without_spares(tmp_path) as session:
+        plan = await plan_host(session)
+        session.file.path.write_text(TEXT + edit)
+        assert await run_plan(session, plan) is Outcome.REFUSED
+        assert (world("growing").commands, session.file.path.read_text()) == ([], TEXT + edit)
+
+
+@pytest.mark.parametrize("host", ["db 4", "-db4", "db4:0", "db4:x", "a=b=c", 'db4"', "app1=db4", "db4=db1", "db4="])
+async def test_an_unusable_host_is_refused(tmp_path: Path, host: str) -> None:
+    async with open_without_spares(tmp_path) as session:
+        with pytest.raises(ClusterFileError, match=r"expected|already"):
+            await plan_host(session, host=host)
+        assert not session.reloader.new_nodes

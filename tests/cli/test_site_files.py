@@ -1,0 +1,57 @@
+"""Files of the site, and commands that add nodes to them."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from console.change.runbook.library import find_runbooks
+from tests.change.test_new_node import TEXT
+from tests.cli.conftest import watchkeeper
+from tests.cli.test_roles import roles
+from tests.plugins.support.sudo_rules import needs_visudo
+
+
+@pytest.fixture
+def site_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setenv("WATCHKEEPER_SITE_DIR", str(tmp_path / "etc"))
+    path = tmp_path / "etc/clusters/shop.toml"
+    path.parent.mkdir(parents=True)
+    path.write_text(TEXT)
+    return path
+
+
+def test_own_files_have_priority_over_those_of_the_site(tmp_path: Path, site_file: Path) -> None:
+    assert watchkeeper(tmp_path, "config", "check")[2] == f"{site_file}: valid\n"
+    own, runbook = tmp_path / ".config/watchkeeper/clusters/shop.toml", tmp_path / "etc/runbooks/nightly.md"
+    for path in (own, runbook):
+        path.parent.mkdir(parents=True)
+        path.write_text(TEXT)
+    assert watchkeeper(tmp_path, "config", "check")[2] == f"{own}: valid\n"
+    assert find_runbooks(own.parents[1])["nightly"] == runbook
+
+
+@pytest.mark.virtual_time
+def test_a_new_host_is_planned_and_added(tmp_path: Path, site_file: Path) -> None:
+    host = ("add-secondary", "db4=db4", "--domain", "rack-d")
+    plan = json.loads(watchkeeper(tmp_path, "plan", *host, "--json")[1])
+    assert 'domain = "rack-d"' in watchkeeper(tmp_path, "plan", *host)[1]
+    assert watchkeeper(tmp_path, "run", *host, "--reason", "x", "--confirm", "db4", "--plan", plan["hash"])[0] == 0
+    assert site_file.read_text() == f"{TEXT}\n{plan['new_node']['lines']}"
+
+
+@pytest.mark.virtual_time
+def test_an_unlisted_member_is_adopted_after_a_confirmation(tmp_path: Path, site_file: Path) -> None:
+    site_file.write_text(TEXT.rpartition("[[nodes]]")[0])
+    assert watchkeeper(tmp_path, "config", "adopt", "db2", "--yes")[0] == 2
+    assert watchkeeper(tmp_path, "config", "adopt", "db3")[0] == 3
+    assert "member-unlisted" in watchkeeper(tmp_path, "check", "--json")[1]
+    assert watchkeeper(tmp_path, "config", "adopt", "db3", "--yes")[0] == 0
+    assert "member-unlisted" not in watchkeeper(tmp_path, "check", "--json")[1]
+
+
+@needs_visudo
+def test_rules_are_printed_for_a_group(tmp_path: Path) -> None:
+    rules = [line for line in roles(tmp_path, "--group", "operators").output.splitlines() if "NOPASSWD" in line]
+    assert {rule.split()[0] for rule in rules} == {"%operators"}
+    assert roles(tmp_path / "other", "--group", "a b;").exit_code == 2

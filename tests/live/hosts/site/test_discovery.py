@@ -1,0 +1,49 @@
+"""`init` on real hosts behind the firewall, and a cluster file that grows."""
+
+import tomllib
+
+import pytest
+
+from tests.live.hosts.layout import HAPROXY_CONFIG
+from tests.live.hosts.site.files import GROUP, LOG_PATH
+from tests.live.hosts.site.operators import CLUSTER, CLUSTER_FILE
+from tests.live.hosts.site.site import Site
+
+pytestmark = [pytest.mark.hosts, pytest.mark.timeout(600)]
+
+INIT_ARGUMENTS = (
+    *("init", "--name", CLUSTER, "--environment", "test", "--mongodb", "mongodb://db1/", "--discover"),
+    *(f"--haproxy={name}=ssh://{name}{HAPROXY_CONFIG}" for name in ("lb1", "lb2")),
+    *("--monitor-user=watchkeeper=monitor.password", "--operator-user=watchkeeper-operator=operator.password"),
+    *("--health-token=health.token", "--domain=lb1,app1,db1=a", "--domain=lb2,app2,db2=b", "--domain=db3=c"),
+)
+SITE_FILE = f"/etc/watchkeeper/clusters/{CLUSTER}.toml"
+
+
+async def test_a_discovered_file_serves_a_group_and_gets_a_new_member(site: Site) -> None:
+    await site.alice.succeed(*INIT_ARGUMENTS)
+    text = site.alice.read(CLUSTER_FILE)
+    table = tomllib.loads(text)
+    member = table["roles"]["member"]
+    assert (member["data_path"], member["log_path"]) == ("/var/lib/mongodb", LOG_PATH)
+    assert table["roles"]["app"]["service"]["unit"] == ["php8.3-fpm.service", "nginx.service"]
+    assert table["probes"] == [{"url": f"http://{site.virtual_address}:80/"}]
+    assert (table["application"]["directory"], table["shell"]["tunnel"]) == ("/var/www", True)
+    assert [set(node) for node in table["nodes"]] == [{"name", "address", "roles", "domain"}] * 7
+
+    site.lab.run("bastion", "install", "-D", "-m", "644", f"/home/alice/{CLUSTER_FILE}", SITE_FILE)
+    await site.grant(site.bob, "--use", "administrator", "--group", GROUP)
+    for balancer in ("lb1", "lb2"):
+        site.lab.run(balancer, "usermod", "--append", "--groups", "haproxy", "alice")
+    await site.alice.succeed("config", "test")
+
+    assert (await site.bob.call("plan", "add-secondary", "db44")).code == 2
+    added = await site.bob.run_action("add-secondary", "db4")
+    assert '[[nodes]]\nname = "db4"' in added.stderr
+    assert site.lab.run("bastion", "cat", SITE_FILE) == text
+
+    findings = (await site.alice.read_json("check"))["findings"]
+    assert [finding["code"] for finding in findings if finding["subject"] == "db4:27017"] == ["member-unlisted"]
+    await site.alice.succeed("config", "adopt", "db4", "--domain", "d", "--yes")
+    assert "member-unlisted" not in (await site.alice.succeed("check", "--json")).stdout
+    assert site.alice.read(CLUSTER_FILE).startswith(text)

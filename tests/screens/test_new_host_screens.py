@@ -1,0 +1,47 @@
+"""From a host that is not in the cluster file to its plan, and the adoption of a member."""
+
+from pathlib import Path
+
+import pytest
+from textual.pilot import Pilot
+
+from console.ports.config.clusterfile import ClusterFile
+from console.tui.new_hosts import open_adoption
+from console.tui.screens.plan.screen import PlanScreen
+from tests.change.test_new_node import TEXT
+from tests.cluster.pictures import calm, with_spare
+from tests.screens.approved import Gallery
+from tests.tui.changing import until
+from tests.tui.fakes import StillSession, console_on
+
+SCREENS = ("host-form", "host-invalid", "host-plan", "host-adoption")
+
+
+def make_session(monkeypatch: pytest.MonkeyPatch) -> StillSession:
+    """Its snapshot gets the spare member when the plugins for it are used."""
+    session = StillSession(calm())
+    Path("shop.toml").write_text(TEXT.replace('name = "growing"', f'name = "{session.cluster}"'))
+    session.file = ClusterFile.read(Path("shop.toml"), session.file.plugins)
+    session.reloader = type(session.reloader)(session)
+    monkeypatch.setattr(session.watch, "switch_plugins", lambda *_: setattr(session, "picture", with_spare(calm())))
+    return session
+
+
+@pytest.mark.parametrize("name", SCREENS)
+async def test_screen(as_approved: Gallery, name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    session = make_session(monkeypatch)
+    app = console_on(session)
+
+    async def open_screen(pilot: Pilot[int]) -> None:
+        if name == "host-adoption":
+            open_adoption(app, session, "db4:27017")
+            return
+        app.open_plan("add-secondary", "db4:port" if name == "host-invalid" else "db4=10.0.2.14", {"domain": "rack-d"})
+        await pilot.pause()
+        if name != "host-form":
+            await pilot.press("enter", "enter", "enter")
+        if name == "host-plan":
+            await until(lambda: isinstance(app.screen, PlanScreen))
+
+    await as_approved(app, name, open_screen)
