@@ -56,6 +56,17 @@ from console.cluster.snapshot.installation import (
     Installation as Installation,
     ItemKind as ItemKind,
 )
+from console.cluster.snapshot.inspection import (
+    Certificate as Certificate,
+    CertificateFacts as CertificateFacts,
+    DataDirectory as DataDirectory,
+    DataFacts as DataFacts,
+    Inspection as Inspection,
+    InspectionRequest as InspectionRequest,
+    OldData as OldData,
+    OplogFacts as OplogFacts,
+    Topic as Topic,
+)
 from console.cluster.text import clean as clean, join_names as join_names, parse_digits as parse_digits
 from console.cluster.views import (
     BalancerView as BalancerView,

@@ -179,7 +179,7 @@ class Session:
         """Read what a plan needs, and return the name of its target, which may be a new host. Raises OperatorError."""
         if action.adds_role and target:
             target = await self.reloader.propose_node(action.adds_role, target, domain)
-        await self.refresh(target)
+        await self.refresh_for_plan(action.name, target)
         return target
 
     def start_write_probe(self) -> None:
@@ -194,6 +194,13 @@ class Session:
         if self.recorder:
             await self.recorder.start()
         return snapshot
+
+    async def refresh_for_plan(self, action: str, target: str) -> Snapshot:
+        """Read everything that a plan of this action needs. Raises PlanError for an unknown action."""
+        from console.change.planning.registry import find_action
+
+        await self.watch.inspect(find_action(action).make_request(target))
+        return await self.refresh(target)
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
         """The current snapshot, then each one that differs."""
@@ -391,7 +398,10 @@ class Session:
         """What an action would do in an observed or predicted snapshot. Raises PlanError."""
         from console.change.drills.comparison import add_interruption_note
         from console.change.planning.planner import make_plan
+        from console.change.planning.registry import find_action
 
+        if request := find_action(name).make_request(target):
+            self.watch.inspector.request(request)  # a screen plans again when its result arrives
         plan = make_plan(self.plugins, snapshot, name, target, parameters)
         if plan.effect is Effect.ADD:
             plan = replace(plan, new_node=self.reloader.applied_nodes.get(plan.target))

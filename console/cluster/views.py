@@ -27,6 +27,7 @@ from console.cluster.snapshot import (
     SpareMember,
     WriteConcern,
 )
+from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.past import AutomaticRestart
 
@@ -215,6 +216,7 @@ View = (
     | ServiceView
     | SizeView
     | SpareView
+    | Inspection
     | LeaseView
     | NamesView
     | Probe

@@ -1,6 +1,7 @@
 """The state of a simulated replica set: its members, its Primary, and the faults that tests cause."""
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
@@ -8,6 +9,8 @@ from datetime import UTC, datetime
 from msgspec.structs import replace
 
 from console.api import Health, MemberConfig, SpareMember
+
+from .member_files import MemberFiles
 
 MEMBERS = ("db1", "db2", "db3")
 SPARES = ("db4",)
@@ -51,6 +54,8 @@ class ReplicaSetState:
     config: tuple[MemberConfig, ...] = tuple(MemberConfig(address=to_address(name)) for name in MEMBERS)
     config_version: int = 1
     spares: dict[str, SpareMember] = field(default_factory=lambda: {name: make_empty_spare(name) for name in SPARES})
+    files: defaultdict[str, MemberFiles] = field(default_factory=lambda: defaultdict(MemberFiles))
+    compatibility: str = "memory"
     sync_duration_s: float = 0.05
     """Duration of an initial sync in seconds; if infinite, it never ends."""
     syncing: set[str] = field(default_factory=set)
@@ -91,6 +96,10 @@ class ReplicaSetState:
 
     def revive(self, name: str) -> None:
         """Let a node answer again; a member returns as a secondary."""
+        if name in self.files and self.files[name].is_empty:
+            self.files[name].is_empty = False
+            self.stale.discard(name)
+            self._start_sync(name)
         self._set_health(name, Health.UP)
 
     def set_lag(self, member: str, seconds: float) -> None:
@@ -125,9 +134,7 @@ class ReplicaSetState:
         self.config_version += 1
         for name in self.members:
             if name not in previous:
-                self.syncing.add(name)
-                if self.sync_duration_s != float("inf"):
-                    asyncio.get_running_loop().call_later(self.sync_duration_s, self._finish_sync, name)
+                self._start_sync(name)
         for name in self.spares.keys() & set(previous) - set(self.members):
             self.spares[name] = replace(self.spares[name], empty=False, former=True)
         primary, candidates = self.find_config(self.primary), filter(self._is_electable, self.config)
@@ -193,6 +200,11 @@ class ReplicaSetState:
         name = to_name(member.address)
         ready = name not in self.syncing | self.stale | self.frozen.keys() and not member.newly_added
         return member.votes > 0 and member.priority > 0 and ready and self.is_up(name)
+
+    def _start_sync(self, name: str) -> None:
+        self.syncing.add(name)
+        if self.sync_duration_s != float("inf"):
+            asyncio.get_running_loop().call_later(self.sync_duration_s, self._finish_sync, name)
 
     def _finish_sync(self, name: str) -> None:
         self.syncing.discard(name)

@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Sequence
 from console.api import Context, MemberConfig, MemberView, RawDocument, Refused, SpareView, Unclear, difference, to_do
 
 from .lease import MemoryLease
+from .maintenance import MemoryMaintenance
 from .members import MEMBERS, SPARES, to_address, to_name
 from .views import make_member_view, make_spare_view
 from .world import MemoryPort
@@ -17,7 +18,7 @@ POLL_INTERVAL_S = 0.5
 PSA_DATA_MEMBERS = 2
 
 
-class MemoryReplicaSet(MemoryPort):
+class MemoryReplicaSet(MemoryMaintenance):
     """Reads and changes the simulated replica set."""
 
     def __init__(self, settings: MemoryPort.Settings, context: Context) -> None:

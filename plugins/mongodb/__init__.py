@@ -19,6 +19,9 @@ from .journal_copy import MongoJournalCopy
 from .lease import CALL_TIMEOUT_S as LEASE_TIMEOUT_S
 from .lease import MongoLease
 from .log import parse_log_line
+from .maintenance.access import MemberAccess
+from .maintenance.permissions import list_host_permissions
+from .maintenance.port import MaintenanceMixin
 from .member import MemberWatch
 from .member_logs import MemberLogs
 from .raw import read_raw_documents
@@ -35,7 +38,7 @@ from .write_probe import SOCKET_TIMEOUT_S, WriteProber
 RIGHTS_POLL_INTERVAL_S = 30.0
 
 
-class MongoDB(ReconfigureMixin):
+class MongoDB(MaintenanceMixin, ReconfigureMixin):
     """One replica set, with one direct client per member."""
 
     Settings = ReplicaSetSettings
@@ -55,6 +58,7 @@ class MongoDB(ReconfigureMixin):
         self._closing = asyncio.Event()
         self._rights_read = asyncio.Event()
         self._users = Users(settings, self._uri, self._addresses, self._watches)
+        self._access = MemberAccess(context, self._uri.options, self._users, self._watches, self._find_node)
         self._allowed: AllowedChanges | None = None
         """The changes that the operator's user may make, as last read."""
         self._prober: WriteProber | None = None
@@ -254,7 +258,8 @@ class MongoDB(ReconfigureMixin):
         logins = self._users.monitor_login, self._users.operator_login
         await asyncio.gather(*map(self._users.find_database, logins))
         roles = make_set_permission(use, *logins, self._uri.options, await self._users.has_access_control())
-        return (roles, *await self._logs.list_permissions())
+        maintenance = await list_host_permissions(self._access.context) if use is api.Use.ADMINISTRATOR else []
+        return (roles, *await self._logs.list_permissions(), *maintenance)
 
     async def _find_primary(self) -> str | None:
         """The address of the Primary with the highest term; reads every member if none is known."""

@@ -45,7 +45,7 @@ def _allow(database: str, collection: str, *actions: str) -> Privilege:
 MONITOR_PRIVILEGES = (
     _allow_cluster(
         *("replSetGetStatus", "replSetGetConfig", "serverStatus"),
-        *("getParameter", "getDefaultRWConcern", "listDatabases", "inprog", "getLog"),
+        *("getParameter", "getDefaultRWConcern", "listDatabases", "inprog", "getLog", "getCmdLineOpts"),
     ),
     _allow("", "", "dbStats"),
     _allow("config", "", "dbStats"),
@@ -54,6 +54,12 @@ MONITOR_PRIVILEGES = (
     *(_allow(DATABASE, name, "find") for name in ("lease", "holds", "bars", "approvals")),
 )
 STEP_DOWN_ACTIONS = ("replSetGetStatus", "replSetGetConfig", "replSetStateChange", "appendOplogNote")
+ADMINISTRATOR_ACTIONS = (
+    "replSetConfigure",
+    "replSetResizeOplog",
+    "rotateCertificates",
+    "setFeatureCompatibilityVersion",
+)
 LEASE_PRIVILEGES = (
     _allow(DATABASE, "lease", "find", "insert", "update"),
     *(_allow(DATABASE, name, "find", "insert", "update", "remove") for name in ("holds", "bars", "approvals")),
@@ -81,7 +87,7 @@ READ_ONLY_ROLE = Role("watchkeeperReadOnly", MONITOR_PRIVILEGES)
 OPERATOR_ROLES = {
     Use.OPERATOR: Role("watchkeeperOperator", (_allow_cluster(*STEP_DOWN_ACTIONS), *LEASE_PRIVILEGES)),
     Use.ADMINISTRATOR: Role(
-        "watchkeeperAdministrator", (_allow_cluster(*STEP_DOWN_ACTIONS, "replSetConfigure"), *LEASE_PRIVILEGES)
+        "watchkeeperAdministrator", (_allow_cluster(*STEP_DOWN_ACTIONS, *ADMINISTRATOR_ACTIONS), *LEASE_PRIVILEGES)
     ),
 }
 """The roles of the user in `[replica_set.operator]`."""

@@ -1,7 +1,7 @@
 """Finds the `CASE` in each action's own test file, for the prediction, storage, rollback and kill tests."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from importlib import import_module
 from pathlib import Path
@@ -16,6 +16,7 @@ from console.change.planning.registry import ACTIONS
 from console.cluster.base.immutable import list_compared_fields
 from console.cluster.snapshot import Snapshot
 from console.session import Session
+from plugins.memory import World, world
 from tests.faults.killed_actions import Case
 
 SIDE_EFFECTS = {
@@ -43,15 +44,20 @@ class Example:
     """An action that runs on the target first."""
     stopped: tuple[str, ...] = ()
     """Nodes whose services are stopped first."""
+    arrange: Callable[[World], None] = lambda world: None
+    """Changes the cluster first."""
 
     async def prepare(self, session: Session, action: str) -> Plan:
         """Bring the cluster into the state before the action; return its plan."""
+        self.arrange(world(session.cluster))
         for node in self.stopped:
             await session.plugins.get_service(node).turn("stop")
         while (await read_all(session)).replica_set.primary is None and len(self.stopped) == 1:  # noqa: ASYNC110
             await asyncio.sleep(0.05)  # the election
         if self.after:
+            await session.refresh_for_plan(self.after, self.target)
             await complete(session, session.make_plan(self.after, self.target))
+        await session.refresh_for_plan(action, self.target)
         plan = session.make_plan(action, self.target, self.parameters)
         assert plan.steps, "an example must change something"
         return plan

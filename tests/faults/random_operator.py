@@ -19,7 +19,7 @@ from tests.faults.victim import Victim
 
 KILLED = 0.1
 """The part of the actions that run in a process of their own, which is killed."""
-NEVER = ("force-reconfigure",)
+NEVER = ("force-reconfigure", "resync")
 """Needs a set without a majority, and a confirmation of its risks."""
 TRIES = 20
 """How many random actions are planned to find one that is possible: after many changes, most are refused."""

@@ -24,6 +24,7 @@ from console.ports.inspection.raw import RawOutput
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.ports.system.error import OperatorError
+from console.ports.watch.inspector import Inspector
 from console.ports.watch.polling import Poller
 from console.session import Session
 from console.tui.app import Console
@@ -42,6 +43,7 @@ class StillWatch(Poller):
     def __init__(self, picture: Snapshot) -> None:
         self.picture = picture
         self.samples: tuple[Sample, ...] = ()
+        self.inspector = Inspector(lambda: None, lambda *_: asyncio.sleep(0))
 
     def snapshot(self) -> Snapshot:
         return self.picture
@@ -55,6 +57,9 @@ class StillWatch(Poller):
 
     async def measure(self, nodes: Collection[str] = ()) -> Snapshot:
         return await self.refresh(nodes=nodes)
+
+    async def inspect(self, *requests: object) -> None:
+        """Reads nothing."""
 
     def note_plan(self, node: str) -> None:
         """Reads nothing."""

@@ -65,10 +65,10 @@ async def test_a_step_without_a_screen_is_told() -> None:
         assert any("by hand" in notice.message for notice in pilot.app._notifications)
 
 
-async def test_the_page_that_opens_contains_the_command_that_fixes_the_finding() -> None:
+async def test_a_short_oplog_opens_the_plan_for_its_member() -> None:
     async with opened(StillSession(with_member(calm(), "db2", oplog_full_s=1800.0))) as pilot:
         await pilot.press("f")
-        assert "enlarge the oplog" in shown(pilot, "whole")
+        assert "resize-oplog db2" in shown(pilot, "whole")
         await pilot.press("enter")
         await pilot.pause()
-        assert "replSetResizeOplog" in shown(pilot, "facts")
+        assert "Resize the oplog of db2" in shown(pilot, "title")

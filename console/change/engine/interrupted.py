@@ -63,6 +63,8 @@ async def reconcile_run(cluster: LiveCluster, run: str) -> tuple[StepObservation
     state = find_interrupted_run(cluster.journal, run)
     plan = load_stored_plan(cluster.journal, state)
     began_s = time.monotonic()
+    requests = {find_action(plan.action).make_request(plan.target), *(step.proof.inspection for step in plan.steps)}
+    await cluster.watch.inspect(*requests)
     snapshot = await cluster.watch.refresh(background=False, nodes=(plan.target,))
     plan = adapt_stored_plan(plan, snapshot, cluster.plugins)
     observations = observe_steps(plan, state.started_steps, snapshot, time.monotonic() - began_s)

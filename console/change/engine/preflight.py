@@ -12,6 +12,7 @@ from console.change.engine.run import Run, RunRefused
 from console.change.model.plan import Plan, describe_refusals
 from console.change.nodes.installation_checks import JOINING_EFFECTS
 from console.change.planning.planner import make_plan
+from console.change.planning.registry import find_action
 
 RECOVERY_HINT = "`watchkeeper journal resume {0}` resumes it, `undo {0}` rolls it back, `close {0}` marks it as done"
 
@@ -24,6 +25,7 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> No
             raise RunRefused(f"{other.summary}; {RECOVERY_HINT.format(other.run)}")
     await refresh_installations(plan, cluster)
     await refresh_holds(cluster, lock)
+    await cluster.watch.inspect(find_action(plan.action).make_request(plan.target))
     snapshot = await cluster.watch.refresh(background=False, nodes=(plan.target,))
     fresh = make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters)
     if fresh.refusals:

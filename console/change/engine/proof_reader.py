@@ -9,6 +9,7 @@ from console.change.pools.proofs import NoSessions
 from console.change.pools.session_wait import SessionWait
 from console.cluster.snapshot import Snapshot
 from console.ports.inspection.raw import redact
+from console.ports.watch.inspector import PROOF_INTERVAL_S
 
 
 class ProofReader:
@@ -31,6 +32,8 @@ class ProofReader:
         """The present result; with `sessions_ended`, the operator has accepted that requests fail."""
         snapshot, since_s = self._cluster.watch.snapshot(), time.monotonic() - self._began_s
         self.snapshot = snapshot
+        if request := self._proof.inspection:
+            self._cluster.watch.inspector.request(request, PROOF_INTERVAL_S)
         if self._sessions:
             return await self._sessions.evaluate(snapshot, since_s, sessions_ended=sessions_ended)
         result = self._proof.evaluate(snapshot, since_s)

@@ -41,7 +41,7 @@ def check_candidate(replica_set: ReplicaSet, spare: SpareMember, votes: int) -> 
     yield _check_version(replica_set.primary, spare)
     yield _check_compatibility(replica_set.primary, spare)
     yield _check_clock(spare)
-    yield _check_oplog(replica_set)
+    yield check_sync_oplog(replica_set, members)
     yield _check_set_size(members, replica_set, votes)
 
 
@@ -163,10 +163,10 @@ def _check_clock(spare: SpareMember) -> Check:
     )
 
 
-def _check_oplog(replica_set: ReplicaSet) -> Check:
+def check_sync_oplog(replica_set: ReplicaSet, sources: list[Member]) -> Check:
     """Checks the shortest window, because the member itself chooses from which member it copies."""
     label, estimate_s = "oplog window for the initial sync", estimate_sync_s(replica_set)
-    window_s = oplog.find_min_window_s(m for m in replica_set.members if m.configured)
+    window_s = oplog.find_min_window_s(sources)
     if estimate_s is None:
         return Check(name=label, ok=False, value="the size of the data is unknown", limit="known")
     size = format_data_size(max(m.data_bytes or 0 for m in replica_set.members))

@@ -13,6 +13,7 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.base.number import parse_number
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.inspection import InspectionRequest, Topic
 
 Value = str | int | float
 Tier = Literal["app", "balancer", "replica_set", "node"]
@@ -139,6 +140,8 @@ class Action(Immutable, kw_only=True):
     """Finds what restores the snapshot from before a completed plan; None: nothing does."""
     capabilities: tuple[type, ...] = ()
     """The protocols that the plugins of its tier must have."""
+    inspection: Topic | None = None
+    """What is read from its target only for its plans."""
     needs_target: bool = True
     parameters: tuple[Parameter, ...] = ()
     list_targets: Callable[[Snapshot], tuple[str, ...]]
@@ -167,6 +170,12 @@ class Action(Immutable, kw_only=True):
         kept = {name: value for name, value in values.items() if (name, value) not in omitted}
         target, cluster = draft.target or target, snapshot.cluster
         return replace(draft, action=self.name, effect=self.effect, target=target, parameters=kept, cluster=cluster)
+
+    def make_request(self, target: str) -> InspectionRequest | None:
+        """The inspection that a plan for this target needs."""
+        if self.inspection is None or (self.needs_target and not target):
+            return None
+        return InspectionRequest(self.inspection, target if self.needs_target else "")
 
     def list_parameters(self, snapshot: Snapshot, target: str) -> tuple[Parameter, ...]:
         """The parameters that apply to this target."""

@@ -4,6 +4,7 @@ from abc import abstractmethod
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.inspection import InspectionRequest
 
 
 class ProofResult(Immutable):
@@ -38,6 +39,11 @@ class Proof:
     @abstractmethod
     def description(self) -> str:
         """The expected state, as the plan shows it."""
+
+    @property
+    def inspection(self) -> InspectionRequest | None:
+        """What must be read for it, beside the usual sources."""
+        return None
 
     @abstractmethod
     def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:

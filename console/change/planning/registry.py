@@ -1,5 +1,6 @@
 """All actions, as the command line, the console and runbooks list them."""
 
+from console.change.maintenance import delete_old_data, raise_compatibility, resize_oplog, resync, rotate_certificates
 from console.change.members import add_secondary, force_reconfigure, freeze, remove_member, set_priority, step_down
 from console.change.model.action import Action
 from console.change.model.plan import PlanError
@@ -24,6 +25,11 @@ ACTIONS: tuple[Action, ...] = (
     restart.ACTION,
     stop.ACTION,
     resize.ACTION,
+    resize_oplog.ACTION,
+    rotate_certificates.ACTION,
+    resync.ACTION,
+    delete_old_data.ACTION,
+    raise_compatibility.ACTION,
     force_reconfigure.ACTION,
 )
 

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Mapping
 from functools import partial
 
+from console.change.maintenance.versions import check_all_versions, check_member_version, check_upgrade_path
 from console.change.model.plan import Check
 from console.cluster.analysis.candidates import LAG_LIMIT_S
 from console.cluster.analysis.redundancy import count_serving, measure_quorum
@@ -133,3 +134,11 @@ CONDITIONS: Mapping[str, Condition] = {
 HOST_REBOOTED = "the host was rebooted"
 TARGET_CONDITIONS: Mapping[str, TargetCondition] = {"the host answers": _check_host, HOST_REBOOTED: _check_rebooted}
 """Conditions of the current target: only within an `each`."""
+VERSION_PARAMETER = "version"
+MEMBER_UPGRADED, ALL_UPGRADED = "the member runs the version", "every member runs the version"
+VERSION_CONDITIONS: Mapping[str, Callable[[Snapshot, str, str], Check]] = {
+    "the upgrade path is supported": lambda snapshot, target, version: check_upgrade_path(snapshot, version),
+    MEMBER_UPGRADED: check_member_version,
+    ALL_UPGRADED: lambda snapshot, target, version: check_all_versions(snapshot, version),
+}
+"""Only in a runbook with the parameter `version`; they take the current target, and the value of that parameter."""

@@ -9,7 +9,7 @@ from console.change.model.action import Tier, Value
 from console.change.model.plan import Check, Plan, PlanError, describe_refusals
 from console.change.planning.prediction import predict_snapshot
 from console.change.planning.registry import find_action
-from console.change.runbook.conditions import HOST_REBOOTED
+from console.change.runbook.conditions import ALL_UPGRADED, HOST_REBOOTED, MEMBER_UPGRADED
 from console.change.runbook.format import Runbook, StageTable, fill_placeholders
 from console.change.runbook.operator import Task, expand_tasks
 from console.change.runbook.progress import Progress
@@ -193,6 +193,8 @@ def _predict_task(
         message = f"{check.name}: {check.value}" if check.ok else describe_refusals([check])
         if condition == HOST_REBOOTED and not check.ok:
             status, message = "asked", f"reboot the host of {task.target}"
+        elif stage.wait in (MEMBER_UPGRADED, ALL_UPGRADED) and not check.ok:
+            status, message = "asked", "depends on the packages that you install"
         yield DryRunStage(key=task.key, title=task.title, status=status, message=message, check=check), snapshot
     elif stage.action:
         on = task.fill_placeholders(stage.on)

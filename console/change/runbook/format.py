@@ -15,10 +15,16 @@ from pathlib import Path
 
 import msgspec
 
-from console.change.model.action import Value
+from console.change.model.action import Action, Value
 from console.change.model.plan import PlanError
 from console.change.planning.registry import find_action
-from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS
+from console.change.runbook.conditions import (
+    CONDITIONS,
+    MEMBER_UPGRADED,
+    TARGET_CONDITIONS,
+    VERSION_CONDITIONS,
+    VERSION_PARAMETER,
+)
 from console.change.runbook.error import RunbookError
 from console.change.runbook.markdown import MARKDOWN_SUFFIX, TextSection, split_front_matter
 from console.change.runbook.parameters import ParameterTable
@@ -171,6 +177,12 @@ class Runbook:
             raise _locate_error(path, lines.get(field) or find_line(tables, field), field, invalid.message) from None
         return cls(name, table, path, text)
 
+    @property
+    def actions(self) -> list[Action]:
+        """The actions of its stages, each once."""
+        names = dict.fromkeys(stage.action for _, stage in _walk_stages("$", self.table.stages) if stage.action)
+        return [find_action(name) for name in names]
+
     def make_error(self, field: str, message: str) -> RunbookError:
         """An error in the field at a path such as `$.stages[1].on`, with its line."""
         return _locate_error(self.path, find_line(self.text, field), field, message)
@@ -283,10 +295,9 @@ def _check_stage(stage: StageTable, path: str, names: set[str]) -> None:
     for field, text in _list_templates(stage):
         for name in _list_placeholders(text, names):
             _check_known(f"{path}.{field}", name, names, "parameter")
-    allowed = {*CONDITIONS, *(TARGET_CONDITIONS if TARGET_PARAMETER in names else ())}
     for field in ("check", "wait", "unless"):
         if condition := getattr(stage, field):
-            _check_known(f"{path}.{field}", condition, allowed, "condition")
+            _check_known(f"{path}.{field}", condition, _list_conditions(names), "condition")
     for field, kinds in KINDS_BY_FIELD.items():
         if getattr(stage, "parameters" if field == "with" else field) and stage.kind not in kinds:
             raise InvalidValueError(
@@ -296,6 +307,12 @@ def _check_stage(stage: StageTable, path: str, names: set[str]) -> None:
         _check_action(stage, path)
     if stage.each:
         _check_group(stage, path, names)
+
+
+def _list_conditions(parameters: Collection[str]) -> set[str]:
+    """The conditions that a stage with these parameters can use."""
+    general = {*CONDITIONS, *(VERSION_CONDITIONS if VERSION_PARAMETER in parameters else ())}
+    return general | TARGET_CONDITIONS.keys() if TARGET_PARAMETER in parameters else general - {MEMBER_UPGRADED}
 
 
 def _check_group(stage: StageTable, path: str, names: set[str]) -> None:

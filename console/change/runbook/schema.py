@@ -7,7 +7,7 @@ import msgspec
 
 from console.change.model.action import Action
 from console.change.planning.registry import ACTIONS
-from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS
+from console.change.runbook.conditions import CONDITIONS, TARGET_CONDITIONS, VERSION_CONDITIONS
 from console.change.runbook.format import KINDS_BY_FIELD, STAGE_KINDS, RunbookTable
 from console.change.runbook.selectors import SELECTORS
 from console.ports.toml.coercion import KEY_ALIASES
@@ -95,7 +95,11 @@ def _make_stage_schema(table: Schema, kinds: Iterable[str]) -> Schema:
     kinds, fields = tuple(kinds), dict(table["properties"])
     within_each = () if "each" in kinds else TARGET_CONDITIONS
     for field in ("check", "wait", "unless"):
-        fields[field] = {**fields[field], "type": "string", "enum": sorted({*CONDITIONS, *within_each})}
+        fields[field] = {
+            **fields[field],
+            "type": "string",
+            "enum": sorted({*CONDITIONS, *VERSION_CONDITIONS, *within_each}),
+        }
     for field in ("question", "manual"):
         fields[field] = {**fields[field], "minLength": 1}
     fields["action"] = {**fields["action"], "enum": [action.name for action in ACTIONS]}

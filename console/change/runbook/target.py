@@ -4,7 +4,13 @@ from collections.abc import Iterator
 
 from console.change.model.plan import Check
 from console.change.runbook.cluster_state import HEALTHY_STATES, capture_state
-from console.change.runbook.conditions import CONDITIONS, HOST_REBOOTED, TARGET_CONDITIONS
+from console.change.runbook.conditions import (
+    CONDITIONS,
+    HOST_REBOOTED,
+    TARGET_CONDITIONS,
+    VERSION_CONDITIONS,
+    VERSION_PARAMETER,
+)
 from console.change.runbook.operator import Task
 from console.change.runbook.progress import Progress
 from console.cluster.analysis import oplog
@@ -17,6 +23,8 @@ def check_condition(condition: str, snapshot: Snapshot, task: Task, progress: Pr
     """The result of a condition, for the target of this stage."""
     if condition in CONDITIONS:
         return CONDITIONS[condition](snapshot)
+    if condition in VERSION_CONDITIONS:
+        return VERSION_CONDITIONS[condition](snapshot, task.target, str(task.values[VERSION_PARAMETER]))
     boot_id = progress.boot_ids.get(task.target, "") if progress else ""
     return TARGET_CONDITIONS[condition](snapshot, task.target, boot_id)
 

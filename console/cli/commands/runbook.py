@@ -257,6 +257,8 @@ def _execute(
 async def _print_dry_run(book: Runbook, values: Mapping[str, Value], as_json: bool) -> int:
     """Print the plan of every stage, assuming that the previous ones succeed; returns 3 if one would be refused."""
     async with open_session(get_settings().read_cluster_file()) as session:
+        for action in filter(lambda action: action.inspection, book.actions):
+            await session.watch.inspect(*map(action.make_request, action.list_targets(await session.refresh())))
         snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
         book.check_names(values, snapshot)
         stages = dry_run(book, values, snapshot, session.plan_on_snapshot)

@@ -42,6 +42,8 @@ class Impact(Immutable, kw_only=True):
     after_next_loss: Redundancy = field(name="after_one_more")
     considerations: tuple[str, ...] = field(name="weighed", default=())
     """What else was considered, one sentence each: the peak, failure domains, the oplog."""
+    is_final: bool = False
+    """It has its grade because it cannot be reversed, and not because less stays in service."""
 
 
 def assess_impact(before: Snapshot, after: Snapshot, tier: str = "", absence_s: float = 0.0) -> Impact:

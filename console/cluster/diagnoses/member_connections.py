@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
+from console.cluster.diagnoses.steps import suggest_action
 from console.cluster.service.writes import may_be_primary, refuses_connections
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.snapshot.service import CERT_WARNING_PERIOD
@@ -75,8 +76,8 @@ def detect_expired_certificate(snapshot: Snapshot) -> Iterator[Finding]:
 @diagnosis(
     "certificate-expiring",
     warning=Rank.RISK + 3,
-    step="replace the certificate of {subject}",
-    advice="replace the file, then run `rotateCertificates`",
+    preferred_steps=(lambda finding, _: suggest_action("rotate-certificates", finding.subject),),
+    advice="replace the file, then run `rotate-certificates MEMBER`",
 )
 def detect_expiring_certificate(snapshot: Snapshot) -> Iterator[Finding]:
     """Its TLS certificate expires within 14 days."""
@@ -86,6 +87,6 @@ def detect_expiring_certificate(snapshot: Snapshot) -> Iterator[Finding]:
             message = (
                 f"The certificate of {member.name} expires at {format_time(expiry, 'minutes')}: "
                 "then new connections fail. "
-                f"{ROTATE_CERT_FIX} on {member.name}, and test a new connection."
+                f"Replace the file in `net.tls.certificateKeyFile`, then run `rotate-certificates {member.name}`."
             )
             yield warning(member.name, message)

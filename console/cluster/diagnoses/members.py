@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 from console.cluster.analysis.candidates import HEARTBEAT_LIMIT_S, LAG_LIMIT_S, get_heartbeat_age_s
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
-from console.cluster.diagnoses.progress import describe_sync_progress
+from console.cluster.diagnoses.progress import describe_sync_progress, is_syncing
 from console.cluster.diagnoses.replica_set import find_peers_that_reach_member
-from console.cluster.diagnoses.steps import suggest_login_fix, suggest_start
+from console.cluster.diagnoses.steps import suggest_login_fix, suggest_resync, suggest_start
 from console.cluster.service.writes import measure_stall_s, needs_majority, refuses_connections
 from console.cluster.snapshot import Finding, Health, Member, MemberState, Snapshot
 from console.cluster.text import format_grouped_by_value, inflect, join_names
@@ -61,7 +61,7 @@ def detect_member_down(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_unreachable_member(snapshot: Snapshot) -> Iterator[Finding]:
     """This machine cannot reach it; other members can."""
     for member in _list_diagnosable(snapshot):
-        if member.certificate_expired or refuses_connections(snapshot.replica_set, member):
+        if is_syncing(member) or member.certificate_expired or refuses_connections(snapshot.replica_set, member):
             continue  # the network is not the cause
         if member.health is not Health.UP and (seen := find_peers_that_reach_member(snapshot, member)):
             verb = inflect(len(seen), "sees", "see")
@@ -107,7 +107,8 @@ def detect_member_not_serving(snapshot: Snapshot) -> Iterator[Finding]:
     "member-too-stale",
     warning=Rank.REDUNDANCY + 60,
     step="resync {subject}",
-    advice="full resync, with the steps that the finding shows",
+    preferred_steps=(suggest_resync,),
+    advice="`resync MEMBER`",
 )
 def detect_stale_member(snapshot: Snapshot) -> Iterator[Finding]:
     """The writes that it lacks are no longer in any oplog: it cannot catch up."""
@@ -115,7 +116,7 @@ def detect_stale_member(snapshot: Snapshot) -> Iterator[Finding]:
         if member.health is Health.UP and member.too_stale:
             text = (
                 f"{member.name} is too stale to catch up: no other member's oplog still has the writes that it lacks. "
-                f"Resync it: on its host, {RESYNC_STEPS}."
+                f"Run `resync {member.name}`. Or by hand: on its host, {RESYNC_STEPS}."
             )
             yield warning(member.name, text)
 
@@ -124,7 +125,7 @@ def detect_stale_member(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_initial_sync(snapshot: Snapshot) -> Iterator[Finding]:
     """Its initial sync is running."""
     for member in _list_diagnosable(snapshot):
-        if member.health is Health.UP and member.state is MemberState.STARTUP2:
+        if is_syncing(member):
             detail = f" ({progress})" if (progress := describe_sync_progress(member.progress)) else ""
             text = f"{member.name} is copying all data{detail}: it does not serve clients until the initial sync ends."
             yield info(member.name, text)

@@ -1,7 +1,14 @@
 """The progress of an initial sync as text."""
 
 from console.cluster.base.bytesize import choose_unit
-from console.cluster.snapshot import SyncProgress
+from console.cluster.snapshot import Health, Member, MemberState, SyncProgress
+
+
+def is_syncing(member: Member) -> bool:
+    """Its initial sync is running. At first it has no users and refuses logins, so only its peers can report that."""
+    if member.health is Health.UP:
+        return member.state is MemberState.STARTUP2
+    return member.health is Health.UNKNOWN and any(view.state is MemberState.STARTUP2 for _, view in member.seen_by)
 
 
 def describe_sync_progress(progress: SyncProgress | None) -> str:

@@ -76,6 +76,12 @@ def suggest_resize(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     return suggest_action("resize", node.name) if node and node.has_size else None
 
 
+def suggest_resync(finding: Finding, snapshot: Snapshot) -> NextStep | None:
+    """Resync the subject, if its service is configured."""
+    node = snapshot.node(finding.subject)
+    return suggest_action("resync", node.name) if node and node.has_service else None
+
+
 def suggest_adding_server(_: Finding, snapshot: Snapshot) -> NextStep | None:
     return next((suggest_action("add-server", spare.name) for spare in snapshot.spare_servers), None)
 

@@ -2,20 +2,18 @@
 
 from collections.abc import Iterator
 
-from console.cluster.diagnoses.finding import Rank, diagnosis, warning
+from console.cluster.diagnoses.finding import NextStep, Rank, diagnosis, warning
 from console.cluster.snapshot import Finding, Snapshot
 from console.cluster.text import inflect, join_names, parse_digits
 
 MANUAL_SECTION = "Replica set"
-FIRST_SERIES_WITH_CONFIRM = (7, 0)
-"""From this series on, setFeatureCompatibilityVersion needs `confirm`; older ones refuse it."""
 
 
 @diagnosis(
     "compatibility-version-behind",
     warning=Rank.RISK + 85,
-    step="finish the upgrade with setFeatureCompatibilityVersion",
-    advice="once you no longer need a downgrade, run the command that the finding shows",
+    preferred_steps=(lambda *_: NextStep(label="raise-compatibility", action="raise-compatibility"),),
+    advice="once you no longer need a downgrade, run `raise-compatibility`",
 )
 def detect_old_compatibility_version(snapshot: Snapshot) -> Iterator[Finding]:
     """All members run a newer series than the feature compatibility version: the next series will not start."""
@@ -25,18 +23,21 @@ def detect_old_compatibility_version(snapshot: Snapshot) -> Iterator[Finding]:
     if compatibility is None or running is None or running <= compatibility:
         return
     old, new = (f"{major}.{minor}" for major, minor in (compatibility, running))
-    confirm = ", confirm: true" if running >= FIRST_SERIES_WITH_CONFIRM else ""
     message = (
         f"The feature compatibility version is {old}, but the members run {new}: a newer MongoDB will not start on "
-        "this data. Once you no longer need a downgrade, run "
-        f'`db.adminCommand({{setFeatureCompatibilityVersion: "{new}"{confirm}}})` on the Primary.'
+        "this data. Once you no longer need a downgrade, run `raise-compatibility`."
     )
     if unknown := [member.name for member in members if not member.version]:
-        message += f" First check the version of {join_names(unknown)}: the command cuts off older members."
+        message += f" First check the version of {join_names(unknown)}: older members would be cut off."
     yield warning(snapshot.replica_set.title, message)
 
 
-@diagnosis("version-end-of-life", warning=Rank.RISK + 90, step="upgrade MongoDB, one series at a time")
+@diagnosis(
+    "version-end-of-life",
+    warning=Rank.RISK + 90,
+    preferred_steps=(lambda *_: NextStep(label="upgrade-mongodb", runbook="upgrade-mongodb"),),
+    advice="the runbook `upgrade-mongodb`, one series at a time",
+)
 def detect_end_of_life(snapshot: Snapshot) -> Iterator[Finding]:
     """Members run a series that no longer gets security fixes."""
     members = snapshot.replica_set.members

@@ -31,6 +31,7 @@ from console.cluster.service.failure_periods import FailurePeriods
 from console.cluster.service.requests import judge_requests
 from console.cluster.service.writes import judge_writes
 from console.cluster.snapshot import Answer, ConsoleState, Health, Hold, Probe, Service, Snapshot
+from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.past import SetHistory
 from console.cluster.text import sanitize
@@ -195,6 +196,7 @@ class ObservationStore:
             ),
             nodes=tuple(replace(n, identity_problem=problems[n.name]) if n.name in problems else n for n in hosts),
             spare_servers=tuple(server for server in servers if server.name in unused),
+            inspections=tuple(replace(seen.view, age_s=seen.age_s(now_s)) for seen in get_all(Inspection).values()),
             spare_members=merge_spare_members(layout, get_all(SpareView), roster, now_s),
             probes=tuple(_merge_probe(probe, now_s, stale_after_s) for _, probe in sorted(get_all(Probe).items())),
             console=self._console,

@@ -4,9 +4,11 @@ from datetime import datetime, timedelta
 
 from msgspec import field
 
+from console.cluster.base.freshness import NOT_READ_YET
 from console.cluster.base.immutable import Immutable, Uncompared
 from console.cluster.base.times import format_clock, format_time
 from console.cluster.snapshot.activity import Activity
+from console.cluster.snapshot.inspection import Inspection, InspectionRequest
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.node import Node
 from console.cluster.snapshot.pools import AppServer, Backend, Balancer
@@ -177,6 +179,7 @@ class Snapshot(Immutable, kw_only=True):
     approvals: tuple[Approval, ...] = ()
     load: Uncompared[Load] = Load()
     last_set_change: SetChange | None = None
+    inspections: tuple[Inspection, ...] = ()
 
     @property
     def has_been_read(self) -> bool:
@@ -197,6 +200,11 @@ class Snapshot(Immutable, kw_only=True):
     def member(self, name: str) -> Member | None:
         """The member of that name or address, or None."""
         return next((m for m in self.replica_set.members if name in (m.name, m.address)), None)
+
+    def get_inspection(self, request: InspectionRequest) -> Inspection:
+        """The latest result of a request; before the first one, an inspection without facts."""
+        found = (inspection for inspection in self.inspections if inspection.request == request)
+        return next(found, Inspection(request=request, problem=NOT_READ_YET))
 
     def get_member_name(self, address: str) -> str:
         """The name of the member at an address; the address itself if there is none."""

@@ -12,6 +12,7 @@ from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.merging.pools import get_entry_key
 from console.cluster.observed import get_source_key, is_unanswered
 from console.cluster.snapshot import Health, Hold, Severity, Snapshot
+from console.cluster.snapshot.inspection import InspectionRequest
 from console.cluster.views import BalancerView, View
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
@@ -19,6 +20,7 @@ from console.ports.protocols import ReplicaSetPort
 from console.ports.watch.attention import ActivityTracker, BalancerChecks
 from console.ports.watch.dns import list_hosts_to_resolve, resolve_hosts
 from console.ports.watch.history import HistoryReader
+from console.ports.watch.inspector import Inspector
 from console.ports.watch.pace import strip_measurements
 from console.ports.watch.source import Source, make_probe_source, make_sources, spread_reads
 from console.ports.watch.starvation import TICK_INTERVAL_S, StallDetector
@@ -74,6 +76,7 @@ class Poller:
         self._activity = ActivityTracker()
         self._activated = asyncio.Event()
         self._checks = BalancerChecks()
+        self.inspector = Inspector(lambda: self._replica_set, self._put)
 
     async def __aenter__(self) -> "Poller":
         self._start_tasks()
@@ -104,7 +107,12 @@ class Poller:
         self._set_history = HistoryReader(plugins.replica_set, self._store.put_set_history)
 
     def _start_tasks(self) -> None:
-        loops = [*map(self._poll, self._sources), self._resolve_names(), self._detect_suspension()]
+        loops = [
+            *map(self._poll, self._sources),
+            self._resolve_names(),
+            self._detect_suspension(),
+            self.inspector.serve(),
+        ]
         if self._replica_set:
             loops += [self._follow_members(self._replica_set), self._poll_members()]
             loops += [] if self._reads_once else [self._set_history.follow()]
@@ -183,6 +191,12 @@ class Poller:
     async def read_installations(self) -> None:
         """Read the files of all application servers again."""
         await self._read([source for source in self._sources if source.installation])
+
+    async def inspect(self, *requests: InspectionRequest | None) -> None:
+        """Read these inspections now; before them the members, whose addresses they need."""
+        if wanted := set(filter(None, requests)):
+            await self._read([])
+            await asyncio.gather(*map(self.inspector.read, wanted))
 
     async def measure(self, nodes: Collection[str] = ()) -> Snapshot:
         """Read every source; in the first seconds, repeat that until the state of the service is known."""

@@ -114,12 +114,12 @@ class SudoEnvironment(Immutable):
     program: str
     """The full path of the program."""
 
-    def format_line(self, arguments: Sequence[str], pattern: str = "") -> str:
+    def format_line(self, arguments: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
         """The line for sudoers; `pattern` is a regular expression for all arguments that will be needed."""
         user = self.user.replace("\\", "\\\\")
         quoted_user = user if UNQUOTED_USER_PATTERN.fullmatch(user) else f'"{self.user}"'
         allowed = f"^{pattern}$" if pattern and self._supports_regex else self._format_arguments(" ".join(arguments))
-        return f"{quoted_user} ALL=(root) NOPASSWD: {self.program} {allowed}"
+        return f"{quoted_user} ALL=({run_as}) NOPASSWD: {self.program} {allowed}"
 
     @property
     def _supports_regex(self) -> bool:
@@ -140,6 +140,7 @@ class SudoCommand(Immutable):
     argv: Sequence[str]
     pattern: str = ""
     """A regular expression for its arguments, if they vary; `argv` is then an example."""
+    run_as: str = "root"
 
     @classmethod
     def with_number_wildcards(cls, argv: Sequence[str]) -> "SudoCommand":
@@ -159,7 +160,7 @@ async def list_sudo_permissions(run: RunCommand, host: str, commands: Sequence[S
     permissions = []
     try:
         for command in commands:
-            line = await make_sudoers_line(run, command.argv, command.pattern)
+            line = await make_sudoers_line(run, command.argv, command.pattern, command.run_as)
             missing = "" if line else f"{command.argv[0]} or sudo is not installed on {host}"
             for_group = line and "%{group}" + line[line.index(" ALL=(") :]
             permissions.append(Permission(where=where, text=line, problem=missing, group_text=for_group))
@@ -168,10 +169,10 @@ async def list_sudo_permissions(run: RunCommand, host: str, commands: Sequence[S
     return tuple(permissions)
 
 
-async def make_sudoers_line(run: RunCommand, argv: Sequence[str], pattern: str = "") -> str:
+async def make_sudoers_line(run: RunCommand, argv: Sequence[str], pattern: str = "", run_as: str = "root") -> str:
     """The line to add for a command; empty if the host does not answer. Raises the errors of `run`."""
     lines = (await run(["sh", "-c", LOOKUP_SCRIPT, "sh", argv[0]])).stdout.splitlines()
-    return SudoEnvironment(*lines).format_line(argv[1:], pattern) if len(lines) == 3 else ""
+    return SudoEnvironment(*lines).format_line(argv[1:], pattern, run_as) if len(lines) == 3 else ""
 
 
 def format_sudoers_rule(argv: Sequence[str]) -> str:

@@ -11,6 +11,7 @@ from console.change.runbook.conditions import CONDITIONS
 from console.change.runbook.dry_run import DryRunStage, check_plans, combine_impacts, dry_run
 from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
 from console.cluster.analysis.whatif import Grade
+from tests.change.maintenance.planning import set_versions
 from tests.change.memory_session import memory_session
 from tests.tui.scripted import progress
 
@@ -84,6 +85,8 @@ async def dry(
     tmp_path: Path, runbook: Runbook, given: Mapping[str, Value], *, checks: bool = False
 ) -> list[DryRunStage]:
     async with memory_session(tmp_path) as (session, world):
+        if "version" in runbook.table.rehearsal.parameters:
+            set_versions(world, "7.0", "7.0.34")
         for node in runbook.table.rehearsal.breaks:
             world.kill(node)
         if runbook.table.rehearsal.until == "no primary":

@@ -196,7 +196,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
             "The oplog of db2 covers only 30 min: a member that is down for longer needs a full resync. "
             "On db2, run `db.adminCommand({replSetResizeOplog: 1, minRetentionHours: 24})`. "
             "To keep that after a restart, also set `storage.oplogMinRetentionHours: 24` in its mongod.conf. "
-            "The oplog then needs more disk.",
+            "The oplog then needs more disk. `resize-oplog db2 --hours 24` checks the disk, and does both.",
         ),
     ),
     (
@@ -282,7 +282,7 @@ EXPECTED: list[tuple[Snapshot, Found]] = [
             "warning",
             "db3",
             "db3 is too stale to catch up: no other member's oplog still has the writes that it lacks. "
-            "Resync it: on its host, stop its mongod (`sudo systemctl stop mongod`), empty its data "
+            "Run `resync db3`. Or by hand: on its host, stop its mongod (`sudo systemctl stop mongod`), empty its data "
             "directory (`storage.dbPath` in mongod.conf), and start it again (`sudo systemctl start "
             "mongod`).",
         ),

@@ -128,9 +128,9 @@ def test_a_member_that_has_just_crashed_has_not_used_up_its_connections() -> Non
     ("values", "code", "advice"),
     [
         ({"connections": Connections.from_usage(64, 80)}, "connections-nearly-used", "net.maxIncomingConnections"),
-        ({"certificate_expires_at": AT + HOUR}, "certificate-expiring", "rotateCertificates"),
-        ({"version": "7.0.3"}, "compatibility-version-behind", 'Version: "7.0", confirm: true}'),
-        ({"compatibility": "5.0"}, "compatibility-version-behind", 'Version: "6.0"}'),
+        ({"certificate_expires_at": AT + HOUR}, "certificate-expiring", "rotate-certificates"),
+        ({"version": "7.0.3"}, "compatibility-version-behind", "run `raise-compatibility`"),
+        ({"compatibility": "5.0"}, "compatibility-version-behind", "is 5.0, but the members run 6.0"),
         ({"end_of_life": AT.date() - timedelta(days=1)}, "version-end-of-life", "one series at a time"),
         ({"oplog_full_s": 600.0}, "oplog-window-short", "storage.oplogMinRetentionHours: 24"),
         (

@@ -22,7 +22,7 @@ from tests.plugins.support.mongod_set import MongodSet, mongod_set
 
 pytestmark = pytest.mark.live
 
-ADDED_LATER = ("inprog", "getLog")
+ADDED_LATER = ("inprog", "getLog", "getCmdLineOpts")
 LIMIT = 150
 
 

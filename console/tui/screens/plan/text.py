@@ -44,6 +44,8 @@ def describe_impact(plan: Plan) -> str:
     grade = plan.impact.grade
     if grade is Grade.SAFE:
         return f"This {plan.confirmation_reason}." if plan.held_by else ""
+    if plan.impact.is_final:
+        return "This change cannot be reversed."
     if plan.effect.is_temporary:
         return f"While this runs, the cluster is {grade}."
     return f"This change leaves the cluster {grade}."

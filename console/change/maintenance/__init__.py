@@ -1,0 +1,1 @@
+"""Maintenance of members: resync, oplog, compatibility version and certificates."""

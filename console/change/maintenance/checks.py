@@ -1,0 +1,75 @@
+"""Checks and results that the maintenance actions share."""
+
+from collections.abc import Iterable
+
+from msgspec.structs import replace
+
+from console.change.members import configuration as members
+from console.change.model.plan import Check, PlanError, describe_refusals
+from console.change.model.proof import ProofResult, report_no_data
+from console.cluster.analysis.candidates import list_up_to_date
+from console.cluster.analysis.whatif import Grade, Impact, assess_impact
+from console.cluster.snapshot import Member, MemberState, Snapshot
+from console.cluster.snapshot.inspection import Inspection
+from console.cluster.text import join_names
+
+SERVING_STATES = (MemberState.PRIMARY, MemberState.SECONDARY)
+
+
+def list_data_members(snapshot: Snapshot) -> tuple[str, ...]:
+    return tuple(member.name for member in snapshot.replica_set.members if member.configured and member.data_bearing)
+
+
+def find_data_member(snapshot: Snapshot, name: str) -> Member:
+    """The member with this name. Raises PlanError, also for an arbiter."""
+    member = members.find_member(snapshot, name)
+    if member.arbiter:
+        raise PlanError(f"{member.name} is an arbiter: it has no data, no oplog and no users")
+    if member.name != name:
+        raise PlanError(f"give the name of the member instead of its address: {member.name}")
+    return member
+
+
+def check_inspection(inspection: Inspection, found: str) -> Check:
+    """Its facts were read, and may be changed."""
+    name, problem = f"{inspection.request.topic} of {inspection.request.member}", inspection.problem
+    return Check(name=name, ok=not problem, value=problem or found, limit="accessible")
+
+
+def list_other_copies(snapshot: Snapshot, name: str) -> list[Member]:
+    """The other voting members that have the newest writes."""
+    replica_set = snapshot.replica_set
+    return [member for member in list_up_to_date(replica_set) if member.name != name] if replica_set.primary else []
+
+
+def check_other_copies(snapshot: Snapshot, name: str) -> Check:
+    """A majority has the data without this member; arbiters do not count."""
+    copies, majority = [member.name for member in list_other_copies(snapshot, name)], snapshot.replica_set.majority
+    return Check(
+        name="other voting members with current data",
+        ok=0 < majority <= len(copies),
+        value=join_names(copies) if copies else f"none: {name} may have the only current copy",
+        limit=f"at least {majority}, a majority",
+        fix="start, repair or add other members first",
+    )
+
+
+def assess_live_change(snapshot: Snapshot, loss: str = "") -> Impact:
+    """The impact of a change that stops nothing; a `loss` that cannot be reversed needs a typed confirmation."""
+    impact = assess_impact(snapshot, snapshot, tier="replica_set")
+    summary = "; ".join(filter(None, (loss, "no member is stopped")))
+    return replace(impact, grade=Grade.DEGRADED if loss else Grade.SAFE, summary=summary, is_final=bool(loss))
+
+
+def judge_checks(checks: Iterable[Check], description: str) -> ProofResult:
+    """The result of a precondition that repeats checks of the plan."""
+    failed = [check for check in checks if not check.ok and not check.only_warns]
+    return ProofResult(not failed, describe_refusals(failed) or description)
+
+
+def report_unread(inspection: Inspection) -> ProofResult:
+    """The result of a proof whose inspection has failed or is too old."""
+    subject = f"the {inspection.request.topic} of {inspection.request.member}"
+    if inspection.problem and inspection.age_s is not None:
+        return ProofResult(False, f"cannot read {subject}: {inspection.problem}", no_data=True)
+    return report_no_data(f"on {subject}")

@@ -1,0 +1,113 @@
+"""The preconditions and proofs of a resync."""
+
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from console.change.maintenance.checks import check_other_copies, judge_checks, list_other_copies, report_unread
+from console.change.members import configuration as members
+from console.change.members.candidate import check_sync_oplog
+from console.change.members.stop_checks import check_data_safety
+from console.change.model.plan import Check
+from console.change.model.proof import Proof, ProofResult, is_outdated
+from console.change.nodes.proofs import HasServiceState, MemberCaughtUp
+from console.cluster.analysis.absence import is_lost
+from console.cluster.analysis.simulation import with_member_down
+from console.cluster.base.immutable import Immutable
+from console.cluster.diagnoses.progress import describe_sync_progress, is_syncing
+from console.cluster.snapshot import Health, MemberState, ServiceState, Snapshot
+from console.cluster.snapshot.inspection import DataDirectory, InspectionRequest, OldData, Topic
+
+
+def check_dispensable(snapshot: Snapshot, name: str) -> Iterator[Check]:
+    """The replica set needs neither the data nor the vote of this member, and can give it a new copy."""
+    primary = snapshot.replica_set.primary
+    is_primary = primary is not None and primary.name == name
+    copies = check_other_copies(snapshot, name)
+    if copies.ok and not is_primary:  # others may get their writes only through this member
+        copies = check_other_copies(with_member_down(snapshot, name), name)
+    yield copies
+    yield members.check_primary(snapshot.replica_set)
+    if is_primary:
+        yield Check(name=f"role of {name}", ok=False, value="Primary", limit="not Primary", fix="run `step-down` first")
+    yield from check_data_safety(snapshot, name)
+    if sources := list_other_copies(snapshot, name):
+        yield replace(check_sync_oplog(snapshot.replica_set, sources), fix="run `resize-oplog` for the others first")
+
+
+class DataDispensable(Immutable, Proof, tag="DataDispensable"):
+    """A majority of other members has the data."""
+
+    member: str
+    stopped: bool = False
+    """Also, the member no longer answers: this shows that the stopped service, and thus the host, is the right one."""
+
+    @property
+    def description(self) -> str:
+        state = "no longer answers" if self.stopped else "is not Primary"
+        return f"{self.member} {state}, and a majority of other members has current data"
+
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        member = snapshot.member(self.member)
+        if member is None or not member.configured:
+            return ProofResult(False, f"{self.member} is not in the configuration")
+        if self.stopped and member.may_vote and not is_lost(member):
+            fix = "check `ssh` and `service` of its node"
+            return ProofResult(False, f"{self.member} may still run, although its service was stopped: {fix}")
+        return judge_checks(check_dispensable(snapshot, self.member), self.description)
+
+
+class HasOldData(Immutable, Proof, tag="HasOldData"):
+    """The old data in a directory is in this state."""
+
+    member: str
+    directory: DataDirectory
+    state: OldData
+    running: bool = False
+    """Also, the service runs. That alone would not show that it has started without its old data."""
+
+    @property
+    def inspection(self) -> InspectionRequest:
+        return InspectionRequest(Topic.DATA, self.member, self.directory.path)
+
+    @property
+    def description(self) -> str:
+        if self.running:
+            return f"the service of {self.member} is running without its old data"
+        return self._describe(self.state)
+
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        inspection = snapshot.get_inspection(self.inspection)
+        if inspection.data is None or is_outdated(inspection.age_s, since_s):
+            return report_unread(inspection)
+        if inspection.data.directory != self.directory:
+            problem = f"{self.directory.path} of {self.member} is on another host or file system than in the plan"
+            return ProofResult(False, problem, no_data=True, final=True)
+        if self.running and inspection.data.old_data is self.state:
+            return HasServiceState(self.member, ServiceState.RUNNING).evaluate(snapshot, since_s)
+        return ProofResult(inspection.data.old_data is self.state, self._describe(inspection.data.old_data))
+
+    def _describe(self, state: OldData) -> str:
+        content = "no data that was moved aside" if state is OldData.NONE else f"its old data {state}"
+        return f"{self.member} has {content} in {self.directory.path}"
+
+
+class MemberResynced(Immutable, Proof, tag="MemberResynced"):
+    """A member has copied all data and caught up; until then the result shows the progress."""
+
+    member: str
+
+    @property
+    def description(self) -> str:
+        return MemberCaughtUp(self.member).description
+
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        member = snapshot.member(self.member)
+        if member and is_syncing(member):
+            progress = describe_sync_progress(member.progress) or "it reports no amount yet"
+            return ProofResult(False, f"{self.member} is copying all data: {progress}")
+        if member and member.health is Health.DOWN:
+            return ProofResult(False, f"{self.member} does not answer yet")
+        if member and member.configured and member.state in (MemberState.STARTUP, MemberState.REMOVED):
+            return ProofResult(False, f"{self.member} waits for the configuration from the other members")
+        return MemberCaughtUp(self.member).evaluate(snapshot, since_s)

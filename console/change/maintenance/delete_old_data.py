@@ -1,0 +1,72 @@
+"""delete-old-data: delete the files that a resync has moved aside."""
+
+from collections.abc import Iterator, Mapping
+from datetime import UTC, datetime
+
+from msgspec.structs import replace
+
+from console.change.maintenance import checks
+from console.change.maintenance.data_proofs import HasOldData
+from console.change.maintenance.operations import DeleteOldData
+from console.change.members import configuration as members
+from console.change.model.action import Action, Value
+from console.change.model.plan import Check, Plan, Step
+from console.cluster.base.bytesize import format_bytes
+from console.cluster.base.times import format_time
+from console.cluster.snapshot import Member, Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.inspection import DataFacts, InspectionRequest, OldData, Topic
+from console.ports.protocols import MovesData
+
+DELETE_TIMEOUT_S = 600.0
+
+
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+    """One step, which always needs a typed confirmation; none if there is no old data."""
+    member = checks.find_data_member(snapshot, target)
+    inspection = snapshot.get_inspection(InspectionRequest(Topic.DATA, target))
+    data, title = inspection.data, f"Delete the old data of {target}"
+    access = checks.check_inspection(inspection, data.directory.path if data else "")
+    if data is None or data.old_data is OldData.NONE:
+        return Plan(title=title, checks=(access,), impact=checks.assess_live_change(snapshot))
+    step = Step(
+        description=f"delete {data.old_path} on {target}",
+        op=DeleteOldData(target, data.directory, data.moved_at_s),
+        proof=HasOldData(target, data.directory, OldData.NONE),
+        undo_note="deleted files cannot be restored",
+        timeout_s=DELETE_TIMEOUT_S,
+    )
+    return Plan(
+        title=title,
+        checks=(access, *_check_deletion(snapshot, member, data)),
+        steps=(step,),
+        impact=checks.assess_live_change(snapshot, f"{format_bytes(data.old_bytes)} are deleted permanently"),
+        fingerprint=((f"{target} old data", f"{data.old_data} {data.moved_at_s}"),),
+    )
+
+
+def _check_deletion(snapshot: Snapshot, member: Member, data: DataFacts) -> Iterator[Check]:
+    yield Check(
+        name=f"old data of {member.name}",
+        ok=data.old_data is not OldData.PARTLY_MOVED,
+        value=f"{data.old_data} at {format_time(datetime.fromtimestamp(data.moved_at_s, UTC), 'minutes')}",
+        limit="completely moved aside",
+        fix="resume or roll back the interrupted resync",
+    )
+    yield checks.check_other_copies(snapshot, member.name)
+    # Only a warning: the member may need the space to finish its sync, or may need another resync.
+    yield replace(members.check_state(member, checks.SERVING_STATES), only_warns=True)
+
+
+ACTION = Action(
+    name="delete-old-data",
+    description="Delete the data that a resync has moved aside",
+    tier="replica_set",
+    effect=Effect.OTHER,
+    draft_plan=make_plan,
+    find_reversal=None,
+    capabilities=(MovesData,),
+    inspection=Topic.DATA,
+    list_targets=checks.list_data_members,
+    is_destructive=True,
+)

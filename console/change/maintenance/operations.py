@@ -1,0 +1,123 @@
+"""Changes of a member's files, oplog and certificate, and of the compatibility version."""
+
+from msgspec.structs import replace
+
+from console.change.model.operation import Operation
+from console.change.model.proof import Proof
+from console.cluster.analysis.simulation import with_node_started, with_node_stopped
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.inspection import DataDirectory
+from console.ports.instances import PluginInstances
+from console.ports.protocols import MovesData, ResizesOplog, RotatesCertificates, SetsCompatibility
+
+
+class _Inspected:
+    """For an operation whose effect only an inspection shows."""
+
+    __slots__ = ()
+
+    def predict(self, snapshot: Snapshot) -> Snapshot:
+        return snapshot
+
+    def make_lasting_proof(self, proof: Proof) -> Proof | None:
+        return None
+
+
+class MoveData(Immutable, Operation, tag="MoveData"):
+    """Move the files of a stopped member aside, or back."""
+
+    causes_election = False
+    member: str
+    directory: DataDirectory
+    back: bool = False
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        await plugins.require(MovesData).move_data(self.member, self.directory, back=self.back)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(MovesData).move_data_command(self.member, self.directory, back=self.back)
+
+    def predict(self, snapshot: Snapshot) -> Snapshot:
+        """The member after its initial sync."""
+        if self.back:
+            return snapshot
+        members = (replace(m, too_stale=False) if m.name == self.member else m for m in snapshot.replica_set.members)
+        emptied = replace(snapshot, replica_set=replace(snapshot.replica_set, members=tuple(members)))
+        return with_node_started(with_node_stopped(emptied, self.member), self.member)
+
+
+class DeleteOldData(Immutable, _Inspected, Operation, tag="DeleteOldData"):
+    """Delete the files that a resync has moved aside."""
+
+    causes_election = False
+    member: str
+    directory: DataDirectory
+    moved_at_s: int
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        await plugins.require(MovesData).delete_old_data(self.member, self.directory, self.moved_at_s)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(MovesData).delete_old_data_command(self.member, self.directory)
+
+
+class ResizeOplog(Immutable, _Inspected, Operation, tag="ResizeOplog"):
+    """Set the size and the minimum retention of a running member's oplog; None: unchanged."""
+
+    causes_election = False
+    member: str
+    size_bytes: int | None
+    hours: float | None
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        await plugins.require(ResizesOplog).resize_oplog(self.member, self.size_bytes, self.hours)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(ResizesOplog).resize_oplog_command(self.member, self.size_bytes, self.hours)
+
+
+class StoreRetention(Immutable, _Inspected, Operation, tag="StoreRetention"):
+    """Write the minimum retention to a member's configuration file; None removes it."""
+
+    causes_election = False
+    member: str
+    path: str
+    hours: float | None
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        await plugins.require(ResizesOplog).store_retention(self.member, self.path, self.hours)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(ResizesOplog).store_retention_command(self.member, self.path, self.hours)
+
+
+class SetCompatibility(Immutable, Operation, tag="SetCompatibility"):
+    """Set the feature compatibility version of the replica set."""
+
+    causes_election = False
+    series: str
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        await plugins.require(SetsCompatibility).set_compatibility(self.series)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(SetsCompatibility).set_compatibility_command(self.series)
+
+    def predict(self, snapshot: Snapshot) -> Snapshot:
+        members = tuple(replace(member, compatibility=self.series) for member in snapshot.replica_set.members)
+        return replace(snapshot, replica_set=replace(snapshot.replica_set, members=members))
+
+
+class RotateCertificates(Immutable, _Inspected, Operation, tag="RotateCertificates"):
+    """Let a member load its certificate file, if that still has the certificate that was checked."""
+
+    causes_election = False
+    member: str
+    fingerprint: str
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        await plugins.require(RotatesCertificates).rotate_certificates(self.member, self.fingerprint)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(RotatesCertificates).rotate_certificates_command(self.member)

@@ -1,0 +1,118 @@
+"""raise-compatibility: finish an upgrade by raising the feature compatibility version."""
+
+from collections.abc import Iterator, Mapping
+
+from msgspec.structs import replace
+
+from console.change.maintenance.checks import assess_live_change, judge_checks
+from console.change.maintenance.operations import SetCompatibility
+from console.change.maintenance.versions import check_member_version, list_configured, parse_version, to_series
+from console.change.members import configuration as members
+from console.change.members.configuration_proofs import was_seen_within
+from console.change.model.action import Action, Value
+from console.change.model.plan import Check, Plan, Step
+from console.change.model.proof import Proof, ProofResult, report_no_data
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.inspection import InspectionRequest, Topic
+from console.cluster.text import join_names
+from console.ports.protocols import SetsCompatibility
+
+STEP_TIMEOUT_S = 300.0
+
+
+class MembersRunSeries(Immutable, Proof, tag="MembersRunSeries"):
+    """Every member runs this series; MongoDB would accept the command anyway, and cut off the others."""
+
+    series: str
+
+    @property
+    def description(self) -> str:
+        return f"every member runs {self.series}"
+
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        return judge_checks(_check_members(snapshot, self.series), self.description)
+
+
+class HasCompatibility(Immutable, Proof, tag="HasCompatibility"):
+    """Every member with data and without a delay reports this feature compatibility version."""
+
+    series: str
+
+    @property
+    def description(self) -> str:
+        return f"every member with current data reports compatibility version {self.series}"
+
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        copies = [member for member in list_configured(snapshot) if member.data_bearing and not member.delay_s]
+        for member in copies:
+            if not was_seen_within(member, since_s) or not member.compatibility:
+                return report_no_data(f"from {member.name}")
+            if member.compatibility != self.series:
+                return ProofResult(False, f"{member.name} reports compatibility version {member.compatibility}")
+        if not copies:
+            return report_no_data("from any member")
+        return ProofResult(True, f"compatibility version {self.series} on {join_names(m.name for m in copies)}")
+
+
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+    """Raise it to the newest series that any member runs; all must run it."""
+    primary, configured = snapshot.replica_set.primary, list_configured(snapshot)
+    name = members.find_member(snapshot, target).name if target else primary.name if primary else ""
+    series = to_series(max((member.version for member in configured), key=parse_version, default=""))
+    current = primary.compatibility if primary else ""
+    plan = Plan(
+        title=f"Raise the feature compatibility version to {series or 'that of the members'}",
+        target=name,
+        checks=(members.check_primary(snapshot.replica_set, name), *_check_members(snapshot, series)),
+        impact=assess_live_change(snapshot),
+        fingerprint=(("compatibility", current), *((f"{m.name} version", m.version) for m in configured)),
+    )
+    if current == series or not series:
+        return plan
+    problem = snapshot.get_inspection(InspectionRequest(Topic.COMPATIBILITY, "")).problem
+    step = Step(
+        description=f"set the feature compatibility version to {series}",
+        precondition=MembersRunSeries(series),
+        op=SetCompatibility(series),
+        proof=HasCompatibility(series),
+        undo_note="none; to return to the previous series, restore a backup",
+        timeout_s=STEP_TIMEOUT_S,
+    )
+    is_lower = () < parse_version(current) < parse_version(series)
+    return replace(
+        plan,
+        checks=(
+            *plan.checks,
+            Check(name="compatibility version", ok=is_lower, value=current or "unknown", limit=f"below {series}"),
+            Check(name="permission to change it", ok=not problem, value=problem or "yes", limit="yes"),
+        ),
+        steps=(step,),
+        impact=assess_live_change(snapshot, f"versions before {series} will no longer start on this data"),
+        notes=("There is no rollback. Do this when the new version has worked for some days, and after a backup.",),
+    )
+
+
+def _check_members(snapshot: Snapshot, series: str) -> Iterator[Check]:
+    for member in list_configured(snapshot):
+        fix = "it would be cut off: finish the runbook `upgrade-mongodb` first"
+        is_older = to_series(member.version) not in ("", series)
+        yield replace(check_member_version(snapshot, member.name, series), fix=fix if is_older else "")
+        yield from members.check_backup_lock(member)
+
+
+ACTION = Action(
+    name="raise-compatibility",
+    description="Finish an upgrade: raise the feature compatibility version",
+    tier="replica_set",
+    effect=Effect.OTHER,
+    draft_plan=make_plan,
+    find_reversal=None,
+    capabilities=(SetsCompatibility,),
+    inspection=Topic.COMPATIBILITY,
+    needs_target=False,
+    list_targets=lambda snapshot: (primary.name,) if (primary := snapshot.replica_set.primary) else (),
+    is_destructive=True,
+    check_resume=lambda snapshot, plan: make_plan(snapshot, "", {}).checks,  # another member may be Primary now
+)

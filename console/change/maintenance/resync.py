@@ -1,0 +1,156 @@
+"""resync: stop a member, move its data aside, and let it copy everything from the others."""
+
+from collections.abc import Iterator, Mapping
+from math import inf
+
+from msgspec.structs import replace
+
+from console.change.maintenance.checks import check_inspection, find_data_member, list_data_members
+from console.change.maintenance.data_proofs import DataDispensable, HasOldData, MemberResynced, check_dispensable
+from console.change.maintenance.operations import MoveData
+from console.change.members import configuration as members
+from console.change.members.candidate import estimate_sync_s
+from console.change.model.action import Action, Value, make_deadline_parameters
+from console.change.model.plan import Check, Plan, Step, make_wait_step
+from console.change.nodes.checks import check_service, check_service_permission
+from console.change.nodes.operations import ControlService
+from console.change.nodes.proofs import HasServiceState
+from console.change.nodes.service import MIN_STOP_TIMEOUT_S, START_TIMEOUT_S, find_node
+from console.cluster.analysis.simulation import with_member_down
+from console.cluster.analysis.whatif import Grade, assess_impact
+from console.cluster.base.bytesize import format_bytes
+from console.cluster.base.duration import format_span
+from console.cluster.snapshot import Health, Member, MemberState, Node, ServiceState, Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.inspection import DataFacts, InspectionRequest, OldData, Topic
+from console.ports.protocols import MovesData
+
+TIMEOUT_CHOICES = ("wait", "extend")
+MOVE_TIMEOUT_S = 120.0
+DISK_SAFETY_FACTOR = 1.2
+"""Index builds need temporary files, and writes continue meanwhile."""
+JOURNAL_BYTES = 300 * 2**20
+"""The journal files that a new data directory gets at once."""
+RESYNCABLE_STATES = (MemberState.SECONDARY, MemberState.RECOVERING)
+
+PARAMETERS = make_deadline_parameters(
+    86400.0, "How long to wait for the initial sync", "the sync is not finished", TIMEOUT_CHOICES, max_s=604800
+)
+
+
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+    """Stop, move the data aside, start, and wait for the initial sync."""
+    member, node = find_data_member(snapshot, target), find_node(snapshot, target)
+    inspection = snapshot.get_inspection(InspectionRequest(Topic.DATA, target))
+    data = inspection.data
+    impact = assess_impact(snapshot, with_member_down(snapshot, target), tier="replica_set")
+    return Plan(
+        title=f"Resync {target}",
+        checks=(
+            *check_dispensable(snapshot, target),
+            *_check_node(member, node),
+            check_inspection(inspection, f"{data.directory.path}, in use by {target}" if data else ""),
+            *(_check_directory(target, data) if data else ()),
+        ),
+        steps=tuple(_make_steps(node, data, float(parameters["deadline"]))) if data else (),
+        impact=replace(
+            impact,
+            grade=Grade.DEGRADED if impact.grade is Grade.SAFE else impact.grade,
+            summary=f"{target} has no data until its sync ends; {impact.summary}",
+        ),
+        fingerprint=(*members.make_fingerprint(snapshot), (f"{target} process", member.process_id)),
+        notes=tuple(_list_notes(snapshot, member)),
+    )
+
+
+def _check_node(member: Member, node: Node) -> Iterator[Check]:
+    fix = "start it: only a running member shows which directory is its own" if member.health is Health.DOWN else ""
+    if not member.writable:  # another check refuses the Primary
+        yield replace(members.check_state(member, RESYNCABLE_STATES), fix=fix)
+    yield check_service(node, (ServiceState.RUNNING,))
+    yield from check_service_permission(node)
+    if set(node.roles) != {"member"}:
+        fix = "its service may not be mongod: give the member a node of its own in the cluster file"
+        yield Check(name=f"roles of {node.name}", ok=False, value=", ".join(node.roles), limit="only member", fix=fix)
+
+
+def _check_directory(name: str, data: DataFacts) -> Iterator[Check]:
+    if data.old_data is not OldData.NONE:
+        fix = f"run `delete-old-data {name}` first"
+        yield Check(name="data of an earlier resync", ok=False, value=data.old_data.value, limit="none", fix=fix)
+    label, free = f"free disk space of {name}", format_bytes(data.free_bytes)
+    if data.source_bytes is None:
+        yield Check(name=label, ok=False, value=free, limit="the size of the Primary's data, which is unknown")
+        return
+    needed_bytes = int(data.source_bytes * DISK_SAFETY_FACTOR) + JOURNAL_BYTES
+    limit = f"at least {format_bytes(needed_bytes)}, as the old data stays"
+    yield Check(name=label, ok=data.free_bytes >= needed_bytes, value=free, limit=limit, fix="enlarge the disk first")
+
+
+def _make_steps(node: Node, data: DataFacts, deadline_s: float) -> Iterator[Step]:
+    name, directory = node.name, data.directory
+    yield Step(
+        description=f"stop the service of {name}",
+        precondition=DataDispensable(name),
+        op=ControlService(name, "stop"),
+        proof=HasServiceState(name, ServiceState.STOPPED),
+        undo=ControlService(name, "start"),
+        undo_proof=HasServiceState(name, ServiceState.RUNNING),
+        stops_rollback=True,
+        timeout_s=max(MIN_STOP_TIMEOUT_S, node.stop_timeout_s or 0.0),
+    )
+    yield Step(
+        description=f"move the data of {name} to {data.old_path}",
+        precondition=DataDispensable(name, stopped=True),
+        op=MoveData(name, directory),
+        proof=HasOldData(name, directory, OldData.MOVED),
+        undo=MoveData(name, directory, back=True),
+        undo_proof=HasOldData(name, directory, OldData.NONE),
+        stops_rollback=True,
+        timeout_s=MOVE_TIMEOUT_S,
+    )
+    yield Step(
+        description=f"start the service of {name}",
+        op=ControlService(name, "start"),
+        proof=HasOldData(name, directory, OldData.MOVED, running=True),
+        undo_note="none, as the new data may hold acknowledged writes; the old data is kept",
+        timeout_s=START_TIMEOUT_S,
+    )
+    description = f"wait until {name} has copied all data and caught up"
+    yield make_wait_step(
+        description, MemberResynced(name), deadline_s, stable_for_s=1.0, timeout_choices=TIMEOUT_CHOICES
+    )
+
+
+def _list_notes(snapshot: Snapshot, member: Member) -> Iterator[str]:
+    name, primary = member.name, snapshot.replica_set.primary
+    yield f"There is no rollback once {name} has started again. Its old data stays until `delete-old-data {name}`."
+    if (estimate_s := estimate_sync_s(snapshot.replica_set)) is not None:
+        yield f"Estimated time: {format_span(estimate_s)}. It puts load on the member from which it copies."
+    yield "Its oplog starts again with the size in its configuration: repeat an earlier `resize-oplog --size`."
+    if primary and member.priority > primary.priority:
+        yield f"{name} has a higher priority than {primary.name}: it becomes Primary by an election after the sync."
+
+
+def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
+    """The directory must be that of the plan; the steps that stop and move check the other members themselves."""
+    result = next(step.proof for step in plan.steps if isinstance(step.op, MoveData)).evaluate(snapshot, inf)
+    name = f"data directory of {plan.target}"
+    directory = Check(name=name, ok=not result.no_data, value=result.message, limit="that of the plan")
+    return check_service(find_node(snapshot, plan.target)), directory
+
+
+ACTION = Action(
+    name="resync",
+    description="Move the data of a member aside, and let it copy everything again",
+    tier="replica_set",
+    effect=Effect.RESTART,
+    draft_plan=make_plan,
+    find_reversal=None,
+    capabilities=(MovesData,),
+    inspection=Topic.DATA,
+    parameters=PARAMETERS,
+    list_targets=list_data_members,
+    is_destructive=True,
+    check_resume=_check_resume,
+)

@@ -1,0 +1,106 @@
+"""Facts about a member that only one action needs; they are read while it is planned or proved."""
+
+from datetime import datetime
+from enum import StrEnum
+
+from console.cluster.base.immutable import Immutable, Uncompared
+
+
+class Topic(StrEnum):
+    """What an inspection reads."""
+
+    DATA = "data directory"
+    OPLOG = "oplog"
+    CERTIFICATE = "certificate"
+    COMPATIBILITY = "compatibility version"
+    """Only whether it may be changed."""
+
+
+class InspectionRequest(Immutable):
+    """What to read, and where."""
+
+    topic: Topic
+    member: str
+    """The name of its node; empty for the whole set."""
+    path: str = ""
+    """A data directory that a plan has identified, to read it while the member is stopped."""
+
+
+class DataDirectory(Immutable):
+    """One directory on one host."""
+
+    path: str
+    """Without symbolic links."""
+    identity: str
+    """Differs for the same path on another host or file system."""
+
+
+class OldData(StrEnum):
+    """The state of the files that a resync moves aside."""
+
+    NONE = "none"
+    PARTLY_MOVED = "partly moved"
+    MOVED = "moved aside"
+    PARTLY_DELETED = "partly deleted"
+
+
+class DataFacts(Immutable, kw_only=True):
+    """The data directory of a member."""
+
+    directory: DataDirectory
+    old_data: OldData = OldData.NONE
+    old_path: str
+    old_bytes: int = 0
+    moved_at_s: int = 0
+    """When the old data was moved, in seconds since 1970."""
+    free_bytes: Uncompared[int]
+    source_bytes: Uncompared[int | None] = None
+    """The disk space that the Primary uses for data, indexes and oplog."""
+
+
+class OplogFacts(Immutable, kw_only=True):
+    """The limits of a member's oplog."""
+
+    size_bytes: int
+    used_bytes: Uncompared[int]
+    retention_hours: float = 0.0
+    stored_hours: float | None = None
+    """The retention in its configuration file; None if that has none."""
+    config_path: str = ""
+    config_problem: str = ""
+    """Why the retention cannot be stored."""
+
+
+class Certificate(Immutable, kw_only=True):
+    """The public facts of a TLS certificate."""
+
+    fingerprint: str
+    """SHA-256, in hex digits."""
+    issuer: str
+    expires_at: datetime
+
+
+class CertificateFacts(Immutable, kw_only=True):
+    """The certificate that a new connection to a member gets, and the one in its file."""
+
+    path: str
+    served: Certificate
+    stored: Certificate
+    defects: tuple[str, ...] = ()
+    """Why clients or members would reject the stored one."""
+
+
+class Inspection(Immutable, kw_only=True):
+    """The facts of the requested topic, or the problem that prevents its action."""
+
+    request: InspectionRequest
+    problem: str = ""
+    data: DataFacts | None = None
+    oplog: OplogFacts | None = None
+    certificate: CertificateFacts | None = None
+    age_s: Uncompared[float | None] = None
+
+    @property
+    def source(self) -> str:
+        """A unique name for its request."""
+        return repr(self.request)

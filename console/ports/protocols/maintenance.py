@@ -1,0 +1,74 @@
+"""Maintenance of the members of a replica set; `member` is the name of a node."""
+
+from typing import Protocol, runtime_checkable
+
+from console.cluster.snapshot.inspection import DataDirectory, Inspection, InspectionRequest
+from console.ports.protocols.declaration import capability
+
+
+@runtime_checkable
+class InspectsMembers(Protocol):
+    """A replica set plugin that reads what a plan for maintenance needs."""
+
+    async def inspect(self, request: InspectionRequest) -> Inspection:
+        """Return the facts of the topic. Raises Refused if they cannot be read, or may not be changed."""
+
+
+@capability("resync", "replica_set", task="move the data of members")
+@runtime_checkable
+class MovesData(Protocol):
+    """A replica set whose members' files can be moved. Each change can be repeated, and refuses another directory."""
+
+    async def move_data(self, member: str, directory: DataDirectory, *, back: bool) -> None:
+        """Move the files of a stopped member aside or back; never overwrite any. Raises Refused or Unclear."""
+
+    def move_data_command(self, member: str, directory: DataDirectory, *, back: bool) -> str:
+        """Return what `move_data` would do, for the plan and the journal."""
+
+    async def delete_old_data(self, member: str, directory: DataDirectory, moved_at_s: int) -> None:
+        """Delete the files that were moved aside at that time. Raises Refused or Unclear."""
+
+    def delete_old_data_command(self, member: str, directory: DataDirectory) -> str:
+        """Return what `delete_old_data` would do, for the plan and the journal."""
+
+
+@capability("resize oplog", "replica_set", task="resize the oplog")
+@runtime_checkable
+class ResizesOplog(Protocol):
+    """A replica set whose oplogs can be resized."""
+
+    async def resize_oplog(self, member: str, size_bytes: int | None, hours: float | None) -> None:
+        """Set size and minimum retention of a running member; None: unchanged. Raises Refused or Unclear."""
+
+    def resize_oplog_command(self, member: str, size_bytes: int | None, hours: float | None) -> str:
+        """Return what `resize_oplog` would send, for the plan and the journal."""
+
+    async def store_retention(self, member: str, path: str, hours: float | None) -> None:
+        """Write the retention to the member's configuration file; None removes it. Raises Refused or Unclear."""
+
+    def store_retention_command(self, member: str, path: str, hours: float | None) -> str:
+        """Return what `store_retention` would do, for the plan and the journal."""
+
+
+@capability("compatibility version", "replica_set", task="set the compatibility version")
+@runtime_checkable
+class SetsCompatibility(Protocol):
+    """A replica set with a feature compatibility version."""
+
+    async def set_compatibility(self, series: str) -> None:
+        """Set it on the Primary, whichever versions the other members run. Raises Refused or Unclear."""
+
+    def set_compatibility_command(self, series: str) -> str:
+        """Return what `set_compatibility` would send, for the plan and the journal."""
+
+
+@capability("rotate certificates", "replica_set")
+@runtime_checkable
+class RotatesCertificates(Protocol):
+    """A replica set whose members load a new certificate without a restart."""
+
+    async def rotate_certificates(self, member: str, fingerprint: str) -> None:
+        """Load the file if it has this certificate and no defect. Raises Refused or Unclear."""
+
+    def rotate_certificates_command(self, member: str) -> str:
+        """Return what `rotate_certificates` would send, for the plan and the journal."""

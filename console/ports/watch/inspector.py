@@ -1,0 +1,67 @@
+"""Reads inspections of members, only while a plan or a proof asks for them."""
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable
+
+from console.cluster.base.reason import describe_timeout
+from console.cluster.snapshot.inspection import Inspection, InspectionRequest
+from console.ports.protocols import InspectsMembers, Refused
+from console.ports.protocols.declaration import UNSUPPORTED_REASON
+from console.ports.secrets import describe_error, hide_secrets
+from console.ports.watch.source import READ_TIMEOUT_S
+
+PLAN_INTERVAL_S, PROOF_INTERVAL_S = 5.0, 0.5
+"""The pause between two reads; each read logs in to the member, and runs commands on its host."""
+
+
+class Inspector:
+    """Reads inspections, and passes each to `publish` with the time at which its read began."""
+
+    def __init__(
+        self, get_plugin: Callable[[], object], publish: Callable[[Inspection, float], Awaitable[object]]
+    ) -> None:
+        self._get_plugin = get_plugin
+        self._publish = publish
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._tasks: dict[InspectionRequest, asyncio.Task[None]] = {}
+        self._ended_s: dict[InspectionRequest, float] = {}
+
+    async def serve(self) -> None:
+        """Accept requests until cancelled."""
+        self._loop = asyncio.get_running_loop()
+        try:
+            await asyncio.Event().wait()
+        finally:
+            self._loop = None
+            for task in self._tasks.values():
+                task.cancel()
+            await asyncio.gather(*self._tasks.values(), return_exceptions=True)
+
+    def request(self, request: InspectionRequest, interval_s: float = PLAN_INTERVAL_S) -> None:
+        """Start a read, unless one is running or has ended within the interval. Any thread may call this."""
+        if loop := self._loop:
+            loop.call_soon_threadsafe(self._start_if_due, request, interval_s)
+
+    async def read(self, request: InspectionRequest) -> None:
+        """Read now; a failure is published as the problem of the inspection."""
+        plugin, began_s = self._get_plugin(), time.monotonic()
+        try:
+            if not isinstance(plugin, InspectsMembers):
+                raise Refused(UNSUPPORTED_REASON)
+            async with asyncio.timeout(READ_TIMEOUT_S):
+                inspection = await plugin.inspect(request)
+        except Refused as refusal:
+            inspection = Inspection(request=request, problem=hide_secrets(str(refusal)))
+        except TimeoutError:
+            inspection = Inspection(request=request, problem=describe_timeout(READ_TIMEOUT_S))
+        except Exception as error:  # noqa: BLE001 - a plugin may raise anything
+            inspection = Inspection(request=request, problem=f"its plugin failed: {describe_error(error)}")
+        self._ended_s[request] = time.monotonic()
+        await self._publish(inspection, began_s)
+
+    def _start_if_due(self, request: InspectionRequest, interval_s: float) -> None:
+        is_running = request in self._tasks and not self._tasks[request].done()
+        is_recent = time.monotonic() - self._ended_s.get(request, float("-inf")) < interval_s
+        if self._loop and not is_running and not is_recent:
+            self._tasks[request] = self._loop.create_task(self.read(request))

@@ -1,0 +1,73 @@
+"""Maintenance of simulated members."""
+
+from msgspec.structs import replace
+
+from console import api
+
+from .world import MemoryPort
+
+
+class MemoryMaintenance(MemoryPort):
+    """Inspects and changes the files of simulated members."""
+
+    async def inspect(self, request: api.InspectionRequest) -> api.Inspection:
+        if request.member and not request.path and not self.world.is_up(request.member):
+            raise api.Refused(f"{request.member} cannot be read")
+        files = self.world.files[request.member]
+        return api.Inspection(request=request, data=files.data, oplog=files.oplog, certificate=files.certificate)
+
+    async def move_data(self, member: str, directory: api.DataDirectory, *, back: bool) -> None:
+        self.world.commands.append(self.move_data_command(member, directory, back=back))
+        files, state = self.world.files[member], api.OldData.NONE if back else api.OldData.MOVED
+        if directory != files.data.directory:
+            raise api.Refused(f"{directory.path} is on another host or file system than in the plan")
+        if files.data.old_data is state:
+            return
+        if member not in self.world.stopped or (back and not files.is_empty):
+            raise api.Refused(f"{directory.path} is in use, or already has new data")
+        files.data, files.is_empty = replace(files.data, old_data=state), not back
+
+    def move_data_command(self, member: str, directory: api.DataDirectory, *, back: bool) -> str:
+        return f"{member}: move the files of {directory.path} {'back' if back else 'aside'}"
+
+    async def delete_old_data(self, member: str, directory: api.DataDirectory, moved_at_s: int) -> None:
+        self.world.commands.append(self.delete_old_data_command(member, directory))
+        files = self.world.files[member]
+        files.data = replace(files.data, old_data=api.OldData.NONE)
+
+    def delete_old_data_command(self, member: str, directory: api.DataDirectory) -> str:
+        return f"{member}: delete the old files of {directory.path}"
+
+    async def resize_oplog(self, member: str, size_bytes: int | None, hours: float | None) -> None:
+        self.world.commands.append(self.resize_oplog_command(member, size_bytes, hours))
+        files = self.world.files[member]
+        hours = files.oplog.retention_hours if hours is None else hours
+        files.oplog = replace(files.oplog, size_bytes=size_bytes or files.oplog.size_bytes, retention_hours=hours)
+
+    def resize_oplog_command(self, member: str, size_bytes: int | None, hours: float | None) -> str:
+        return f"{member}: replSetResizeOplog"
+
+    async def store_retention(self, member: str, path: str, hours: float | None) -> None:
+        self.world.commands.append(self.store_retention_command(member, path, hours))
+        files = self.world.files[member]
+        files.oplog = replace(files.oplog, stored_hours=hours)
+
+    def store_retention_command(self, member: str, path: str, hours: float | None) -> str:
+        return f"{member}: write {hours or 0:g} hours to {path}"
+
+    async def set_compatibility(self, series: str) -> None:
+        self.world.commands.append(self.set_compatibility_command(series))
+        self.world.compatibility = series
+
+    def set_compatibility_command(self, series: str) -> str:
+        return f"setFeatureCompatibilityVersion {series}"
+
+    async def rotate_certificates(self, member: str, fingerprint: str) -> None:
+        self.world.commands.append(self.rotate_certificates_command(member))
+        files = self.world.files[member]
+        if files.certificate.stored.fingerprint != fingerprint:
+            raise api.Refused(f"{files.certificate.path} on {member} has changed since it was checked")
+        files.certificate = replace(files.certificate, served=files.certificate.stored)
+
+    def rotate_certificates_command(self, member: str) -> str:
+        return f"{member}: rotateCertificates"

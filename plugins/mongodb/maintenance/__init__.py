@@ -1,0 +1,1 @@
+"""Maintenance of members: their data directories, oplogs, configuration files and certificates."""

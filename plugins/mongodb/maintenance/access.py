@@ -1,0 +1,111 @@
+"""Reaches a member by the name of its node: its host, and new connections with each user."""
+
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import asynccontextmanager
+
+from pymongo.errors import OperationFailure
+
+from console import api
+from plugins.mongodb.client import Client, Options, make_read_client
+from plugins.mongodb.configuration import Document
+from plugins.mongodb.errors import (
+    CALL_ERRORS,
+    UNAUTHORIZED,
+    classify_connection_error,
+    get_error_code,
+    get_error_message,
+    is_connection_error,
+)
+from plugins.mongodb.member import MemberWatch
+from plugins.mongodb.users import Users
+
+from .host import ROLES_HINT, MemberHost
+from .process import MongodProcess, read_process
+
+READ_TIMEOUT_S = 10.0
+CHANGE_TIMEOUT_S = 300.0
+WRITE_CONCERN_FAILED = 64
+
+
+class MemberAccess:
+    """Every method raises Refused."""
+
+    def __init__(
+        self,
+        context: api.Context,
+        options: Options,
+        users: Users,
+        watches: Mapping[str, MemberWatch],
+        find_node: Callable[[str], api.NodeLine | None],
+    ) -> None:
+        self.context = context
+        self.options = options
+        self._users = users
+        self._watches = watches
+        self._find_node = find_node
+
+    def get_host(self, member: str) -> MemberHost:
+        return MemberHost(member, self.context)
+
+    def find_view(self, member: str) -> api.MemberView:
+        """The latest view of a member that answers; without a name, that of the Primary."""
+        views = [view for watch in self._watches.values() if (view := watch.view).itself.health is api.Health.UP]
+        matches = [view for view in views if (self._is_named(view, member) if member else view.itself.writable)]
+        if not matches:
+            raise api.Refused(f"{member or 'the Primary'} cannot be read")
+        if len({view.itself.process_id for view in matches}) > 1:
+            raise api.Refused(f"several processes answer as {member or 'Primary'}")
+        return matches[0]
+
+    @asynccontextmanager
+    async def open_monitor(self, member: str) -> AsyncIterator[Client]:
+        """A new connection with the monitoring user."""
+        view = self.find_view(member)
+        login = None if view.access_control is False else self._users.monitor_login
+        try:
+            async with make_read_client(view.address, self.options, login, READ_TIMEOUT_S) as client:
+                yield client
+        except CALL_ERRORS as error:
+            raise api.Refused(_describe_error(error)) from None
+
+    async def read_process(self, member: str) -> MongodProcess:
+        async with self.open_monitor(member) as client:
+            return await read_process(client)
+
+    async def require_privilege(self, member: str, privilege: str) -> None:
+        """Refuse unless the operator's user has it."""
+        if self.find_view(member).access_control is False:
+            return
+        try:
+            status = await self.send(member, {"connectionStatus": 1, "showPrivileges": True}, READ_TIMEOUT_S)
+        except api.Unclear as problem:
+            raise api.Refused(str(problem)) from None
+        granted = status["authInfo"].get("authenticatedUserPrivileges", ())
+        if not any({privilege, "anyAction"} & set(entry["actions"]) for entry in granted):
+            raise api.Refused(f"the operator's user lacks the privilege {privilege}; {ROLES_HINT}")
+
+    async def send(self, member: str, command: Document, timeout_s: float = CHANGE_TIMEOUT_S) -> Document:
+        """Send a command with the operator's user. Also raises Unclear."""
+        address, timeout_ms = self.find_view(member).address, int(timeout_s * 1000)
+        try:
+            async with await self._users.connect_operator(
+                address, READ_TIMEOUT_S, socketTimeoutMS=timeout_ms
+            ) as client:
+                return await client.admin.command(dict(command))
+        except CALL_ERRORS as error:
+            is_refusal = (
+                isinstance(error, OperationFailure) and not error.timeout and error.code != WRITE_CONCERN_FAILED
+            )
+            raise (api.Refused if is_refusal else api.Unclear)(_describe_error(error)) from None
+
+    def _is_named(self, view: api.MemberView, member: str) -> bool:
+        node = self._find_node(view.address) or self._find_node(view.itself.address)
+        return member == (node.name if node else view.itself.address)
+
+
+def _describe_error(error: BaseException) -> str:
+    if get_error_code(error) == UNAUTHORIZED:
+        return f"a database user lacks a privilege; {ROLES_HINT}"
+    if is_connection_error(error):
+        return f"a new connection failed: {classify_connection_error(error, READ_TIMEOUT_S)[1]}"
+    return f"MongoDB refused: {get_error_message(error)}"

@@ -1,0 +1,165 @@
+"""Checks the certificate files of a member before it loads them. Private keys stay on its host."""
+
+import ipaddress
+import re
+import ssl
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from datetime import UTC, datetime
+from pathlib import Path
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.x509 import verification
+from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
+
+from console import api
+from plugins._shared.host.output import get_message
+from plugins.mongodb.client import Options
+
+from .host import MemberHost, format_script, require_absolute
+from .process import MongodProcess
+
+PEM_SCRIPT = """command -v openssl >/dev/null || { echo 'openssl is not installed' >&2; exit 1; }
+sed -n '/^-----BEGIN CERTIFICATE-----/,/^-----/p' "$file" || exit
+grep -e '^-----BEGIN ENCRYPTED' -e '^Proc-Type: 4,ENCRYPTED' "$file" || openssl pkey -in "$file" -pubout || true"""
+"""Prints the certificates of a file, and the public part of its key."""
+PUBLIC_KEY_PATTERN = re.compile(r"-----BEGIN PUBLIC KEY-----.*?-----END PUBLIC KEY-----", re.DOTALL)
+ENCRYPTED_PATTERN = re.compile(r"BEGIN ENCRYPTED|4,ENCRYPTED")
+MEMBERSHIP_ATTRIBUTES = (NameOID.ORGANIZATION_NAME, NameOID.ORGANIZATIONAL_UNIT_NAME, NameOID.DOMAIN_COMPONENT)
+USAGE_NAMES = {ExtendedKeyUsageOID.SERVER_AUTH: "serverAuth", ExtendedKeyUsageOID.CLIENT_AUTH: "clientAuth"}
+
+Certificates = Sequence[x509.Certificate]
+
+
+class PemFile(api.Immutable):
+    """The public parts of a file; the first certificate is that of the key."""
+
+    path: str
+    text: str
+    chain: Certificates
+
+
+async def inspect_certificates(
+    host: MemberHost, process: MongodProcess, served_der: bytes, names: Collection[str], options: Options
+) -> api.CertificateFacts:
+    """Check the files for these host names, with the authorities of the member and of this console. Raises Refused."""
+    await host.require_process(process)
+    command = await host.make_script_command(f"/proc/{process.pid}")
+
+    async def read(option: str) -> PemFile | None:
+        path = process.get_option(f"net.tls.{option}")
+        return await _read_pem(host, command, require_absolute(path)) if path else None
+
+    server, authority = await read("certificateKeyFile"), await read("CAFile")
+    if server is None:
+        raise api.Refused("it has no net.tls.certificateKeyFile")
+    client, client_authority = await read("clusterFile") or server, await read("clusterCAFile") or authority
+    served = x509.load_der_x509_certificate(served_der)
+    defects = [*_check_names(server.chain[0], names), *_check_file(server, ExtendedKeyUsageOID.SERVER_AUTH, authority)]
+    for defect in _check_file(client, ExtendedKeyUsageOID.CLIENT_AUTH, client_authority):
+        defects.append(defect if client is server else f"{client.path}: {defect}")
+    if not defects and _verifies_members(options) and not _is_trusted(server.chain, _load_own_authorities(options)):
+        defects.append("this console does not trust its issuer: add that to tlsCAFile of every client first")
+    uses_x509 = process.get_option("security.clusterAuthMode") in ("x509", "sendX509")
+    if uses_x509 and any(_list_membership(file.chain[0]) != _list_membership(served) for file in (server, client)):
+        defects.append("O, OU or DC of its subject differ, so the other members would reject its login")
+    return api.CertificateFacts(
+        path=server.path,
+        served=_summarize(served),
+        stored=_summarize(server.chain[0]),
+        defects=tuple(dict.fromkeys(defects)),
+    )
+
+
+async def fetch_certificate(address: str, options: Options, context: api.Context) -> bytes:
+    """The certificate that a new connection gets. It is only read, so it is not verified here. Raises OSError."""
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    tls.check_hostname, tls.verify_mode = False, ssl.CERT_NONE
+    if own_file := options.get("tlscertificatekeyfile"):
+        tls.load_cert_chain(own_file, password=options.get("tlscertificatekeyfilepassword", ""))
+    host, port = api.split(address)
+    _, writer = await api.open_connection(host, port or 27017, tunnel=context.tunnel, ssl=tls, server_hostname=host)
+    try:
+        return bytes(writer.get_extra_info("ssl_object").getpeercert(binary_form=True))
+    finally:
+        writer.transport.abort()
+
+
+async def _read_pem(host: MemberHost, command: Sequence[str], path: str) -> PemFile:
+    result = await host.run(command, format_script(PEM_SCRIPT, file=path))
+    if result.status:
+        raise api.Refused(f"{host.name}: {get_message(result)}")
+    try:
+        return PemFile(path, result.stdout, x509.load_pem_x509_certificates(result.stdout.encode()))
+    except ValueError:
+        raise api.Refused(f"{path} has no valid certificate in PEM format: replace it before mongod restarts") from None
+
+
+def _check_file(file: PemFile, usage: x509.ObjectIdentifier, authority: PemFile | None) -> Iterator[str]:
+    certificate, key = file.chain[0], PUBLIC_KEY_PATTERN.search(file.text)
+    has_key = key is not None and serialization.load_pem_public_key(key[0].encode()) == certificate.public_key()
+    if not has_key and not ENCRYPTED_PATTERN.search(file.text):  # MongoDB itself refuses a wrong encrypted key
+        yield "its private key is missing, or belongs to another certificate"
+    with suppress(x509.ExtensionNotFound):
+        if usage not in certificate.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value:
+            yield f"it lacks the usage {USAGE_NAMES[usage]}, which connections between members need"
+    start, end = certificate.not_valid_before_utc, certificate.not_valid_after_utc
+    if not start <= datetime.now(UTC) < end:
+        yield f"it is valid only from {start:%Y-%m-%d %H:%M} to {end:%Y-%m-%d %H:%M} UTC"
+    elif authority and not _is_trusted(file.chain, authority.chain):
+        yield f"it cannot be verified with {authority.path}"
+
+
+def _check_names(certificate: x509.Certificate, hosts: Collection[str]) -> Iterator[str]:
+    try:
+        alternatives = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    except x509.ExtensionNotFound:
+        yield "it has no subjectAltName, which many clients require"
+        return
+    names = [name.lower() for name in alternatives.get_values_for_type(x509.DNSName)]
+    addresses = alternatives.get_values_for_type(x509.IPAddress)
+
+    def is_covered(host: str) -> bool:
+        try:
+            return ipaddress.ip_address(host) in addresses
+        except ValueError:
+            return host in names or f"*.{host.partition('.')[2]}" in names
+
+    if missing := [host for host in hosts if not is_covered(host.lower().rstrip("."))]:
+        yield f"it is not for {api.join_names(missing)}, but for {api.join_names([*names, *map(str, addresses)])}"
+
+
+def _is_trusted(chain: Certificates, authorities: Certificates) -> bool:
+    """Signatures and dates only: private authorities often lack the extensions that browsers require."""
+    lenient = verification.ExtensionPolicy.permit_all()
+    of_authority = lenient.require_present(x509.BasicConstraints, verification.Criticality.AGNOSTIC, None)
+    try:
+        policy = verification.PolicyBuilder().store(verification.Store(list(authorities)))
+        verifier = policy.extension_policies(ca_policy=of_authority, ee_policy=lenient).build_client_verifier()
+        verifier.verify(chain[0], list(chain[1:]))
+    except (verification.VerificationError, ValueError):
+        return False
+    return True
+
+
+def _verifies_members(options: Options) -> bool:
+    uses_tls = any(value for name, value in options.items() if name.startswith(("tls", "ssl")))
+    return uses_tls and not options.get("tlsinsecure") and not options.get("tlsallowinvalidcertificates")
+
+
+def _load_own_authorities(options: Options) -> Certificates:
+    path = options.get("tlscafile") or ssl.get_default_verify_paths().cafile
+    return x509.load_pem_x509_certificates(Path(path).read_bytes()) if path else []
+
+
+def _list_membership(certificate: x509.Certificate) -> set[str]:
+    return {part.rfc4514_string() for part in certificate.subject if part.oid in MEMBERSHIP_ATTRIBUTES}
+
+
+def _summarize(certificate: x509.Certificate) -> api.Certificate:
+    return api.Certificate(
+        fingerprint=certificate.fingerprint(hashes.SHA256()).hex(),
+        issuer=certificate.issuer.rfc4514_string(),
+        expires_at=certificate.not_valid_after_utc,
+    )

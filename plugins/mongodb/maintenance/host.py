@@ -1,0 +1,102 @@
+"""The host of a member: whether its process runs there, its files, and scripts that run as its user."""
+
+import shlex
+from collections.abc import Sequence
+
+from console import api
+from plugins._shared.host import sudo
+from plugins._shared.host.output import get_message
+from plugins._shared.host.textfile import TextFile
+
+from .process import MongodProcess
+
+COMMAND_TIMEOUT_S = 20.0
+DEFAULT_DATA_PATH = "/data/db"
+SCRIPT_COMMAND = ("/bin/sh", "-s")
+ROLES_HINT = "`watchkeeper config roles --use administrator` prints the missing permissions"
+PROCESS_SCRIPT = """root_mount() { cut -d' ' -f3-5 "/proc/$1/mountinfo" | grep ' /$' | tail -n 1; }
+grep -q '^mongod' "/proc/$1/comm" && [ "$(root_mount "$1")" = "$(root_mount self)" ] && uname -n"""
+"""Prints the name of the host if this PID is a mongod with the same root file system."""
+OWNER_SCRIPT = 'owner=$(stat -L -c %u -- "$1") && id -u && echo "$owner" && { id -un "$owner" || echo "#$owner"; }'
+WRITABLE_SCRIPT = 'file=$(readlink -f -- "$1"); [ "$(id -u)" = 0 ] || { [ -O "$file" ] && [ -w "${file%/*}" ]; }'
+
+
+class MemberHost:
+    """The host of one member. Every method raises Refused."""
+
+    def __init__(self, node: str, context: api.Context) -> None:
+        if context.shells is None or node not in context.hosts:
+            raise api.Refused(f"{node} has no shell: add [shell] to the cluster file, and a node with `ssh`")
+        self.node = node
+        self.name = context.hosts[node].rpartition(",")[2]
+        self.shell = context.shells.on(context.hosts[node])
+        self._data_path = next((line.data_path for line in context.lines if line.name == node), "")
+
+    async def run(self, argv: Sequence[str], stdin: str = "") -> api.Completed:
+        """The result of a command that changes nothing, with any exit status."""
+        try:
+            return await self.shell.run(argv, timeout_s=COMMAND_TIMEOUT_S, stdin=stdin.encode())
+        except api.ShellError as problem:
+            raise api.Refused(str(problem)) from None
+
+    async def require_process(self, process: MongodProcess, fix: str = "") -> None:
+        """Refuse unless the process runs directly on this host, so that its paths are valid here."""
+        result = await self.run(("sh", "-c", PROCESS_SCRIPT, "sh", str(process.pid)))
+        if result.status or result.stdout.strip().lower() != process.hostname.lower():
+            raise api.Refused(
+                f"its mongod (PID {process.pid} on {process.hostname}) is not visible on the host {self.name}: it runs "
+                f"in a container, or `ssh` of the node leads to another host{fix}"
+            )
+
+    async def find_data_path(self, process: MongodProcess) -> str:
+        """The path of its data directory on this host: `data_path` of its node, or else what the process reports."""
+        reported = str(process.get_option("storage.dbPath") or DEFAULT_DATA_PATH)
+        if not self._data_path:
+            await self.require_process(process, ". For a container, set `data_path` to its volume on the host")
+        return require_absolute(self._data_path or reported)
+
+    async def open_config(self, process: MongodProcess) -> TextFile:
+        """The configuration file with which the process was started."""
+        if not (path := process.get_option("config")):
+            raise api.Refused("its mongod was started without a configuration file")
+        await self.require_process(process)
+        file = await self.open_file(require_absolute(path))
+        # Ask first: sudo reports each refused command as an incident.
+        if file.sudo and await sudo.find_denied_command(self.run, [("cat", "--", path)]):
+            raise api.Refused(f"sudo does not allow changing {path}; {ROLES_HINT}")
+        return file
+
+    async def open_file(self, path: str) -> TextFile:
+        """A file, with sudo unless the SSH user can replace it."""
+        needs_sudo = bool((await self.run(("sh", "-c", WRITABLE_SCRIPT, "sh", path))).status)
+        return TextFile(self.node, self.shell, path, needs_sudo)
+
+    async def find_other_owner(self, path: str) -> str:
+        """The owner of a path as sudo names it; empty if the SSH user is that owner, or root."""
+        result = await self.run(("sh", "-c", OWNER_SCRIPT, "sh", path))
+        if result.status:
+            raise api.Refused(f"{self.name}: {get_message(result)}")
+        own_id, owner_id, owner = result.stdout.splitlines()[-3:]
+        return "" if own_id in ("0", owner_id) else owner
+
+    async def make_script_command(self, path: str) -> tuple[str, ...]:
+        """The command that runs the script in its input as the owner of this path."""
+        if not (owner := await self.find_other_owner(path)):
+            return SCRIPT_COMMAND
+        allowed = await self.run((*sudo.SUDO_PREFIX, "-l", "-u", owner, *SCRIPT_COMMAND))
+        rules = await self.run(sudo.LIST_RULES_COMMAND)
+        if allowed.status or sudo.needs_password(shlex.join(SCRIPT_COMMAND), rules.stdout):
+            raise api.Refused(f"sudo on {self.name} does not allow commands as {owner}; {ROLES_HINT}")
+        return (*sudo.SUDO_PREFIX, "-u", owner, *SCRIPT_COMMAND)
+
+
+def format_script(script: str, **variables: object) -> str:
+    """The script with these variables, as one block: a shell runs no part of it if the connection breaks."""
+    assignments = "".join(f"{name}={shlex.quote(str(value))}\n" for name, value in variables.items())
+    return f"{{\n{assignments}{script}\n}} </dev/null\n"
+
+
+def require_absolute(path: str) -> str:
+    if not path.startswith("/"):
+        raise api.Refused(f"the path {path} is relative: configure it as an absolute path")
+    return path

@@ -1,0 +1,153 @@
+"""The capabilities of the replica set plugin for maintenance."""
+
+import json
+from contextlib import suppress
+
+from msgspec.structs import replace
+
+from console import api
+from plugins._shared.host.textfile import TextFile
+from plugins.mongodb.configuration import Document
+
+from .access import MemberAccess
+from .data_directory import OLD_DATA_NAME, change_directory, read_directory
+from .process import MongodProcess, read_process
+
+MIB = 2**20
+RETENTION_SETTING, RETENTION_FLAG = "storage.oplogMinRetentionHours", "--oplogMinRetentionHours"
+FIRST_MAJOR_WITH_CONFIRM = 7
+ROTATE_COMMAND = {"rotateCertificates": 1}
+
+
+class MaintenanceMixin:
+    """Inspects and changes single members. YAML and certificates are imported late, for a fast start."""
+
+    _access: MemberAccess
+
+    async def inspect(self, request: api.InspectionRequest) -> api.Inspection:
+        match request.topic:
+            case api.Topic.DATA:
+                return api.Inspection(request=request, data=await self._inspect_data(request.member, request.path))
+            case api.Topic.OPLOG:
+                return api.Inspection(request=request, oplog=await self._inspect_oplog(request.member))
+            case api.Topic.CERTIFICATE:
+                return api.Inspection(request=request, certificate=await self._inspect_certificate(request.member))
+            case api.Topic.COMPATIBILITY:
+                await self._access.require_privilege("", "setFeatureCompatibilityVersion")
+                return api.Inspection(request=request)
+
+    async def move_data(self, member: str, directory: api.DataDirectory, *, back: bool) -> None:
+        await change_directory(self._access.get_host(member), directory, "move_back" if back else "move_aside")
+
+    def move_data_command(self, member: str, directory: api.DataDirectory, *, back: bool) -> str:
+        arguments = f"{OLD_DATA_NAME}/* ." if back else f"(the files of the database) {OLD_DATA_NAME}/"
+        return f"{member}: in {directory.path}: mv {arguments}"
+
+    async def delete_old_data(self, member: str, directory: api.DataDirectory, moved_at_s: int) -> None:
+        await change_directory(self._access.get_host(member), directory, "delete", moved_at_s)
+
+    def delete_old_data_command(self, member: str, directory: api.DataDirectory) -> str:
+        return f"{member}: in {directory.path}: rm -rf --one-file-system {OLD_DATA_NAME}"
+
+    async def resize_oplog(self, member: str, size_bytes: int | None, hours: float | None) -> None:
+        await self._access.send(member, _make_resize_command(size_bytes, hours))
+
+    def resize_oplog_command(self, member: str, size_bytes: int | None, hours: float | None) -> str:
+        return format_command(_make_resize_command(size_bytes, hours), member)
+
+    async def store_retention(self, member: str, path: str, hours: float | None) -> None:
+        from .config_text import write_setting
+
+        file = await self._open_retention_file(member, await self._access.read_process(member))
+        if file.path != path:
+            raise api.Refused(f"{member} now uses {file.path} instead of {path}")
+        before = await file.read()
+        if (after := write_setting(before, RETENTION_SETTING, hours)) != before:
+            await file.replace(before, after)
+
+    def store_retention_command(self, member: str, path: str, hours: float | None) -> str:
+        change = f"remove {RETENTION_SETTING}" if hours is None else f"{RETENTION_SETTING}: {hours:g}"
+        return f"{member}: in {path}: {change}"
+
+    async def set_compatibility(self, series: str) -> None:
+        await self._access.send("", _make_compatibility_command(series))
+
+    def set_compatibility_command(self, series: str) -> str:
+        return format_command(_make_compatibility_command(series), "the Primary")
+
+    async def rotate_certificates(self, member: str, fingerprint: str) -> None:
+        facts = await self._inspect_certificate(member)
+        if facts.defects or facts.stored.fingerprint != fingerprint:
+            raise api.Refused(f"{facts.path} on {member} has changed since it was checked: make a new plan")
+        await self._access.send(member, ROTATE_COMMAND)
+
+    def rotate_certificates_command(self, member: str) -> str:
+        return format_command(ROTATE_COMMAND, member)
+
+    async def _inspect_data(self, member: str, known_path: str) -> api.DataFacts:
+        host = self._access.get_host(member)
+        if known_path:
+            return await read_directory(host, known_path)
+        process = await self._access.read_process(member)
+        facts = await read_directory(host, await host.find_data_path(process), process)
+        with suppress(api.Refused):  # the size stays unknown, which the plan reports
+            async with self._access.open_monitor("") as primary:
+                facts = replace(facts, source_bytes=int((await primary.admin.command("listDatabases"))["totalSize"]))
+        return facts
+
+    async def _inspect_oplog(self, member: str) -> api.OplogFacts:
+        from .config_text import read_setting, write_setting
+
+        await self._access.require_privilege(member, "replSetResizeOplog")
+        async with self._access.open_monitor(member) as client:
+            process, stats = await read_process(client), await client["local"].command("collStats", "oplog.rs")
+        facts = api.OplogFacts(
+            size_bytes=int(stats["maxSize"]),
+            used_bytes=int(stats["size"]),
+            retention_hours=float(process.status.get("oplogTruncation", {}).get("oplogMinRetentionHours", 0)),
+        )
+        try:
+            file = await self._open_retention_file(member, process)
+            text = await file.read()
+            write_setting(text, RETENTION_SETTING, 1)  # refuses a layout that cannot be edited
+            facts = replace(facts, config_path=file.path, stored_hours=read_setting(text, RETENTION_SETTING))
+            return replace(facts, config_problem=await file.check_writable())
+        except api.Refused as problem:
+            return replace(facts, config_problem=str(problem))
+
+    async def _open_retention_file(self, member: str, process: MongodProcess) -> TextFile:
+        if process.has_argument(RETENTION_FLAG):
+            raise api.Refused(f"{RETENTION_FLAG} on the command line of its mongod overrides the file: remove it there")
+        return await self._access.get_host(member).open_config(process)
+
+    async def _inspect_certificate(self, member: str) -> api.CertificateFacts:
+        from .certificates import fetch_certificate, inspect_certificates
+
+        access, view = self._access, self._access.find_view(member)
+        async with access.open_monitor(member) as client:
+            process = await read_process(client)
+            if not process.get_option("net.tls.certificateKeyFile"):
+                raise api.Refused("it does not use TLS: net.tls.certificateKeyFile is not set")
+            served = await fetch_certificate(view.address, access.options, access.context)
+        await access.require_privilege(member, "rotateCertificates")
+        addresses = {view.itself.address, *(alias for own, alias in view.names if own == view.itself.address)}
+        if not access.options.get("tlsallowinvalidhostnames"):
+            addresses.add(view.address)
+        names = {api.split(address)[0] for address in addresses}
+        return await inspect_certificates(access.get_host(member), process, served, names, access.options)
+
+
+def format_command(command: Document, member: str) -> str:
+    """The command as it is typed into mongosh."""
+    fields = ", ".join(f"{name}: {json.dumps(value)}" for name, value in command.items())
+    return f"db.adminCommand({{{fields}}})  on {member}"
+
+
+def _make_resize_command(size_bytes: int | None, hours: float | None) -> Document:
+    limits = {"size": size_bytes and size_bytes / MIB, "minRetentionHours": hours}
+    return {"replSetResizeOplog": 1, **{name: float(value) for name, value in limits.items() if value is not None}}
+
+
+def _make_compatibility_command(series: str) -> Document:
+    needs_confirm = int(series.partition(".")[0]) >= FIRST_MAJOR_WITH_CONFIRM
+    return {"setFeatureCompatibilityVersion": series, **({"confirm": True} if needs_confirm else {})}

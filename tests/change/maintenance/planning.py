@@ -1,0 +1,23 @@
+"""What the tests of the maintenance actions share."""
+
+from console.change.model.action import Value
+from console.change.model.plan import Plan, describe_refusals
+from console.session import Session
+from plugins.memory import World
+
+KILLED_ELSEWHERE = "test_kills.py and tests/live/hosts/site/test_maintenance.py kill it at each step"
+
+
+async def make_plan(session: Session, action: str, target: str, **parameters: Value) -> Plan:
+    await session.refresh_for_plan(action, target)
+    return session.make_plan(action, target, parameters)
+
+
+async def read_refusals(session: Session, action: str, target: str, **parameters: Value) -> str:
+    return describe_refusals((await make_plan(session, action, target, **parameters)).refusals)
+
+
+def set_versions(world: World, compatibility: str = "7.0", version: str = "8.0.23", **exceptions: str) -> None:
+    world.compatibility = compatibility
+    for name in world.members:
+        world.files[name].version = exceptions.get(name, version)

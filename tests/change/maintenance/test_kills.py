@@ -1,0 +1,39 @@
+"""Each maintenance action is killed after each record of the journal, and resumed by a new console."""
+
+from pathlib import Path
+
+import pytest
+
+from console.change.engine.run import Confirmation
+from console.change.model.events import Outcome
+from plugins.memory import WORLDS, World
+from tests.change.action_cases import complete, load_case
+from tests.change.engine.test_interrupted import written
+from tests.change.memory_session import memory_session
+
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
+
+
+@pytest.mark.parametrize(
+    "action", ["resync", "delete-old-data", "resize-oplog", "raise-compatibility", "rotate-certificates"]
+)
+async def test_a_kill_at_any_point_is_resumed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, action: str) -> None:
+    monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)
+    example = load_case(action).examples[-1]
+    async with memory_session(tmp_path / "complete") as (session, finished):
+        plan, cluster = await example.prepare(session, action), session.cluster
+        await complete(session, plan)
+        records = [record for record in session.journal.read_records() if record.run == session.run.id]
+    for count in range(1, len(records)):
+        sent = [plan.steps[record.step - 1].op for record in records[:count] if record.kind == "step.intent"]
+        for applied in (sent, sent[:-1]) if records[count - 1].kind == "step.intent" else (sent,):
+            folder, WORLDS[cluster] = tmp_path / f"{count}-{len(applied)}", World()
+            async with memory_session(folder / "before", name=cluster) as (session, _):
+                await example.prepare(session, action)
+                for operation in applied:
+                    await operation.apply(session.plugins)
+            written(folder / "after", cluster, records[:count])
+            async with memory_session(folder / "after", name=cluster) as (session, world):
+                run = session.resume(records[0].run, Confirmation("a test", typed_name=plan.confirm_text))
+                assert await run.wait() is Outcome.DONE, (count, run.events[-1].message)
+                assert world.commands == finished.commands, "each operation is sent exactly once"

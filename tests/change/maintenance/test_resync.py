@@ -1,0 +1,104 @@
+"""The checks and failures of `resync`."""
+
+from collections.abc import Callable
+from math import inf
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from console.change.engine.run import Confirmation
+from console.change.maintenance.data_proofs import MemberResynced
+from console.change.model.events import Outcome
+from console.cluster.diagnoses import diagnose
+from console.cluster.snapshot import Health, MemberState
+from console.cluster.snapshot.inspection import DataDirectory, OldData
+from plugins.memory import World
+from tests.change.action_cases import ActionCase, Example, complete, start_confirmed
+from tests.change.maintenance.planning import KILLED_ELSEWHERE, make_plan, read_refusals
+from tests.change.memory_session import memory_session
+from tests.cluster.pictures import with_member
+
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
+
+CASE = ActionCase((Example("db2"), Example("db3", arrange=lambda world: world.make_stale("db3"))), (), KILLED_ELSEWHERE)
+
+
+def change_data(**fields: object) -> Callable[[World], None]:
+    return lambda world: setattr(world.files["db2"], "data", replace(world.files["db2"].data, **fields))
+
+
+@pytest.mark.parametrize(
+    ("target", "arrange", "refusal"),
+    [
+        ("db1", lambda world: None, "run `step-down` first"),
+        ("db1", lambda world: world.stale.update(("db2", "db3")), "db1 may have the only current copy"),
+        ("db2", lambda world: world.kill("db3"), "current data: db1 (expected: at least 2"),
+        ("db2", lambda world: world.set_lag("db3", 60), "current data: db1 (expected: at least 2"),
+        ("db2", lambda world: world.kill("db2"), "start it"),
+        ("db2", lambda world: world.locked.add("db2"), "backup lock on db2"),
+        ("db2", change_data(free_bytes=2**31), "free disk space of db2: 2 GiB"),
+        ("db2", change_data(source_bytes=None), "which is unknown"),
+        ("db2", change_data(old_data=OldData.MOVED), "run `delete-old-data db2` first"),
+    ],
+)
+async def test_refusals(tmp_path: Path, target: str, arrange: Callable[[World], None], refusal: str) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        arrange(world)
+        assert refusal in await read_refusals(session, "resync", target)
+
+
+@pytest.mark.parametrize(("member", "is_refused"), [("db2", False), ("db3", True)])
+async def test_only_the_oplogs_of_the_others_count(tmp_path: Path, member: str, is_refused: bool) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        snapshot = with_member(await session.refresh_for_plan("resync", "db2"), member, oplog_full_s=60.0)
+        assert bool(session.plan_on_snapshot(snapshot, "resync", "db2", {}).refusals) == is_refused
+
+
+async def test_nothing_is_moved_if_the_stopped_service_was_another_one(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(World, "kill", lambda world, name: None)
+    async with memory_session(tmp_path) as (session, world):
+        run = start_confirmed(session, await make_plan(session, "resync", "db2"))
+        assert await run.wait() is Outcome.FAILED
+        assert "db2 may still run" in run.events[-1].message
+        assert world.commands == ["db2: systemctl stop db2", "db2: systemctl start db2"]
+
+
+async def test_nothing_is_moved_if_another_member_fails_during_the_stop(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        run = start_confirmed(session, await make_plan(session, "resync", "db2"))
+        async for event in run.follow():
+            if event.step == 1:
+                world.make_stale("db3")
+        assert world.commands == ["db2: systemctl stop db2", "db2: systemctl start db2"]
+
+
+async def test_an_interrupted_sync_is_not_rolled_back_or_resumed_in_another_directory(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        world.sync_duration_s = inf
+        run = start_confirmed(session, await make_plan(session, "resync", "db2"))
+        async for event in run.follow():
+            if "1.0 of 2.0 GiB, 50 %" in event.message:
+                run.stop("a test")
+        sent, confirmation = list(world.commands), Confirmation("a test", typed_name="db2")
+        assert await session.undo(run.id, confirmation).wait() is Outcome.REFUSED
+        change_data(directory=DataDirectory("/var/lib/mongodb", "second disk"))(world)
+        resumed = session.resume(run.id, confirmation)
+        assert await resumed.wait() is Outcome.REFUSED
+        assert "another host or file system" in resumed.events[-1].message
+        assert world.commands == sent
+
+
+async def test_a_member_without_users_is_reported_as_syncing(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        world.syncing.add("db2")
+        snapshot = with_member(await session.refresh(), "db2", health=Health.UNKNOWN, state=MemberState.UNKNOWN)
+    assert [finding.code for finding in diagnose(snapshot) if finding.subject == "db2"] == ["member-syncing"]
+    assert "copying all data" in MemberResynced("db2").evaluate(snapshot, 5).message
+
+
+async def test_other_actions_inspect_nothing(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        assert (await complete(session, await make_plan(session, "restart", "db2"))).inspections == ()

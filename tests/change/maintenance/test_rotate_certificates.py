@@ -1,0 +1,31 @@
+"""The checks of `rotate-certificates`."""
+
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from console.change.model.events import Outcome
+from tests.change.action_cases import ActionCase, Example, start_confirmed
+from tests.change.maintenance.planning import KILLED_ELSEWHERE, make_plan
+from tests.change.memory_session import memory_session
+
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
+
+CASE = ActionCase((Example("db1"),), (), KILLED_ELSEWHERE)
+
+
+async def test_a_defect_refuses_it_also_after_the_confirmation(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        plan = await make_plan(session, "rotate-certificates", "db2")
+        world.files["db2"].certificate = replace(world.files["db2"].certificate, defects=("it is not for db2",))
+        assert await start_confirmed(session, plan).wait() is Outcome.REFUSED
+        assert not world.commands
+
+
+async def test_only_another_issuer_needs_a_typed_name(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        assert (await make_plan(session, "rotate-certificates", "db2")).confirm_text is None
+        facts = world.files["db2"].certificate
+        world.files["db2"].certificate = replace(facts, stored=replace(facts.stored, issuer="CN=other"))
+        assert (await make_plan(session, "rotate-certificates", "db2")).confirm_text == "db2"

@@ -1,0 +1,56 @@
+"""The runbook upgrade-mongodb."""
+
+from pathlib import Path
+
+import pytest
+
+from console.change.maintenance.versions import check_upgrade_path
+from console.change.runbook.library import BUNDLED_DIR
+from console.change.runbook.operator import Task
+from tests.change.maintenance.planning import set_versions
+from tests.change.memory_session import memory_session
+from tests.change.runbook.operator import Says, begun, followed
+
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
+
+RUNBOOK = (BUNDLED_DIR / "upgrade-mongodb.toml").read_text("utf-8")
+VALUES = {"version": "8.0", "absence": 1800.0}
+
+
+@pytest.mark.parametrize(
+    ("compatibility", "version", "problem"),
+    [
+        ("7.0", "8.0", ""),
+        ("6.0", "7.0.35", ""),
+        ("7.0", "8.3", "the next series is 8.0"),
+        ("6.0", "8.0", "`raise-compatibility` first"),
+        ("7.0", "7.0.2", "downgrade"),
+        ("7.0", "8", "no version"),
+        ("", "8.0", "unknown"),
+    ],
+)
+async def test_the_upgrade_path(tmp_path: Path, compatibility: str, version: str, problem: str) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        set_versions(world, compatibility, "7.0.34")
+        check = check_upgrade_path(await session.refresh(), version)
+    assert check.ok == (not problem)
+    assert problem in check.value
+
+
+async def test_a_forgotten_package_stops_it_and_a_new_run_does_the_rest(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        set_versions(world, "7.0", "7.0.34")
+        packages, questions = ["8.0.23", "7.0.34", "8.0.23", "8.0.23"], []
+
+        def answer(task: Task) -> bool:
+            if task.stage.manual:
+                assert world.stopped == {task.target}
+                world.files[task.target].version = packages.pop(0)
+            questions.extend([task.target or task.stage.name] if task.stage.is_interactive else [])
+            return True
+
+        for outcome in ("stopped", "done"):
+            run, _ = await followed(await begun(session, Says(answer), RUNBOOK, VALUES))
+            assert run.progress.outcome == outcome
+        assert questions == ["backup", "db2", "db3", "backup", "db3", "db1"]
+        assert world.compatibility == "7.0"
