@@ -103,7 +103,7 @@ class FileReloader:
 
         The file is only changed by a confirmed plan. Raises ClusterFileError.
         """
-        from console.ports.config.new_node import draft_node, find_listed_node, resolve_host
+        from console.ports.new_node import draft_node, find_listed_node, resolve_host
 
         await self.reload()
         async with self._lock:

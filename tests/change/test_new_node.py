@@ -63,7 +63,7 @@ async def test_a_withdrawn_host_is_no_longer_watched(tmp_path: Path) -> None:
 
 
 async def test_a_file_that_is_not_writable_stays_as_it_is(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("console.ports.config.new_node.check_writable", lambda _: "read-only")  # root may write
+    monkeypatch.setattr("console.ports.new_node.check_writable", lambda _: "read-only")  # root may write
     async with open_without_spares(tmp_path) as session:
         assert await run_plan(session, await plan_host(session)) is Outcome.DONE
         await session.reloader.reload()

@@ -9,7 +9,7 @@ from console.cli.common.echo import echo
 from console.cli.common.settings import UsageError, get_settings, with_common_options
 from console.cluster.identity import split
 from console.ports.config.editing import save_node
-from console.ports.config.new_node import draft_node
+from console.ports.new_node import draft_node
 
 
 @click.command()

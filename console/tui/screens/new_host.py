@@ -12,7 +12,7 @@ from textual.widgets import Button, Input
 
 from console.change.model.action import Action
 from console.ports.config.editing import NewNode, save_node
-from console.ports.config.new_node import draft_node
+from console.ports.new_node import draft_node
 from console.ports.system.error import OperatorError
 from console.session import Session
 from console.tui.commands import make_bindings

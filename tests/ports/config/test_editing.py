@@ -10,7 +10,7 @@ import pytest
 
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.config.editing import NewNode, save_node
-from console.ports.config.new_node import draft_node
+from console.ports.new_node import draft_node
 from console.ports.plugins import PluginLoader
 
 TEXT = """# café
