@@ -4,12 +4,16 @@ import tomllib
 from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
+from typing import Any
 
+import click
 import pytest
 
-from console.api import Inventory, WrittenServer, WrittenSet
+from console.api import Inventory, NodeLine, WrittenServer, WrittenSet
+from console.cli.setup.hosts import HostSurvey
 from console.ports.config.init_template import InitTemplate
 from tests.cli.conftest import watchkeeper
+from tests.plugins.shared.test_inventory import ScriptedShell
 
 SERVICE = {"plugin": "systemd", "unit": "nginx.service"}
 CLUSTER_FILE = ".config/watchkeeper/clusters/shop.toml"
@@ -66,3 +70,13 @@ def test_nothing_is_written(tmp_path: Path, arguments: list[str], option: str, a
     assert (code, (tmp_path / ".config").exists()) == (2, False)
     assert message in err
     assert "s3cret" not in err
+
+
+@pytest.mark.parametrize(("address_there", "shell_name"), [("10.0.0.1", "10.0.0.1"), ("10.9.9.9", "")])
+async def test_an_ssh_alias_of_another_machine_is_not_used(address_there: str, shell_name: str) -> None:
+    hosts = {"app1": "10.9.9.9", "10.0.0.1": address_there}
+    shells: Any = SimpleNamespace(on=lambda name: ScriptedShell({"ip -o": f"inet {hosts[name]}/24"}))
+    with click.Context(click.Command("init")):
+        survey = HostSurvey(shells, {}, {})
+    found = await survey.read([NodeLine(name="app1", address="10.0.0.1", roles=("app",))], asks=False)
+    assert found["app1"].settings == {"ssh": shell_name}

@@ -4,14 +4,16 @@ import codecs
 import errno
 import tomllib
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from console.ports.config.clusterfile import ClusterFile, ClusterFileError
 from console.ports.config.editing import NewNode, save_node
-from console.ports.new_node import draft_node
+from console.ports.new_node import draft_node, resolve_host
 from console.ports.plugins import PluginLoader
+from tests.plugins.shared.test_inventory import ScriptedShell
 
 TEXT = """# café
 name = "shop"  # the name
@@ -86,3 +88,10 @@ def test_a_full_disk_leaves_the_file_as_it_was(path: Path, monkeypatch: pytest.M
     with pytest.raises(ClusterFileError, match="No space left"):
         save_node(draft(path))
     assert ([*path.parent.iterdir()], path.read_text("utf-8")) == ([path], TEXT)
+
+
+@pytest.mark.parametrize(("prefix", "expected"), [("db", "db4"), ("10.0.0.", "db4=10.0.0.4")])
+async def test_a_name_is_written_like_the_addresses_of_the_others(path: Path, prefix: str, expected: str) -> None:
+    file = ClusterFile.decode(TEXT.replace('address = "db', f'address = "{prefix}'), path, PluginLoader(()))
+    shells: Any = SimpleNamespace(on=lambda _: ScriptedShell({"getent": "10.0.0.4 STREAM db4"}))
+    assert await resolve_host(file, shells, "member", "db4") == expected
