@@ -74,6 +74,7 @@ async def test_a_broken_file_leaves_the_former_one_in_use(tmp_path: Path, old: s
         session.file.path.write_text(TEXT.replace(old, new))
         await asyncio.sleep(10)
         [finding] = [finding for finding in (await session.refresh()).findings if finding.code.startswith("cluster-")]
+        assert finding.code == "cluster-file-invalid"
         assert problem in finding.message
         assert not session.make_plan("drain", "app2").refusals
         session.file.path.write_text(TEXT)

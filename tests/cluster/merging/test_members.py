@@ -110,7 +110,7 @@ def test_a_member_that_refuses_connections_is_down_without_a_lag() -> None:
 
 def test_a_configured_member_that_was_never_read_is_unknown() -> None:
     found = merged(view(1), nodes=()).members[1]
-    assert (found.name, found.health, found.reason) == (at(2), Health.UNKNOWN, "not read yet")
+    assert (found.name, found.health, found.reason) == (at(2), Health.UNKNOWN, "not in the cluster file")
 
 
 def test_a_member_missing_in_the_configuration_has_no_vote() -> None:
