@@ -1,11 +1,12 @@
 """The console of `watchkeeper replay`: it never opens a session, so it needs no cluster and no credentials."""
 
+import gc
 from pathlib import Path
 from typing import Never
 
 from console.ports.system.error import OperatorError
 from console.replay.player import ReplayStart
-from console.tui.app import Console
+from console.tui.app import GC_THRESHOLD, Console
 from console.tui.feed import NOT_IN_REPLAY
 from console.tui.replay.feed import ReplayFeed
 from console.tui.themes import ThemeLibrary
@@ -38,6 +39,7 @@ class ReplayConsole(Console):
             self._request_quit(self._file)
 
     async def _follow_session(self) -> None:
+        gc.set_threshold(GC_THRESHOLD)
         if self.replay is not None:
             await self._begin_replay(self.replay)
 
