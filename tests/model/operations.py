@@ -6,6 +6,14 @@ from typing import Any
 
 from msgspec.structs import replace
 
+from console.change.maintenance.operations import (
+    DeleteOldData,
+    MoveData,
+    ResizeOplog,
+    RotateCertificates,
+    SetCompatibility,
+    StoreRetention,
+)
 from console.change.members.operations import ForceReconfigure, Freeze, Reconfigure, StepDown
 from console.change.model.operation import Wait
 from console.change.nodes.operations import ControlService, Resize
@@ -94,13 +102,42 @@ def _turn_service(state: State, operation: ControlService, _: State) -> State:
     if operation.node.startswith("app"):
         return _change_server(state, number, running=starts, says="up" if starts else "down")
     require(number not in state.primaries, "the Primary is stopped without a step-down")
-    return _change_member(state, number, up=starts, newest=starts, recovering=False, stale=False, locked=False)
+    if state.members[number].data == "aside":
+        return _change_member(state, number, up=True, recovering=True, data="old and new")
+    faults = dict.fromkeys(("recovering", "stale", "locked", "silent"), False)
+    return _change_member(state, number, up=starts, newest=starts, **faults)
 
 
 def _resize(state: State, operation: Resize, _: State) -> State:
     require(not _is_running(state, operation.node), f"{operation.node} is resized while it runs")
     cpus = dict(state.cpus) | {operation.node: operation.size.cpus or USUAL_CPUS}
     return replace(state, cpus=tuple((name, count) for name, count in cpus.items() if count != USUAL_CPUS))
+
+
+def _move_data(state: State, operation: MoveData, _: State) -> State:
+    number = parse_number(operation.member)
+    require(not state.members[number].up, "the files of a running member are moved")
+    require(state.members[number].data != "old and new", "data is overwritten")
+    require(operation.back or reference.has_other_majority(state, number, set()), "no majority keeps the data")
+    return _change_member(state, number, data="own" if operation.back else "aside")
+
+
+def _delete_old_data(state: State, operation: DeleteOldData, _: State) -> State:
+    number = parse_number(operation.member)
+    require(state.members[number].data == "old and new", "its only data is deleted")
+    return _change_member(state, number, data="own")
+
+
+def _resize_oplog(state: State, operation: ResizeOplog, _: State) -> State:
+    member = state.members[number := parse_number(operation.member)]
+    hours = member.retention_hours if operation.hours is None else operation.hours
+    require(hours <= (member.stored_hours or 0), "a restart would shorten the oplog")
+    return _change_member(state, number, oplog_bytes=operation.size_bytes or member.oplog_bytes, retention_hours=hours)
+
+
+def _set_compatibility(state: State, operation: SetCompatibility, _: State) -> State:
+    require(all(member.upgraded for member in state.members), "an old member is cut off")
+    return replace(state, compatibility=operation.series)
 
 
 def _step_down(state: State, operation: StepDown, _: State) -> State:
@@ -194,6 +231,12 @@ EFFECTS: dict[type, Callable[[State, Any, State], State]] = {
     DeleteServers: _delete_servers,
     ControlService: _turn_service,
     Resize: _resize,
+    MoveData: _move_data,
+    DeleteOldData: _delete_old_data,
+    ResizeOplog: _resize_oplog,
+    StoreRetention: lambda state, op, _: _change_member(state, parse_number(op.member), stored_hours=op.hours),
+    RotateCertificates: lambda state, op, _: _change_member(state, parse_number(op.member), certificate=op.fingerprint),
+    SetCompatibility: _set_compatibility,
     StepDown: _step_down,
     Freeze: _freeze,
     Reconfigure: _reconfigure,

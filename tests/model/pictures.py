@@ -3,6 +3,8 @@
 from datetime import UTC, datetime
 from functools import cache, lru_cache
 
+from msgspec.structs import replace
+
 from console.cluster.snapshot import (
     Admin,
     AppServer,
@@ -21,6 +23,8 @@ from console.cluster.snapshot import (
     SpareMember,
     WriteConcern,
 )
+from console.cluster.snapshot.inspection import Inspection, InspectionRequest, OldData, Topic
+from plugins.memory.member_files import DATA, OPLOG, RENEWED_CERTIFICATE
 from tests.model.states import B, M, Place, S, State
 
 AT = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
@@ -67,8 +71,27 @@ def picture(state: State) -> Snapshot:
         ),
         nodes=tuple(_node(name, role, runs, dict(state.cpus).get(name, USUAL_CPUS)) for name, role, runs in nodes),
         spare_servers=(_server(len(state.servers), S(), answering),),
+        inspections=(
+            Inspection(request=InspectionRequest(Topic.COMPATIBILITY, ""), problem="" if state.operable else "denied"),
+            *(found for n, m in enumerate(state.members) for found in _inspect(member_name(n), m, state.operable)),
+        ),
         spare_members=(_spare_member(len(state.members)),),
     )
+
+
+@lru_cache(maxsize=4096)
+def _inspect(name: str, m: M, operable: bool | None) -> tuple[Inspection, ...]:
+    served, stored = (replace(RENEWED_CERTIFICATE.served, fingerprint=text) for text in (m.certificate, "new"))
+    facts = {
+        "data": replace(DATA, old_data=OldData.NONE if m.data == "own" else OldData.MOVED),
+        "oplog": replace(
+            OPLOG, size_bytes=m.oplog_bytes, retention_hours=m.retention_hours, stored_hours=m.stored_hours
+        ),
+        "certificate": replace(RENEWED_CERTIFICATE, served=served, stored=stored),
+    }
+    topics = [] if not m.up else [Topic.DATA, Topic.OPLOG, Topic.CERTIFICATE] if operable else [Topic.DATA]
+    requests = [InspectionRequest(Topic.DATA, name, DATA.directory.path), *(InspectionRequest(t, name) for t in topics)]
+    return tuple(Inspection(request=request, age_s=NOW_S, **facts) for request in requests)
 
 
 def _write_concern(state: State) -> WriteConcern | None:
@@ -138,8 +161,10 @@ def _member(number: int, m: M, state: State) -> Member:
         too_stale=m.stale,
         backup_lock=m.locked,
         tags=(("site", m.site),) if m.site else (),
-        version="6.0.5",
-        compatibility="6.0",
+        version="6.0.5" if m.upgraded else "5.0.9",
+        compatibility=state.compatibility,
+        disk_bytes=2**37,
+        disk_used_bytes=2**33,
         process_id=name,
         data_bytes=2**30,
         oplog_full_s=172_800.0,

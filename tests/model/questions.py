@@ -20,7 +20,7 @@ from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from plugins.memory import cluster_file
-from tests.model import reference
+from tests.model import maintenance, reference
 from tests.model.pictures import member_name, picture, server_name
 from tests.model.simulation import Simulation
 from tests.model.states import State
@@ -105,6 +105,22 @@ class Question:
 
 
 @dataclass(frozen=True, kw_only=True)
+class Maintenance(Question):
+    """About a member with data, which first gets these properties."""
+
+    properties: Mapping[str, object] = field(default_factory=dict)
+
+    def list_targets(self, state: State) -> list[tuple[int, str]]:
+        targets = super().list_targets(state) if len(state.members) > 1 or not self.properties else []
+        return [(number, name) for number, name in targets if not state.members[number].arbiter]
+
+    def ask(self, state: State, snapshot: Snapshot, number: int, target: str, tally: Tally) -> None:
+        members = (replace(m, **self.properties) if n == number else m for n, m in enumerate(state.members))
+        state = replace(state, members=tuple(members))
+        super().ask(state, picture(state), number, target if find_action(self.action).needs_target else "", tally)
+
+
+@dataclass(frozen=True, kw_only=True)
 class WhatIf(Question):
     """The grade of a loss."""
 
@@ -156,6 +172,12 @@ TABLE = (
     Question("start", "server", reference.start_server),
     Question("resize", "member", reference.turn_member, {"cpus": 2}),
     Question("resize", "server", reference.turn_server, {"cpus": 2}),
+    Maintenance("resync", "member", maintenance.resync),
+    Maintenance("delete-old-data", "member", maintenance.delete_old_data, properties={"data": "old and new"}),
+    Maintenance("resize-oplog", "member", maintenance.enlarge_oplog, {"size": "4GiB", "hours": 72}),
+    Maintenance("rotate-certificates", "member", maintenance.rotate_certificates),
+    Maintenance("raise-compatibility", "member", maintenance.raise_compatibility, properties={"upgraded": False}),
+    Question("raise-compatibility", "set", maintenance.raise_compatibility),
     WhatIf("what if lost", "member", reference.grade_of_lost_member, assume=with_member_down),
     WhatIf("what if removed", "member", reference.grade_of_removed_member, assume=with_member_removed),
     WhatIf("what if lost", "server", reference.grade_of_lost_server, assume=with_server_in_maint),

@@ -120,7 +120,7 @@ def turn_member(state: State, target: int) -> str:
         return "it is already down"
     if away.locked:
         return "it is locked for a backup"
-    if any(_breaks_default(away, _left(state, {target} | gone)) for gone in (_find_outdated(state), set())):
+    if is_needed_for_default(state, target):
         return "the default write concern needs it"
     if not away.votes and not away.priority:
         return YES  # no vote, cannot become Primary
@@ -136,6 +136,18 @@ def turn_member(state: State, target: int) -> str:
     if not all(m.up and m.lately and (m.newest or m.arbiter) for m in others if _votes(m)):
         return "not every other voter is healthy and caught up"
     return YES if _left(state, {target}).takes_majority_writes else "writes would stop"
+
+
+def is_needed_for_default(state: State, target: int) -> bool:
+    member = state.members[target]
+    return any(_breaks_default(member, _left(state, {target} | gone)) for gone in (_find_outdated(state), set()))
+
+
+def has_other_majority(state: State, target: int, gone: Set[int]) -> bool:
+    """Whether a majority without the target is known to get the newest writes."""
+    running = {n: replace(m, lately=m.lately and n != target) for n, m in _find_running(state, gone).items()}
+    followers = _list_followers(running, state.primaries[0]) if state.primaries else []
+    return sum(_votes(m) and m.newest and m.lately for m in followers) >= _majority(state.members)
 
 
 def stop_member(state: State, target: int) -> str:

@@ -4,6 +4,7 @@ from functools import lru_cache
 
 from msgspec.structs import replace
 
+from console.change.maintenance.data_proofs import MemberResynced
 from console.change.members.configuration_proofs import MemberSynced
 from console.change.members.operations import ForceReconfigure, StepDown
 from console.change.model.plan import Plan, Step
@@ -60,6 +61,8 @@ class Simulation:
                 self._roll_back(state, number)
 
     def _roll_back(self, state: State, last: int) -> None:
+        if any(member.data == "old and new" for member in state.members):
+            return  # a resync announces that it is final once the member has started
         for number in range(last, 0, -1):
             if (state, number) in self._rolled_back:
                 return
@@ -96,7 +99,7 @@ def _take_step(initial: State, before: State, step: Step) -> tuple[State, ...]:
     _check_clients(initial, before, after, rolls_back=False)
     if isinstance(step.proof, NoSessions):
         after = finish_requests(after, step.proof.entries)
-    elif isinstance(step.proof, MemberSynced):
+    elif isinstance(step.proof, MemberSynced | MemberResynced):
         after = finish_sync(after, step.proof.member)
     outcomes = [after]
     if isinstance(step.op, StepDown):
@@ -161,5 +164,6 @@ def _list_settings(state: State) -> tuple[object, ...]:
         },
         {number for number, server in servers if not server.running},
         [(member.up, member.votes, member.priority, member.frozen) for member in state.members if not member.removed],
+        [(m.data == "aside", m.oplog_bytes, m.retention_hours, m.stored_hours) for m in state.members if not m.removed],
         state.cpus,
     )

@@ -39,6 +39,14 @@ class M(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=T
     locked: bool = False
     """Locked for a backup."""
     frozen: bool = False
+    data: Literal["own", "aside", "old and new"] = "own"
+    """What its data directory holds."""
+    oplog_bytes: int = 2**31
+    retention_hours: float = 0.0
+    stored_hours: float | None = None
+    certificate: str = "old"
+    upgraded: bool = True
+    """It runs the series after the set's first compatibility version."""
     removed: bool = False
     """It only keeps the numbers of the other members valid."""
     site: str = ""
@@ -101,6 +109,7 @@ class State(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaul
     servers: tuple[S, ...] = ()
     balancers: tuple[B, ...] = ()
     term: int = 9
+    compatibility: str = "5.0"
     cpus: tuple[tuple[str, float], ...] = ()
     """Of the nodes that do not have the usual number."""
 

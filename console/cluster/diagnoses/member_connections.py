@@ -76,6 +76,7 @@ def detect_expired_certificate(snapshot: Snapshot) -> Iterator[Finding]:
 @diagnosis(
     "certificate-expiring",
     warning=Rank.RISK + 3,
+    step="replace the certificate of {subject}",
     preferred_steps=(lambda finding, _: suggest_action("rotate-certificates", finding.subject),),
     advice="replace the file, then run `rotate-certificates MEMBER`",
 )

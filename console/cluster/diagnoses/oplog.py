@@ -29,6 +29,7 @@ def _suggest_resize(_: Finding, snapshot: Snapshot) -> NextStep | None:
     "oplog-window-short",
     warning=Rank.RISK + 20,
     info=Rank.NOTICE + 40,
+    step="resize-oplog",
     preferred_steps=(_suggest_resize,),
     advice="`resize-oplog MEMBER --hours 24` for each member",
 )

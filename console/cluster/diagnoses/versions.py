@@ -12,6 +12,7 @@ MANUAL_SECTION = "Replica set"
 @diagnosis(
     "compatibility-version-behind",
     warning=Rank.RISK + 85,
+    step="raise-compatibility",
     preferred_steps=(lambda *_: NextStep(label="raise-compatibility", action="raise-compatibility"),),
     advice="once you no longer need a downgrade, run `raise-compatibility`",
 )
@@ -35,6 +36,7 @@ def detect_old_compatibility_version(snapshot: Snapshot) -> Iterator[Finding]:
 @diagnosis(
     "version-end-of-life",
     warning=Rank.RISK + 90,
+    step="upgrade-mongodb",
     preferred_steps=(lambda *_: NextStep(label="upgrade-mongodb", runbook="upgrade-mongodb"),),
     advice="the runbook `upgrade-mongodb`, one series at a time",
 )

@@ -1,0 +1,52 @@
+"""The reference for maintenance of members, from MongoDB's manual.
+
+- A member without data votes, but acknowledges nothing until its initial sync ends. Acknowledged writes are safe if a
+  majority has them without it. (Resync a Member of a Replica Set)
+- The feature compatibility version is raised only when all members run the new version. (Upgrade a Replica Set)
+- Oplog and certificate are changed on one running member with data. (replSetResizeOplog, rotateCertificates)
+"""
+
+from tests.model import reference
+from tests.model.reference import YES
+from tests.model.states import State
+
+
+def resync(state: State, target: int) -> str:
+    member = state.members[target]
+    if not (member.up and member.lately) or member.locked or target in state.primaries:
+        return "it is not a running secondary, or is locked"
+    if not _has_one_primary(state):
+        return "there is no single Primary"
+    if reference.is_needed_for_default(state, target):
+        return "the default write concern needs it"
+    return YES if reference.has_other_majority(state, target, {target}) else "no majority of others has the data"
+
+
+def delete_old_data(state: State, target: int) -> str:
+    if not state.members[target].up:
+        return "its directory cannot be identified"
+    return YES if reference.has_other_majority(state, target, set()) else "no majority of others has the data"
+
+
+def rotate_certificates(state: State, target: int) -> str:
+    member = state.members[target]
+    serves = member.up and member.lately and not member.recovering
+    return YES if serves and state.operable else "it does not serve, or we lack the privilege"
+
+
+def enlarge_oplog(state: State, target: int) -> str:
+    return "it is locked for a backup" if state.members[target].locked else rotate_certificates(state, target)
+
+
+def raise_compatibility(state: State, _: int) -> str:
+    if not _has_one_primary(state) or not state.operable:
+        return "there is no single Primary, or we lack the privilege"
+    for member in state.members:
+        replicates = member.arbiter or (member.newest and not member.recovering)
+        if not (member.up and member.lately and replicates and member.upgraded) or member.locked:
+            return "a member is old, or could not follow"
+    return YES
+
+
+def _has_one_primary(state: State) -> bool:
+    return len(state.primaries) == 1 and state.members[state.primaries[0]].lately
