@@ -222,7 +222,7 @@ def _format_limits(size_bytes: int | None, hours: float | None) -> str:
 def _read_settings(snapshot: Snapshot, target: str, given: Mapping[str, Value]) -> CurrentSettings:
     oplog = snapshot.get_inspection(InspectionRequest(Topic.OPLOG, target)).oplog
     if oplog is None:
-        return {p.name: CurrentSetting(value=p.default, range_hint="", display_text="unknown") for p in PARAMETERS}
+        return {p.name: CurrentSetting(value="", range_hint="", display_text="unknown") for p in PARAMETERS}
     return {
         "size": CurrentSetting(value=oplog.size_bytes, range_hint="at least 990 MiB"),
         "hours": CurrentSetting(value=oplog.retention_hours, range_hint="kept even beyond the size; 0: none"),

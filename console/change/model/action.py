@@ -188,7 +188,9 @@ class Action(Immutable, kw_only=True):
         settings = self.read_settings(snapshot, target, {})
         if settings.keys() & given.keys():
             return dict(given)
-        return {**{name: setting.value for name, setting in settings.items()}, **given}
+        defaults = {parameter.name: parameter.default for parameter in self.parameters}
+        current = {name: defaults[name] if setting.value == "" else setting.value for name, setting in settings.items()}
+        return {**current, **given}
 
     def parse_parameters(self, given: Mapping[str, Value]) -> dict[str, Value]:
         """Every parameter's value, defaults filled in. Raises PlanError."""

@@ -32,7 +32,7 @@ async def find_service(
 
 async def _read_options(shell: api.Shell, service: Service) -> dict[str, str]:
     """From the command line and the configuration file; without defaults if that file cannot be read."""
-    import yaml  # type: ignore[import-untyped]  # here, because only `init` needs it
+    import yaml  # here, because only `init` needs it
 
     running = await read_output(shell, "cat", f"/proc/{service.process_id}/cmdline") if service.process_id else ""
     arguments = running.split("\0") if running else service.arguments
