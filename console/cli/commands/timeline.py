@@ -82,9 +82,11 @@ def format_timeline(rows: Sequence[Incident], *, with_events: bool = False) -> I
     for row in rows:
         yield f"{format_time(row.started_at)}: {row.summary}"
         events = present_events(row) if with_events or not row.is_failure else []
+        label = ""
         for detail in (*present_incident(row), *events):
             if detail.value != row.summary:
-                yield f"  {detail.label:<12}  {detail.value}"
+                yield f"  {detail.label if detail.label != label else '':<12}  {detail.value}"
+                label = detail.label
     if not rows:
         yield NO_ROWS
 

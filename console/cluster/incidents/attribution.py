@@ -54,16 +54,20 @@ def _is_related(problem: Problem, incident: Incident, snapshot: Snapshot) -> boo
 
 def _explains(problem: Problem, incident: Incident, level: Level, snapshot: Snapshot) -> bool:
     """Whether the problem is the cause of an incident of which only consequences are known."""
-    if snapshot.at - min(other.started_at for other in incident.problems) > CAUSE_DELAY:
+    noticed_at = min(other.started_at for other in incident.problems)
+    if snapshot.at - noticed_at > CAUSE_DELAY:
         return False
+    lasts = any(other.ended_at is None for other in incident.problems)
     if problem.tier == "replica_set":
-        lasts = any(other.ended_at is None for other in incident.problems)
-        return level is Level.REPLICA_SET or (lasts and _lacks_writes(snapshot))
-    return level is Level.REQUESTS or any(_failed_together(problem, p) for p in incident.problems if p.level is level)
+        primary, written_at = snapshot.replica_set.primary, snapshot.replica_set.facts.last_acknowledged_at
+        stops_writes = _lacks_writes(snapshot) or (primary is not None and primary.name == problem.subject)
+        return level is Level.REPLICA_SET or (stops_writes and (written_at <= noticed_at if written_at else lasts))
+    causes = (other for other in incident.problems if other.level is level)
+    return lasts and (level is Level.REQUESTS or any(_failed_together(problem, cause) for cause in causes))
 
 
 def _failed_together(problem: Problem, other: Problem) -> bool:
-    if other.ended_at is not None:
+    if other.ended_at is not None and Level.NODE in (problem.level, other.level):
         return False
     is_near = problem.tier == other.tier or (bool(problem.domain) and problem.domain == other.domain)
     return problem.subject == other.subject or (is_near and problem.started_at - other.started_at <= SIMULTANEOUS)

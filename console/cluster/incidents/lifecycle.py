@@ -4,7 +4,8 @@ from datetime import datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.cluster.incidents.incident import Cause, Incident, Problem
+from console.cluster.incidents.attribution import CAUSE_DELAY
+from console.cluster.incidents.incident import Cause, Incident, Level, Problem
 from console.cluster.incidents.problems import UNCERTAIN_CODES, rank_problem
 from console.cluster.snapshot import Snapshot
 
@@ -32,14 +33,14 @@ def is_relapse(problem: Problem, incident: Incident) -> bool:
 
 
 def is_uncertain(incident: Incident) -> bool:
-    """Whether missing answers explain all of it."""
-    return all(problem.code in (*UNCERTAIN_CODES, "quorum-lost") for problem in incident.problems)
+    """Whether missing answers or heartbeats explain all of it."""
+    return all(problem.code in (*UNCERTAIN_CODES, "quorum-lost", "members-cut-off") for problem in incident.problems)
 
 
 def is_confirmed(incident: Incident, now: datetime) -> bool:
     """Whether it is a failure, and not a late answer or an orderly election."""
     longest = max(abs((problem.ended_at or now) - problem.started_at) for problem in incident.problems)
-    if not incident.is_start_known and not is_uncertain(incident):
+    if incident.is_remembered or not (incident.is_start_known or is_uncertain(incident)):
         return True
     if is_uncertain(incident):
         return longest >= MIN_SILENCE
@@ -52,6 +53,9 @@ def find_end(incident: Incident, snapshot: Snapshot) -> datetime | None:
     """When its last problem ended; None if it is too early to close it."""
     ends = [problem.ended_at for problem in incident.problems if problem.ended_at]
     if len(ends) < len(incident.problems) or any(part.ended_at is None for part in incident.interruptions):
+        return None
+    awaits_cause = all(problem.level >= Level.APPLICATION for problem in incident.problems)
+    if awaits_cause and abs(snapshot.at - min(problem.started_at for problem in incident.problems)) < CAUSE_DELAY:
         return None
     awaits_first_write = bool(incident.takeovers) and snapshot.service.writes.pending
     if abs(snapshot.at - max(ends)) < QUIET_PERIOD * (3 if awaits_first_write else 1):

@@ -12,6 +12,7 @@ from console.cluster.text import join_names
 
 MAJOR_CODES = ("quorum-lost", "all-balancers-down")
 MAX_NAMES = 4
+BRIEF_S = 5.0
 
 
 def make_id(at: datetime, subject: str) -> str:
@@ -28,7 +29,7 @@ def name_incident(incident: Incident) -> Incident:
     """The incident with the cause, consequences and start that follow from its problems."""
     causes = _select_causes(incident.problems)
     keys = {problem.key for problem in causes}
-    effects = (p for p in incident.problems if p.key not in keys and p.code not in INTERRUPTION_CODES)
+    effects = (p for p in incident.problems if p.key not in keys and _is_worth_listing(p))
     consequences = [
         Consequence(at=min(p.started_at for p in group), text=text, is_major=group[0].code in MAJOR_CODES)
         for text, group in _group_by_wording(effects)
@@ -46,6 +47,12 @@ def describe_takeover(takeover: Takeover) -> str:
     if not takeover.member:
         return "a Primary was elected"
     return f"{takeover.member} {'was elected again' if takeover.is_reelection else 'took over'}"
+
+
+def _is_worth_listing(problem: Problem) -> bool:
+    """A member that starts lacks heartbeats for a moment; interruptions are shown as the impact."""
+    is_brief = problem.ended_at is not None and (problem.ended_at - problem.started_at).total_seconds() < BRIEF_S
+    return problem.code not in INTERRUPTION_CODES and not (is_brief and problem.code == "members-cut-off")
 
 
 def _select_causes(problems: Iterable[Problem]) -> list[Problem]:

@@ -52,7 +52,7 @@ PROBLEM_TYPES = {
     "only-backup-serving": _ProblemType(Level.REQUESTS, "app", "only backup servers in service in {}"),
     "pool-saturated": _ProblemType(Level.REQUESTS, "app", "overload in {}", needs_critical=True),
     "requests-failing": _ProblemType(Level.REQUESTS, "app", "errors in {}"),
-    "address-failing": _ProblemType(Level.REQUESTS, "balancer", "probes of {} failed"),
+    "address-failing": _ProblemType(Level.REQUESTS, "balancer", "probes of {} failed", needs_critical=True),
     "requests-interrupted": _ProblemType(Level.REQUESTS, "cluster", "unknown cause"),
     "requests-stopped": _ProblemType(Level.REQUESTS, "cluster", "unknown cause"),
 }

@@ -6,7 +6,9 @@ from datetime import UTC, datetime, timedelta
 from msgspec.structs import replace
 
 from console.cluster.incidents.incident import Interruption, ServiceName, UnobservedPeriod
+from console.cluster.service.meter import MAX_WINDOW_S
 from console.cluster.snapshot import Health, Result, Snapshot
+from console.cluster.snapshot.past import FailurePeriod
 
 MIN_RECOVERY = timedelta(seconds=3)
 """A shorter success does not end an interruption."""
@@ -102,6 +104,7 @@ class RequestTimer(Timer):
         """These results count as a failure."""
         super().__init__()
         self._results = results
+        self._previous_end: datetime | None = None
 
     def _is_failing(self, snapshot: Snapshot) -> bool:
         return snapshot.service.requests.result in self._results
@@ -113,12 +116,7 @@ class RequestTimer(Timer):
         return not is_first_reading and any(balancer.health is Health.UP for balancer in snapshot.balancers)
 
     def _apply_evidence(self, interruption: Interruption, snapshot: Snapshot) -> Interruption:
-        periods = [
-            period
-            for period in snapshot.service.request_failures
-            if self._noticed_at - DETECTION_DELAY <= period.start[1] <= self._failing_at
-            and (period.end is None or period.end[1] >= self._noticed_at - MIN_RECOVERY)
-        ]
+        periods = list(filter(self._is_related, snapshot.service.request_failures))
         if not periods or interruption.is_minimum:
             return interruption
         if snapshot.at - self._noticed_at <= DETECTION_DELAY:
@@ -133,7 +131,24 @@ class RequestTimer(Timer):
         after, before = _narrow_end(ends)
         is_exact = before - after <= MAX_READING_DISTANCE and snapshot.at - before <= DETECTION_DELAY
         is_measured = self._is_start_measured and is_exact and any(period.is_measured for period in periods)
+        if after <= interruption.started_at:  # too short for the readings
+            return replace(interruption, ended_at=max(before, interruption.started_at))
         return replace(interruption, ended_at=_round(after + (before - after) / 2), is_measured=is_measured)
+
+    def _is_related(self, period: FailurePeriod) -> bool:
+        """A few errors may be counted long before they are too many."""
+        delay = (
+            timedelta(seconds=MAX_WINDOW_S)
+            if period.is_measured and Result.PARTLY in self._results
+            else DETECTION_DELAY
+        )
+        earliest = max(self._noticed_at - delay, self._previous_end or self._noticed_at - delay)
+        is_current = period.end is None or period.end[1] >= self._noticed_at - MIN_RECOVERY
+        return is_current and earliest <= period.start[1] <= self._failing_at
+
+    def _start(self, now: datetime) -> Interruption:
+        self._previous_end = self.latest.ended_at if self.latest else None
+        return super()._start(now)
 
 
 def _narrow_start(bounds: Sequence[tuple[datetime, datetime]]) -> tuple[datetime, datetime]:

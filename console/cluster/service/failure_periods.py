@@ -8,8 +8,8 @@ from console.cluster.snapshot.past import FailurePeriod
 from console.cluster.views import BalancerView
 
 MIN_FAILED_SHARE = min(share for _, share in FAILURE_LIMITS)
-MIN_RECOVERY_S = 3.0
-"""Failures that return sooner continue their period."""
+MIN_RECOVERY_S, MIN_COUNTED_RECOVERY_S = 3.0, 8.0
+"""Failures that return sooner continue their period. Requests that time out are counted in bursts."""
 RETENTION_S = 40.0
 """With little traffic, the answer on requests follows the last error only after half a minute."""
 
@@ -30,7 +30,8 @@ class _Readings:
 
     def add_failure(self, at_s: float, counted_since_s: float | None = None) -> None:
         """A probe fails at one moment; a counter shows failures at any time since its previous reading."""
-        if self.start is None or (self.end and at_s - self.end[1] > MIN_RECOVERY_S):
+        recovery_s = MIN_COUNTED_RECOVERY_S if counted_since_s else MIN_RECOVERY_S
+        if self.start is None or (self.end and at_s - self.end[1] > recovery_s):
             after_s = counted_since_s or self._succeeded_s
             self.start = None if after_s is None else (min(after_s, at_s), at_s)
         self.end, self._last_failure = None, (counted_since_s, at_s) if counted_since_s else (at_s, None)

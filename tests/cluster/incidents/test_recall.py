@@ -4,9 +4,9 @@ import pytest
 from msgspec.structs import replace
 
 from console.cluster.incidents.tracker import IncidentTracker
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.past import AutomaticRestart, MemberHistory, PastElection, SetHistory
-from tests.cluster.incidents.series import at, fail_over, feed, list_failures, list_titles
+from tests.cluster.incidents.series import at, fail_over, feed, kill, list_failures, list_titles
 from tests.cluster.pictures import calm, primary_lost, with_balancer, with_node, with_pools
 
 DB1, DB2, DB3 = (member.address for member in calm().replica_set.members)
@@ -33,6 +33,13 @@ def test_a_member_that_is_still_down_gets_its_past() -> None:
     down = remember(fail_over(), MemberHistory(address=DB1, lost_at=at(8)))
     [incident] = feed((2, fail_over()), (20, down), start_s=80).incidents
     assert (incident.summary, incident.started_at, incident.is_open) == (SUMMARY, at(9), True)
+
+
+def test_one_read_shows_since_when_a_server_is_down() -> None:
+    down = with_pools(kill(calm(), "app3"), "app3", check=Health.DOWN, failures=1, downtime_s=40, changed_s=40)
+    [incident] = feed((1, remember(down, election=None))).incidents
+    assert (incident.title, incident.is_open) == ("app3 failed", True)
+    assert at(-42) < incident.started_at <= at(-40)
 
 
 def test_an_observed_failover_is_not_added_again() -> None:

@@ -39,6 +39,15 @@ def test_a_hung_primary_names_the_incident_although_servers_fail_first() -> None
     assert incident.ended_at == at(24)
 
 
+@pytest.mark.parametrize(("written_s", "count"), [(9, 1), (18, 2)])
+def test_brief_failures_of_servers_follow_from_the_primary_only_if_writes_had_stopped(
+    written_s: int, count: int
+) -> None:
+    blips = [(1, kill(calm(), name, reason="HTTP 503")) for name in ("app2", "app1")]
+    lost = set_facts(primary_lost(), last_acknowledged_at=at(written_s))
+    assert len(feed(HEALTHY, *blips, (7, calm()), (5, lost)).incidents) == count
+
+
 def test_writes_are_timed_from_the_last_acknowledged_one_to_the_next() -> None:
     probed = set_facts(calm(), write_probe=WriteProbe(latency_ms=2.0, age_s=3.0))
     lost = set_facts(primary_lost(), last_acknowledged_at=at(7.5))
