@@ -64,6 +64,7 @@ class Recorder:
         self._has_own_incidents = False
         """The tracker continues the stored incidents, and no other process has written since."""
         self._ready = asyncio.Event()
+        self._preview: asyncio.Task[None] | None = None
         self._task: asyncio.Task[None] | None = None
 
     @property
@@ -82,6 +83,7 @@ class Recorder:
     def observe(self, snapshot: Snapshot | None = None) -> None:
         """Take the next snapshot. The session passes on those that it makes anyway, because each takes CPU time."""
         if not self._ready.is_set():
+            self._preview = self._preview or asyncio.create_task(self._show_stored())
             return
         try:
             snapshot = self.snapshot = snapshot or self._session.snapshot
@@ -96,8 +98,8 @@ class Recorder:
 
     async def aclose(self) -> None:
         self._ready.clear()
-        if self._task:
-            self._task.cancel()
+        for task in filter(None, (self._task, self._preview)):
+            task.cancel()
         await self.queue.close(self.snapshot if self.is_enabled else None)
 
     def _publish(self, changed: tuple[Incident, ...]) -> None:
@@ -120,6 +122,13 @@ class Recorder:
                 await self._load_incidents()  # otherwise an open incident of the former writer would be stored twice
             if not is_urgent or self.snapshot is previous:
                 self.observe()
+
+    async def _show_stored(self) -> None:
+        """The first complete read can take seconds, in which the timeline must not be empty."""
+        with suppress(RecordingError):
+            stored = await asyncio.to_thread(self.recording.read_incidents)
+            if not self._ready.is_set():
+                self.tracker = IncidentTracker(stored)
 
     async def _load_incidents(self) -> None:
         is_writer = self.is_enabled and await self.queue.try_lock()

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 
 from console.cluster.incidents.incident import OperatorAction, Problem
-from console.cluster.snapshot import Lease, Snapshot
+from console.cluster.snapshot import Health, Lease, Snapshot
 from console.cluster.snapshot.activity import Activity, read_old_activity
 
 EFFECT_DELAY = timedelta(seconds=15)
@@ -18,6 +18,7 @@ class PlannedStops:
         self._stops: dict[str, tuple[datetime, Activity]] = {}
         """By node: when its change was last seen running."""
         self._down: set[str] = set()
+        self._outdated: set[tuple[str, datetime]] = set()
 
     def update(self, snapshot: Snapshot, own: Activity | None, problems: Iterable[Problem]) -> set[str]:
         """The nodes whose problems are planned; `own` is the change that this console runs."""
@@ -31,7 +32,17 @@ class PlannedStops:
             if is_back or (abs(snapshot.at - seen_at) > EFFECT_DELAY and not stays_stopped):
                 del self._stops[name]
         self._down = (self._down | down) & self._stops.keys()
-        return {*self._stops, *(hold.target for hold in snapshot.holds if hold.stopped)}
+        return {*self._stops, *self._list_held(snapshot)}
+
+    def _list_held(self, snapshot: Snapshot) -> set[str]:
+        """The note of a stop explains nothing once its node has been started by other means."""
+        stops = {(hold.target, hold.stop.since) for hold in snapshot.holds if hold.stop}
+        self._outdated &= stops
+        for name, since in stops:
+            part = snapshot.member(name) or snapshot.balancer(name) or snapshot.app_server(name)
+            if part and part.health is Health.UP and name not in self._stops and snapshot.at - since > EFFECT_DELAY:
+                self._outdated.add((name, since))
+        return {name for name, _ in stops - self._outdated}
 
 
 def find_running_action(snapshot: Snapshot) -> OperatorAction | None:

@@ -8,7 +8,7 @@ from console.cluster.events.changes import ChangeTracker
 from console.cluster.incidents.incident import Incident
 from console.cluster.incidents.tracker import MAX_PARTS, IncidentTracker
 from console.cluster.merging.observation_store import judge_snapshot
-from console.cluster.snapshot import ConsoleState, Health, Lease, MemberState, Snapshot, WriteProbe
+from console.cluster.snapshot import Admin, ConsoleState, Health, Hold, Lease, MemberState, Snapshot, WriteProbe
 from console.cluster.snapshot.activity import Activity, Effect
 from tests.cluster.incidents.series import at, fail_over, feed, kill, list_failures, list_titles, set_facts
 from tests.cluster.pictures import calm, failing, primary_lost, unknown, with_member
@@ -157,6 +157,12 @@ def test_a_clock_that_is_set_back_gives_no_negative_length() -> None:
 def test_a_planned_stop_is_no_incident_even_if_its_lease_is_read_late() -> None:
     down = kill(calm(), "db3")
     assert feed(HEALTHY, (1, down), (3, add_lease(down, "stop", "db3")), (60, down)).incidents == ()
+
+
+def test_the_note_of_a_stop_does_not_hide_a_later_failure() -> None:
+    holds = (Hold(target="db3", admin=Admin.MAINT, owner="ann", reason="", since=at(0), until=None, stopped=True),)
+    up, down = replace(calm(), holds=holds), replace(kill(calm(), "db3"), holds=holds)
+    assert [incident.started_at for incident in feed((30, down), (30, up), (5, down)).incidents] == [at(60)]
 
 
 def test_a_node_that_does_not_return_from_a_restart_is_an_incident() -> None:
