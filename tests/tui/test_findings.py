@@ -71,4 +71,4 @@ async def test_a_short_oplog_opens_the_plan_for_its_member() -> None:
         assert "resize-oplog db2" in shown(pilot, "whole")
         await pilot.press("enter")
         await pilot.pause()
-        assert "Resize the oplog of db2" in shown(pilot, "title")
+        assert "resize-oplog db2" in shown(pilot, "title")
