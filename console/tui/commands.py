@@ -151,6 +151,7 @@ COMMANDS = (
         "connections",
         "Show or hide a member's lines about connections",
         "screen.toggle_connections",
+        False,
     ),
     Command("logs.search", "slash", "search", "Search for text", "screen.search"),
     Command("logs.next", "n", "next match", "Go to the next match", "screen.go_to_match(1)"),

@@ -182,7 +182,9 @@ TOLD: dict[str, tuple[RawOutput | None, LogTail, Steps]] = {
     ),
     "logs-incomplete": (
         None,
-        replace(log(*MONGOD), records=tuple(map(parse_log_line, MONGOD)), hides_connections=True, note=FROM_MEMORY),
+        replace(
+            log(*MONGOD[2:]), records=tuple(map(parse_log_line, MONGOD[2:])), hides_connections=True, note=FROM_MEMORY
+        ),
         telling("logs", "replica_set", "db2"),
     ),
     "logs-refused": (None, log(problem=NO_RIGHT), telling("logs", "app", "app1")),
