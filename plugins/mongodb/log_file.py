@@ -4,10 +4,11 @@ from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 
-from console.api import MALFORMED, Permission, Shell, ShellError
+from console.api import Permission, Shell, ShellError
 from plugins._shared.host.output import get_message
-from plugins._shared.host.processes import ProcessListError, find_option_values, list_processes
+from plugins._shared.host.processes import ProcessListError, list_processes
 from plugins._shared.host.sudo import SudoCommand, list_sudo_permissions
+from plugins._shared.mongod_options import DEFAULT_CONFIG, parse_arguments, parse_config
 
 from .log import CONNECTION_PATTERN
 from .uri import DEFAULT_PORT
@@ -15,7 +16,7 @@ from .uri import DEFAULT_PORT
 COMMAND_TIMEOUT_S = 8.0
 SEARCHED_LINES = 20_000
 """Part of the rule for sudo, so it must not change. A short client writes about 20 lines."""
-PACKAGE_ARGUMENTS = ("--config", "/etc/mongod.conf")
+PACKAGE_ARGUMENTS = ("--config", DEFAULT_CONFIG)
 EXIT_DENIED = 77
 READ_SCRIPT = f"""path=$1 hidden=$2 lines=$3; shift 3
 if [ ! -r "$path" ] && {{ [ -e "$path" ] || [ ! -x "${{path%/*}}" ]; }}; then
@@ -67,29 +68,11 @@ class LogFile:
 
     async def _read_path_option(self, arguments: Sequence[str]) -> str | None:
         """The log path of a command line; None if it has another port."""
-        words = [word for argument in arguments for word in argument.split("=", 1)]
-
-        def get_option(name: str) -> str:
-            return next(iter(find_option_values(words, name)), "")
-
-        config_path = get_option("--config") or get_option("-f")
-        config = (await self._run(["cat", config_path])).stdout if config_path.startswith("/") else ""
-        if (get_option("--port") or find_setting(config, "net", "port") or str(DEFAULT_PORT)) != str(self._port):
-            return None
-        return get_option("--logpath") or find_setting(config, "systemLog", "path")
+        options = parse_arguments(arguments)
+        if options.get("--config", "").startswith("/"):
+            options = (parse_config((await self._run(["cat", options["--config"]])).stdout) or {}) | options
+        return options.get("--logpath", "") if options.get("--port", str(DEFAULT_PORT)) == str(self._port) else None
 
 
 def make_tail_argv(path: str) -> tuple[str, ...]:
     return "tail", "-n", str(SEARCHED_LINES), path
-
-
-def find_setting(config: str, section: str, name: str) -> str:
-    """A value in the text of a mongod.conf; empty if it is missing, or the text is not understood."""
-    import yaml  # here, to start the console faster
-
-    try:
-        settings = yaml.load(config, yaml.BaseLoader)
-        value = settings.get(f"{section}.{name}") or settings[section][name]
-    except (yaml.YAMLError, *MALFORMED):
-        return ""
-    return value if isinstance(value, str) else ""

@@ -1,16 +1,14 @@
 """The service of a member, and the paths of its data and log."""
 
 from collections.abc import Sequence
-from contextlib import suppress
-from itertools import pairwise
 
 from console import api
+from plugins._shared.mongod_options import DEFAULT_CONFIG, parse_arguments, parse_config
 
 from .services import Service, read_output
 
 PROGRAMS = r"mongo|mongod|mongodb|psmdb|percona-server-mongodb|mongodb-(community|enterprise)-server"
-DEFAULT_PORT, DEFAULT_CONFIG, DEFAULT_DATA_PATH = 27017, "/etc/mongod.conf", "/data/db"
-CONFIG_KEYS = {"--port": ("net", "port"), "--dbpath": ("storage", "dbPath"), "--logpath": ("systemLog", "path")}
+DEFAULT_PORT, DEFAULT_DATA_PATH = 27017, "/data/db"
 
 
 async def find_service(
@@ -32,17 +30,12 @@ async def find_service(
 
 async def _read_options(shell: api.Shell, service: Service) -> dict[str, str]:
     """From the command line and the configuration file; without defaults if that file cannot be read."""
-    import yaml  # here, because only `init` needs it
-
     running = await read_output(shell, "cat", f"/proc/{service.process_id}/cmdline") if service.process_id else ""
     arguments = running.split("\0") if running else service.arguments
-    options = dict(pairwise(part for argument in arguments for part in argument.split("=", 1)))
+    options = parse_arguments(arguments)
     defaults = {"--port": str(DEFAULT_PORT), "--dbpath": DEFAULT_DATA_PATH}
-    path = options.get("--config") or options.get("-f") or (DEFAULT_CONFIG if "$OPTIONS" in arguments else "")
+    path = options.get("--config") or (DEFAULT_CONFIG if "$OPTIONS" in arguments else "")
     if not path:
         return options if service.plugin == "systemd" else defaults | options
-    with suppress(yaml.YAMLError, RecursionError, *api.MALFORMED):
-        config = yaml.safe_load(await read_output(shell, "cat", "--", service.to_host_path(path)))
-        values = {option: (config.get(section) or {}).get(key) for option, (section, key) in CONFIG_KEYS.items()}
-        return defaults | {key: str(value) for key, value in values.items() if isinstance(value, str | int)} | options
-    return options
+    config = parse_config(await read_output(shell, "cat", "--", service.to_host_path(path)))
+    return options if config is None else defaults | config | options

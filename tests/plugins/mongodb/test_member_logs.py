@@ -13,7 +13,8 @@ from pymongo.errors import AutoReconnect
 from console.api import Context, MemberLog, NodeLine, ShellError
 from console.ports.inspection.logs import find_new_lines
 from plugins._shared.host.local import LocalShell
-from plugins.mongodb.log_file import LogFile, find_setting
+from plugins._shared.mongod_options import parse_config
+from plugins.mongodb.log_file import LogFile
 from plugins.mongodb.member_logs import MemberLogs
 
 pytestmark = pytest.mark.real_time
@@ -74,7 +75,7 @@ def test_the_path_is_that_of_the_process_with_the_members_port(
 
 @pytest.mark.parametrize("config", ["", "[", "systemLog: 1", "- a", "systemLog: {path: {__exec: x}}"])
 def test_a_configuration_that_is_not_understood_has_no_path(config: str) -> None:
-    assert find_setting(config, "systemLog", "path") == ""
+    assert not parse_config(config)
 
 
 def test_following_repeats_nothing_if_a_line_is_merged_before_the_last_one() -> None:
