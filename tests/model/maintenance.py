@@ -17,6 +17,8 @@ def resync(state: State, target: int) -> str:
         return "it is not a running secondary, or is locked"
     if not _has_one_primary(state):
         return "there is no single Primary"
+    if not reference.keeps_primary(state, {target}):
+        return "the Primary would not reach a majority"
     if reference.is_needed_for_default(state, target):
         return "the default write concern needs it"
     return YES if reference.has_other_majority(state, target, {target}) else "no majority of others has the data"

@@ -143,6 +143,10 @@ def is_needed_for_default(state: State, target: int) -> bool:
     return any(_breaks_default(member, _left(state, {target} | gone)) for gone in (_find_outdated(state), set()))
 
 
+def keeps_primary(state: State, gone: Set[int]) -> bool:
+    return _wins(state, _find_running(state, gone), state.primaries[0])
+
+
 def has_other_majority(state: State, target: int, gone: Set[int]) -> bool:
     """Whether a majority without the target is known to get the newest writes."""
     running = {n: replace(m, lately=m.lately and n != target) for n, m in _find_running(state, gone).items()}

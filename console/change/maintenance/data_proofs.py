@@ -24,9 +24,12 @@ def check_dispensable(snapshot: Snapshot, name: str) -> Iterator[Check]:
     primary = snapshot.replica_set.primary
     is_primary = primary is not None and primary.name == name
     copies = check_other_copies(snapshot, name)
-    if copies.ok and not is_primary:  # others may get their writes only through this member
-        copies = check_other_copies(with_member_down(snapshot, name), name)
     yield copies
+    if copies.ok and not is_primary:
+        after = with_member_down(snapshot, name)
+        if after.replica_set.term != snapshot.replica_set.term or not check_other_copies(after, name).ok:
+            value, limit = f"the Primary needs {name} to reach a majority", "no broken links"
+            yield Check(name="network between the members", ok=False, value=value, limit=limit)
     yield members.check_primary(snapshot.replica_set)
     if is_primary:
         yield Check(name=f"role of {name}", ok=False, value="Primary", limit="not Primary", fix="run `step-down` first")
