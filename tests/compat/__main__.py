@@ -13,6 +13,7 @@ from console.ports import protocols
 from tests.change.planning.test_plan_storage import built, plan_with
 from tests.compat.conftest import RELEASED, read_released
 from tests.compat.interface import interface
+from tests.compat.recording import record_fields
 from tests.compat.state import record_state
 
 
@@ -35,6 +36,7 @@ def record(release: str, previous: str) -> None:
         "steps": steps(),
         "documents": read_released(previous, "documents"),
     }
+    record_fields()
     for name, value in files.items():
         text = json.dumps(value, indent=1, sort_keys=True, ensure_ascii=False)
         (RELEASED / release / f"{name}.json").write_text(text + "\n", "utf-8")
