@@ -5,7 +5,7 @@ The modules of changes are imported when they are first needed: reading the clus
 
 import asyncio
 from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Mapping
-from contextlib import aclosing, asynccontextmanager, nullcontext
+from contextlib import AsyncExitStack, aclosing, asynccontextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -26,6 +26,7 @@ from console.ports.inspection.raw import RawOutput
 from console.ports.instances import PluginInstances
 from console.ports.protocols import KeepsLease, LeaseStore, ProbesWrites, TellsSizing
 from console.ports.system.resolver import Resolver
+from console.ports.team.board import TeamBoard
 from console.ports.watch.polling import Poller
 from console.reloading import FileReloader
 
@@ -40,6 +41,7 @@ if TYPE_CHECKING:
     from console.change.model.plan import Plan
     from console.change.reports.aftercare import Baseline, PostChangeReport
     from console.change.runbook.progress import Progress
+    from console.change.team.sharing import WorkSharing
     from console.ports.connections import ConnectionRow
     from console.recording.recorder import Recorder
 
@@ -72,6 +74,9 @@ class Session:
         """Why changes are not possible; empty if they are."""
         self.run: Run | None = None
         self.recorder: Recorder | None = None
+        self.team = TeamBoard(lambda: None, state_dir)
+        """The runs of all operators; empty for a session that reads the cluster only once."""
+        self.sharing: WorkSharing | None = None
         self._state_dir = state_dir
         self.reloader = FileReloader(self)
         self._probes_writes = False
@@ -104,6 +109,7 @@ class Session:
                     session._copy_journal(),
                     session.reloader.watch_file(),
                     session._record(state_dir) if record else nullcontext(),
+                    nullcontext() if once else session._join_team(),
                     session._finish_run_on_exit(),
                 ):
                     yield session
@@ -190,7 +196,8 @@ class Session:
 
     async def refresh(self, *nodes: str) -> Snapshot:
         """Read every source again, within the deadlines; also services and sizes of these nodes."""
-        snapshot = self._add_local_state(await self.watch.measure(nodes))
+        await asyncio.gather(self.watch.measure(nodes), self.team.refresh())
+        snapshot = self.snapshot
         if self.recorder:
             await self.recorder.start()
         return snapshot
@@ -342,6 +349,19 @@ class Session:
         return aclosing(self.recorder)
 
     @asynccontextmanager
+    async def _join_team(self) -> AsyncIterator[None]:
+        """Follow the runs of other operators, and share those of this journal."""
+        self.team = TeamBoard(lambda: self.lease_store, self._state_dir)
+        async with self.team.keep_reading(lambda: 2 * self.watch.metrics_interval_s), AsyncExitStack() as stack:
+            if self.journal:
+                from console.change.team.sharing import WorkSharing
+
+                self.sharing = await WorkSharing.start(self.team, self.journal, lambda: self.file)
+            if self.sharing:
+                stack.push_async_callback(self.sharing.close)
+            yield
+
+    @asynccontextmanager
     async def _copy_journal(self) -> AsyncIterator[None]:
         if self._copier:
             self._copier.start()
@@ -399,12 +419,14 @@ class Session:
         from console.change.drills.comparison import add_interruption_note
         from console.change.planning.planner import make_plan
         from console.change.planning.registry import find_action
+        from console.change.team.checks import add_team_checks
 
         if request := find_action(name).make_request(target):
             self.watch.inspector.request(request)  # a screen plans again when its result arrives
         plan = make_plan(self.plugins, snapshot, name, target, parameters)
         if plan.effect is Effect.ADD:
             plan = replace(plan, new_node=self.reloader.applied_nodes.get(plan.target))
+        plan = add_team_checks(plan, self.team, self.file.layout)
         return add_interruption_note(plan, history) if (history := self._drill_history) else plan
 
     @property
@@ -426,6 +448,7 @@ class Session:
             journal=self.journal,
             lease_store=self.lease_store,
             safety=self.file.table.safety,
+            sharing=self.sharing,
             secrets=tuple(self._secrets),
         )
 

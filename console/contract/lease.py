@@ -3,14 +3,14 @@
 import asyncio
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
-from typing import Any
+from typing import Any, cast
 
 from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, Approval, Health, Hold
 from console.contract.behaviour import Suite, expect
-from console.ports.protocols import Claim, LeaseState, LeaseStore
+from console.ports.protocols import Claim, KeepsDocuments, LeaseState, LeaseStore, SharedDocument
 
 TEST_HOLD = Hold(
     target="trial",
@@ -225,3 +225,20 @@ async def exactly_one_of_several_simultaneous_requests_gets_the_lease(subject: L
     states = await asyncio.gather(*(stores[number % 2].acquire(claim) for number, claim in enumerate(claims)))
     answers = {(state.rid, state.fence) for state in states}
     expect(len(answers) == 1, f"expected the same holder for all requests, got {answers}")
+
+
+@LEASE_SUITE.behaviour(needs=(KeepsDocuments,), changes=True)
+async def exactly_one_of_several_simultaneous_writes_of_a_document_is_stored(subject: LeaseSubject) -> None:
+    stores = cast(KeepsDocuments, subject.port), cast(KeepsDocuments, subject.other_store)
+    old = await stores[0].read_document("trial")
+    for revision, content in enumerate((b"\0content", None), old.revision + 1 if old else 1):
+        documents = [
+            SharedDocument(key="trial", revision=revision, summary=text, content=content) for text in INJECTION_TEXTS
+        ]
+        results = await asyncio.gather(*(stores[n % 2].write_document(item) for n, item in enumerate(documents)))
+        expect(sum(results) == 1, f"expected one accepted write, got {results}")
+        winner, stored = documents[results.index(True)], await stores[1].read_document("trial")
+        is_kept = stored is not None and replace(stored, age_s=0.0) == replace(winner, content=b"\0content")
+        expect(is_kept, f"expected the accepted summary with the first content, got {stored}")
+        listed = [replace(item, age_s=0.0) for item in await stores[0].list_documents(max_age_s=600)]
+        expect(replace(winner, content=None) in listed, "expected the document in the list, without its content")

@@ -38,10 +38,11 @@ class InterruptedNotice(Immutable):
 
     title: str
     key: str
+    state: str = "not finished"
 
     @property
     def text(self) -> str:
-        return f"{self.title} is not finished: press {self.key}"
+        return f"{self.title} is {self.state}: press {self.key}"
 
 
 class Feed:

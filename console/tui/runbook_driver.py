@@ -87,11 +87,14 @@ class RunbookDriver:
 
         self.run_in_background(await RunbookRun.start(session, self, runbook, values, reason), session)
 
-    async def resume(self, session: "Session", id: str) -> None:
-        """Resume an interrupted run. Raises JournalError or PlanError."""
+    async def resume(self, session: "Session", id: str, *, roll_back: bool = False) -> None:
+        """Resume or roll back an interrupted run. Raises JournalError or PlanError."""
         from console.change.runbook.execution import RunbookRun
 
-        self.run_in_background(await RunbookRun.resume(session, self, id), session)
+        run = await RunbookRun.resume(session, self, id)
+        if roll_back:
+            run.roll_back("the operator")
+        self.run_in_background(run, session)
 
     def run_in_background(self, run: "RunbookRun", session: "Session | None" = None) -> None:
         self.run, self.question, self.task, self.plan, self.problem = run, None, None, None, ""
@@ -113,6 +116,9 @@ class RunbookDriver:
             return await self._answer
         finally:
             self.question = self._answer = None
+
+    def show_notice(self, event: "RunbookEvent") -> None:
+        self._record_event(event)
 
     def reply(self, question: "StageQuestion | None", answer: "Answer") -> None:
         """Answer a question; an answer to an earlier question is ignored."""

@@ -21,7 +21,13 @@ MAX_LISTED_CHANGES = 6
 async def describe_interrupted_runs(feed: Feed) -> tuple[InterruptedNotice, ...]:
     """A notice for each interrupted change and runbook. Raises JournalError."""
     changes, runbooks = await asyncio.to_thread(feed.session.list_interrupted)
+    team = feed.session.team
+    changes = [run for run in changes if not team.find_foreign_work(run.run)]
+    runbooks = [run for run in runbooks if not team.find_foreign_work(run.id)]
+    # A single run that is running is shown with its lease.
+    shared = [work for work in team.list_unfinished_work() if work.is_runbook or not work.is_running]
     return (
+        *(InterruptedNotice(f"{w.line.subject} by {w.owner}", "u", f"{w.state} at {w.position}") for w in shared),
         *(InterruptedNotice(f"{run.action} {run.target} by {run.user}", "u") for run in changes),
         *(InterruptedNotice(f"runbook {run.runbook.name} by {run.operator}", "r") for run in runbooks),
     )

@@ -79,7 +79,7 @@ def create_view(name: str, app: ViewContext) -> Screen[Any]:  # noqa: C901 - one
         case "unfinished":
             from console.tui.screens.interrupted import InterruptedRunsScreen
 
-            return InterruptedRunsScreen(feed)
+            return InterruptedRunsScreen(feed, app.runbook_driver, app.config_dir)
         case "fleet" if app.load_fleet is not None:
             from console.tui.screens.fleet import FleetScreen
 

@@ -18,6 +18,8 @@ class LeaseStore:
     holds: dict[str, api.Hold] = field(default_factory=dict)
     freezes: dict[str, datetime] = field(default_factory=dict)
     approvals: dict[str, api.Approval] = field(default_factory=dict)
+    documents: dict[str, tuple[api.SharedDocument, datetime]] = field(default_factory=dict)
+    """Each with the time of its last write."""
     refusal_reason: str = ""
     """The error for all requests, although there is a Primary; empty: none."""
     loses_answers: bool = False
@@ -25,7 +27,8 @@ class LeaseStore:
     """Whether a request is carried out although its answer is lost; it cannot be read back."""
 
     def advance_time(self, seconds: float) -> None:
-        """Move the end of the lease closer by some seconds."""
+        """Move the end of the lease closer by some seconds, and make the documents older."""
+        self.documents = {key: (item, at - timedelta(seconds=seconds)) for key, (item, at) in self.documents.items()}
         self.expires_at -= timedelta(seconds=seconds)
 
     def grant_to(self, owner: str) -> None:
@@ -124,6 +127,29 @@ class MemoryLease:
     async def let_go(self, target: str) -> None:
         self._read_state()
         self._store.holds.pop(target, None)
+
+    async def list_documents(self, max_age_s: float | None = None) -> list[api.SharedDocument]:
+        documents = self._read_documents().values()
+        return [replace(item, content=None) for item in documents if max_age_s is None or item.age_s <= max_age_s]
+
+    async def read_document(self, key: str) -> api.SharedDocument | None:
+        return self._read_documents().get(key)
+
+    async def write_document(self, document: api.SharedDocument) -> bool:
+        old = self._read_documents().get(document.key)
+        if document.revision != (old.revision if old else 0) + 1:
+            return False
+        if self._store.applies_changes:
+            content = old.content if old and document.content is None else document.content
+            self._store.documents[document.key] = replace(document, content=content), datetime.now(UTC)
+        if self._store.loses_answers:
+            raise api.Unclear("the Primary did not acknowledge the write: timed out")
+        return True
+
+    def _read_documents(self) -> dict[str, api.SharedDocument]:
+        self._read_state()
+        now, stored = datetime.now(UTC), self._store.documents.values()
+        return {item.key: replace(item, age_s=(now - at).total_seconds()) for item, at in stored}
 
     def _read_state(self) -> api.LeaseState:
         """The current state. Raises Refused without a Primary."""

@@ -5,7 +5,7 @@ import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager
 from datetime import datetime
-from typing import Any
+from typing import Any, TypeVar
 
 from bson.codec_options import CodecOptions
 from bson.errors import BSONError
@@ -28,11 +28,12 @@ from console.api import (
     Reason,
     ReasonCode,
     Refused,
+    SharedDocument,
     Unclear,
     classify,
 )
 
-from . import errors
+from . import errors, shared_documents
 from .client import Client
 from .lease_documents import APPROVAL_FIELDS, HOLDER_FIELDS, LEASE_FILTER, READ_ALL_PIPELINE, parse_state, parse_view
 
@@ -46,6 +47,7 @@ REFUSAL_PAUSE_S = 60.0
 """Each refusal is a line in the server's log."""
 
 Document = dict[str, Any]
+Result = TypeVar("Result")
 Collection = AsyncCollection[Document]
 
 NO_OWNER_EXPR = {"$eq": [{"$ifNull": ["$owner", None]}, None]}
@@ -178,6 +180,16 @@ class MongoLease:
         async with self._open_collection("holds") as holds:
             await holds.delete_one({"_id": target})
 
+    async def list_documents(self, max_age_s: float | None = None) -> list[SharedDocument]:
+        return await self._read_documents(lambda leases: shared_documents.list_documents(leases, max_age_s))
+
+    async def read_document(self, key: str) -> SharedDocument | None:
+        return await self._read_documents(lambda leases: shared_documents.read_document(leases, key))
+
+    async def write_document(self, document: SharedDocument) -> bool:
+        async with self._open_collection("lease") as leases:
+            return await shared_documents.write_document(leases, document)
+
     async def close(self) -> None:
         """Wait for the current read, then close the client."""
         if self._read_task:
@@ -186,6 +198,15 @@ class MongoLease:
             await self._reader.close()
         if self._client:
             await self._client[1].close()
+
+    async def _read_documents(self, read: Callable[[Collection], Awaitable[Result]]) -> Result:
+        try:
+            async with self._open_collection("lease") as leases:
+                return await read(leases)
+        except Refused:
+            if self._reader is None or time.monotonic() < self._reader_paused_until_s:
+                raise
+        return await self._reader._read_documents(read)
 
     async def _update(self, query: Document, update: list[Document], *, upsert: bool = False) -> LeaseState:
         """Send an update once; after a lost answer, read the result back instead of repeating the update."""

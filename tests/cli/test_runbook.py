@@ -152,6 +152,7 @@ def test_the_journal_shows_the_records_of_a_runbook_in_one_short_line_each(
         "runbook.reached  stage 1",
         "runbook.ended  stage 1  done  application servers in service: 3 of 3",
         "runbook.reached  stage 2",
+        "runbook.replied  stage 2  continue  Set the weight of app1 to 50",
         "runbook.ended  stage 2  done",
         "runbook.finished  done",
     ]

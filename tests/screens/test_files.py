@@ -9,6 +9,7 @@ from tests.screens import (
     test_replay_screens,
     test_runbook_screens,
     test_screens,
+    test_takeover_screens,
     test_timeline_screens,
     test_topology_screens,
 )
@@ -25,6 +26,7 @@ CASES = (
     *test_new_host_screens.SCREENS,
     *test_screens.SCREENS,
     *(f"{screen}-connecting" for screen in test_screens.CONNECTING),
+    *test_takeover_screens.SCREENS,
     *test_timeline_screens.SCREENS,
     *test_topology_screens.SCREENS,
 )

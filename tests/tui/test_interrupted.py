@@ -7,7 +7,7 @@ from console.change.journal import Journal
 from console.tui.screens.confirm import ConfirmDialog
 from console.tui.screens.interrupted import InterruptedRunsScreen
 from console.tui.screens.plan.screen import ConfirmButton
-from console.tui.screens.runbooks.library import RunbooksScreen
+from console.tui.screens.runbooks.preview import RunbookPreviewScreen
 from tests.cluster.pictures import calm
 from tests.tui.fakes import StillSession, opened
 from tests.tui.keyboard import pause_before_enter
@@ -16,23 +16,22 @@ from tests.tui.scripted import earlier_runs
 
 
 @pytest.mark.parametrize(
-    ("kept", "says", "then"),
+    ("journal", "text", "next_screen"),
     [
-        (earlier_runs(calm().cluster), "● no interrupted runs; stopped runbooks: press r", RunbooksScreen),
+        (earlier_runs(calm().cluster), " runbook ", RunbookPreviewScreen),
         (FixedJournal(), "● no interrupted runs", InterruptedRunsScreen),
     ],
 )
-async def test_without_interrupted_runs_the_screen_leads_to_stopped_runbooks(
-    kept: Journal, says: str, then: type[object]
+async def test_stopped_runbooks_are_listed_and_can_be_resumed(
+    journal: Journal, text: str, next_screen: type[object]
 ) -> None:
-    async with opened(StillSession(calm(), kept)) as pilot:
+    async with opened(StillSession(calm(), journal)) as pilot:
         await pilot.press("u")
         await pilot.pause()
-        lines = "\n".join(strip.text for strip in pilot.app.screen._compositor.render_strips())
-        assert next(line for line in lines.splitlines() if "no interrupted" in line).strip() == says
+        assert any(text in strip.text for strip in pilot.app.screen._compositor.render_strips())
         await pilot.press("r")
         await pilot.pause()
-        assert isinstance(pilot.app.screen, then)
+        assert isinstance(pilot.app.screen, next_screen)
 
 
 async def test_enter_leads_from_the_reason_through_the_confirmation_to_the_button(

@@ -1,6 +1,7 @@
 """Executes a confirmed plan: the path of every change, from the lock to the last record in the journal."""
 
 import asyncio
+from contextlib import nullcontext
 from enum import StrEnum
 from typing import Any
 
@@ -16,6 +17,8 @@ from console.change.journal import JournalError
 from console.change.model.events import Outcome, join_sentences
 from console.change.model.plan import PlanError
 from console.change.planning.plan_storage import encode_plan
+from console.change.team.plan_input import PlanInput
+from console.change.team.sharing import TakenOver
 from console.ports.secrets import describe_error
 
 
@@ -29,10 +32,17 @@ class RunMode(StrEnum):
 
 async def execute_run(run: Run, mode: RunMode, cluster: LiveCluster) -> tuple[Outcome, str]:
     """Execute the plan of a run; return the outcome and its message. Whatever happens, the journal shows the end."""
+    async with cluster.sharing.track(run.id) if cluster.sharing else nullcontext():
+        return await _execute_with_lock(run, mode, cluster)
+
+
+async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> tuple[Outcome, str]:
     lock = ClusterLock(run, cluster)
     runner = StepRunner(run, cluster, lock)
     started = False
     try:
+        if cluster.sharing and mode is not RunMode.START:  # first, because a resumed run takes its lease at once
+            await cluster.sharing.claim(run.id)
         await lock.acquire()
         step = await _check_run(run, mode, cluster, lock)
         detail = _make_start_detail(run, mode, step, lock)
@@ -45,7 +55,7 @@ async def execute_run(run: Run, mode: RunMode, cluster: LiveCluster) -> tuple[Ou
                 outcome, message = await runner.run(step)
         if outcome is Outcome.DONE:
             message += await record_holds(run, cluster, lock, rolled_back=mode is RunMode.ROLL_BACK)
-    except (RunRefused, PlanError) as refusal:
+    except (RunRefused, PlanError, TakenOver) as refusal:
         outcome, message = Outcome.REFUSED, str(refusal)
     except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001 - a bug must not leave a run without an end
         changed = started and (runner.has_sent_operation or mode is not RunMode.START)
@@ -60,7 +70,10 @@ async def _check_run(run: Run, mode: RunMode, cluster: LiveCluster, lock: Cluste
     """Check the run on fresh data; return the step to begin with. Raises RunRefused, PlanError or JournalError."""
     match mode:
         case RunMode.START:
-            await check_new_run(run, cluster, lock)
+            snapshot = await check_new_run(run, cluster, lock)
+            if cluster.sharing and cluster.sharing.board.is_supported:
+                plan_input = PlanInput.from_plan(run.plan, snapshot)
+                await asyncio.to_thread(cluster.sharing.outbox.save_plan_input, run.id, plan_input, cluster.secrets)
             await save_new_node(run, cluster)
             return 1
         case RunMode.RESUME:

@@ -78,8 +78,10 @@ async def reconcile_run(cluster: LiveCluster, run: str) -> tuple[StepObservation
 
 
 async def close_run(cluster: LiveCluster, run: str, reason: str) -> None:
-    """Mark a run as closed, and release its lease. Raises PlanError or JournalError."""
+    """Mark a run as closed, and release its lease. Raises PlanError, JournalError or TakenOver."""
     state = find_interrupted_run(cluster.journal, run)
+    if cluster.sharing:
+        await cluster.sharing.claim(run)
     await cluster.journal.append(
         "plan.abandoned",
         run=run,
@@ -91,6 +93,8 @@ async def close_run(cluster: LiveCluster, run: str, reason: str) -> None:
     )
     if cluster.lease_store:
         await release_stale_lease(cluster.lease_store, run, format_owner())
+    if cluster.sharing:
+        await cluster.sharing.sync()
 
 
 async def check_resumed_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> int:

@@ -4,6 +4,7 @@ from typing import Any
 
 from console.change.engine.run import Run
 from console.change.journal import Journal
+from console.change.team.sharing import WorkSharing
 from console.cluster.base.immutable import Immutable
 from console.ports.config.clusterfile import SafetyTable
 from console.ports.instances import PluginInstances
@@ -20,6 +21,7 @@ class LiveCluster(Immutable, kw_only=True):
     lease_store: LeaseStore | None
     """None: there is no lease, and only the lock of this machine applies."""
     safety: SafetyTable
+    sharing: WorkSharing | None = None
     secrets: tuple[str, ...] = ()
     """Masked in the log lines that a run shows."""
 

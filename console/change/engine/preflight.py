@@ -13,12 +13,13 @@ from console.change.model.plan import Plan, describe_refusals
 from console.change.nodes.installation_checks import JOINING_EFFECTS
 from console.change.planning.planner import make_plan
 from console.change.planning.registry import find_action
+from console.cluster.snapshot import Snapshot
 
 RECOVERY_HINT = "`watchkeeper journal resume {0}` resumes it, `undo {0}` rolls it back, `close {0}` marks it as done"
 
 
-async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> None:
-    """Plan again on fresh data, and compare. Raises RunRefused, PlanError or JournalError."""
+async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> Snapshot:
+    """Plan again on fresh data, and compare; return that data. Raises RunRefused, PlanError or JournalError."""
     plan = run.plan
     for other in cluster.journal.list_unfinished():
         if other.blocks_target and (other.cluster, other.target) == (plan.cluster, plan.target) and not other.running:
@@ -39,6 +40,7 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> No
     if fresh.hash != plan.hash:
         last = f"; last changed: {describe_holder(lock.last_holder)}" if lock.last_holder else ""
         raise RunRefused(f"the cluster has changed since this plan was made: {plan.describe_difference(fresh)}{last}")
+    return snapshot
 
 
 async def refresh_installations(plan: Plan, cluster: LiveCluster) -> None:

@@ -3,11 +3,12 @@
 import asyncio
 import time
 
-from console.change.engine.cluster_lock import ClusterLock
+from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.run import Run
 from console.change.model.events import EventKind
 from console.change.model.operation import Operation
+from console.change.team.sharing import TakenOver
 from console.cluster.base.immutable import Immutable
 from console.ports.inspection.raw import redact
 from console.ports.protocols import Refused, Unclear
@@ -39,7 +40,7 @@ class Sender:
     async def send(
         self, step: int, op: Operation, description: str, timeout_s: float, *, rolls_back: bool = False
     ) -> SendResult:
-        """Check the lock, write the intent, send the operation, write its answer.
+        """Check the lock, write and share the intent, send the operation, write its answer.
 
         Raises LockLost or JournalError; if the lock is lost or the intent cannot be written, nothing is sent.
         """
@@ -53,6 +54,11 @@ class Sender:
             return SendResult(accepted=False, refused=True, message=str(refusal))
         kind, event = ("step.undo", EventKind.UNDOING) if rolls_back else ("step.intent", EventKind.DOING)
         await cluster.record(run, kind, step=step, detail={"does": description, "command": command})
+        if command and cluster.sharing:
+            try:
+                await cluster.sharing.share(run.id, insist=not self._lock.without_lease)
+            except TakenOver as takeover:
+                raise LockLost(f"the takeover by {takeover.owner}") from None
         if time.monotonic() - checked_s > LOCK_RECHECK_AFTER_S:
             await self._lock.check_held(step)
         await run.emit(event, step, description)

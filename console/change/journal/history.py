@@ -14,6 +14,8 @@ STATE_LABELS = {
     "plan.undoing": "rolling back",
     "plan.finished": "finished",
     "plan.abandoned": "closed",
+    "plan.taken_over": "taken over",
+    "runbook.taken_over": "taken over",
     "step.intent": "running",
     "step.verified": "proved",
     "step.undo": "rolling back",

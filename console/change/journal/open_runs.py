@@ -7,7 +7,8 @@ from console.change.journal.database import find_rows
 from console.change.journal.record import Record, decode_record
 from console.change.journal.unfinished import END_KINDS, RUNNER_RECORD_KINDS, list_unfinished_runs
 
-FINAL_RUNBOOK_OUTCOMES = ("done", "unwound")
+TAKEN_OVER_OUTCOME = "taken over"
+FINAL_RUNBOOK_OUTCOMES = ("done", "unwound", TAKEN_OVER_OUTCOME)
 """A runbook with such an outcome cannot be resumed."""
 RUN_START_KINDS = ("plan.confirmed", "runbook.began")
 
@@ -20,7 +21,7 @@ class OpenRuns:
         self._runs: dict[str, list[Record]] = {}
         self._runbooks: dict[str, list[Record]] = {}
         for record in records:
-            self._select_group(record).setdefault(_read_id(record), []).append(record)
+            self._select_group(record).setdefault(read_run_id(record), []).append(record)
 
     @property
     def records(self) -> list[Record]:
@@ -30,7 +31,7 @@ class OpenRuns:
 
     def add(self, record: Record) -> None:
         """Apply the next record of the journal. Raises sqlite3.Error."""
-        group, run = self._select_group(record), _read_id(record)
+        group, run = self._select_group(record), read_run_id(record)
         if record.corruption or not run:
             return
         if run in group or record.kind in RUN_START_KINDS:
@@ -59,10 +60,10 @@ class OpenRuns:
 def find_run_records(path: Path, run: str) -> list[Record]:
     """Search the whole journal for the intact records of a run or runbook. Raises sqlite3.Error."""
     records = (decode_record(*row) for row in find_rows(path, run))
-    return [record for record in records if _read_id(record) == run and not record.corruption]
+    return [record for record in records if read_run_id(record) == run and not record.corruption]
 
 
-def _read_id(record: Record) -> str:
+def read_run_id(record: Record) -> str:
     return str(record.detail.get("runbook_run", "")) if record.kind.startswith("runbook.") else record.run or ""
 
 
@@ -74,4 +75,5 @@ def _reopens(record: Record) -> bool:
     """Whether a run that counted as finished may be unfinished after this record."""
     if record.kind == "plan.finished":
         return record.outcome in ("partial", "unknown")
-    return record.kind in (*RUNNER_RECORD_KINDS, "runbook.resumed", "runbook.finished") and not _ends_runbook(record)
+    kinds = (*RUNNER_RECORD_KINDS, "runbook.resumed", "runbook.taken_over", "runbook.finished")
+    return record.kind in kinds and not _ends_runbook(record)

@@ -20,6 +20,7 @@ DEFAULT_OUTCOMES = {
     "plan.abandoned": "closed",
     "refused": "refused",
     "runbook.finished": "done",
+    "runbook.taken_over": "stopped",
 }
 """Records that end a run, with the default outcome."""
 RUNBOOK_OUTCOME_LABELS = {"unwound": "rolled back", "stopped": "partial"}

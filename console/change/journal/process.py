@@ -8,6 +8,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+ORIGIN_KEY = "origin"
+"""In a record that a takeover has copied: who wrote it first, when, and with which hash."""
 START_TOLERANCE_S = 1.5
 """Tolerance for the start time of a process: the kernel reports its own start in whole seconds."""
 
@@ -27,7 +29,7 @@ def is_alive(body: Mapping[str, Any]) -> bool:
     """Whether the process that wrote this record still runs."""
     import psutil
 
-    if body.get("host.name") != platform.node() or body.get("boot_id") != read_boot_id():
+    if ORIGIN_KEY in body or body.get("host.name") != platform.node() or body.get("boot_id") != read_boot_id():
         return False
     try:
         pid = int(body["process.pid"])

@@ -15,7 +15,7 @@ from msgspec import field
 
 import console
 from console.change.journal.body import to_json_value
-from console.change.journal.process import identify_process
+from console.change.journal.process import ORIGIN_KEY, identify_process
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot.activity import Effect, read_effect
 from console.cluster.text import clean
@@ -53,7 +53,17 @@ class Record(Immutable, kw_only=True):
     @property
     def operator(self) -> str:
         """The user, with the login behind `sudo` or the web page: `root (ann)`."""
-        return _format_operator(self.user, self.body)
+        return _format_operator(self.user, self.writer)
+
+    @property
+    def writer(self) -> Mapping[str, Any]:
+        """The fields on user and host; of a copied record, those of its origin."""
+        return _get_writer(self.body)
+
+    @property
+    def original_hash(self) -> str:
+        """The same in each journal that has a copy of it."""
+        return str(self.writer.get("hash", self.hash))
 
     @property
     def effect(self) -> Effect:
@@ -90,10 +100,15 @@ def decode_record(seq: int, prev: bytes, body: bytes, digest: bytes) -> Record:
     """Decode a row; problems are reported in `corruption`."""
     corruption = "" if hash_record(prev, body) == digest else "its content does not match its hash"
     try:
-        fields: dict[str, Any] = json.loads(body)
-        at = datetime.fromisoformat(fields["@timestamp"]).astimezone(UTC)
-    except (ValueError, KeyError, TypeError, RecursionError, OverflowError):
+        return make_record(seq, json.loads(body), digest.hex(), corruption)
+    except (ValueError, KeyError, TypeError, AttributeError, RecursionError, OverflowError):
         return Record(seq=seq, at=datetime.fromtimestamp(0, UTC), kind="?", corruption=corruption or "not valid JSON")
+
+
+def make_record(seq: int, fields: Mapping[str, Any], digest: str, corruption: str = "") -> Record:
+    """A copied record has the time and the user of its origin. Raises ValueError, KeyError or TypeError."""
+    writer = _get_writer(fields)
+    at = datetime.fromisoformat(writer["@timestamp"]).astimezone(UTC)
     detail, step = fields.get("detail"), fields.get("step.no")
     return Record(
         seq=seq,
@@ -106,12 +121,17 @@ def decode_record(seq: int, prev: bytes, body: bytes, digest: bytes) -> Record:
         outcome=_read_text(fields, "event.outcome"),
         reason=_read_text(fields, "event.reason"),
         plan_hash=_read_text(fields, "plan.hash"),
-        user=str(fields.get("user.name", "")),
+        user=str(writer.get("user.name", "")),
         detail=detail if isinstance(detail, dict) else {},
-        hash=digest.hex(),
+        hash=digest,
         body=fields,
         corruption=corruption,
     )
+
+
+def _get_writer(fields: Mapping[str, Any]) -> Mapping[str, Any]:
+    origin = fields.get(ORIGIN_KEY)
+    return origin if isinstance(origin, dict) else fields
 
 
 def _read_text(fields: Mapping[str, Any], name: str) -> str | None:

@@ -6,7 +6,7 @@ import sqlite3
 import threading
 import time
 import uuid
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
@@ -34,6 +34,7 @@ from console.change.journal.files import (
     reserve_space,
 )
 from console.change.journal.open_runs import find_run_records
+from console.change.journal.process import ORIGIN_KEY
 from console.change.journal.record import (
     GENESIS_HASH,
     JournalError,
@@ -141,6 +142,7 @@ class Journal:
         if self.read_only_reason:
             raise JournalError(self.read_only_reason)
         given = {
+            "event.kind": kind,
             "plan.id": run,
             "event.action": action,
             "event.effect": effect,
@@ -151,13 +153,21 @@ class Journal:
             "plan.hash": plan_hash,
             "detail": detail or None,
         }
-        fields = to_json_value({name: value for name, value in given.items() if value is not None})
-        fields = {"event.kind": kind, **redact_secrets(fields, self._secrets)}
+        fields = self._prepare_fields(given)
         try:
-            return self._commit(fields, timed_out)
+            return self._commit([fields], timed_out)
         except (sqlite3.Error, OSError, ValueError) as error:  # ValueError: a forged seq has used the last number
             if kind in RESULT_KINDS and self._is_full(error):
                 return self._commit_from_reserve(fields, error)
+            raise self._make_write_error(error) from None
+
+    def append_all(self, records: Sequence[Mapping[str, Any]]) -> None:
+        """Commit all these records or none; the fields have their stored names. Raises JournalError."""
+        if self.read_only_reason:
+            raise JournalError(self.read_only_reason)
+        try:
+            self._commit([self._prepare_fields(fields) for fields in records])
+        except (sqlite3.Error, OSError, ValueError) as error:
             raise self._make_write_error(error) from None
 
     def read_records(self, after: int = 0) -> Iterator[Record]:
@@ -201,7 +211,13 @@ class Journal:
         self._executor.shutdown(wait=True)
         self._connection.close()
 
-    def _commit(self, fields: Mapping[str, Any], timed_out: threading.Event | None = None) -> Record:
+    def _prepare_fields(self, given: Mapping[str, Any]) -> dict[str, Any]:
+        fields = to_json_value({name: value for name, value in given.items() if value is not None})
+        # Like the writer of a record, these are never masked.
+        unmasked = {name: fields.pop(name) for name in ("event.kind", ORIGIN_KEY) if name in fields}
+        return {**unmasked, **redact_secrets(fields, self._secrets)}
+
+    def _commit(self, records: Sequence[Mapping[str, Any]], timed_out: threading.Event | None = None) -> Record:
         with self._lock_writes():
             connection = self._connection
             connection.execute("BEGIN IMMEDIATE")
@@ -212,7 +228,8 @@ class Journal:
                 now = datetime.now(UTC)
                 if step := _detect_clock_step(head, now):
                     self._insert(step, now)
-                record, prev = self._insert(fields, now)
+                for fields in records:
+                    record, prev = self._insert(fields, now)
                 if timed_out and timed_out.is_set():
                     raise TimeoutError(f"no success within {WRITE_TIMEOUT_S:g} s")
                 connection.execute("COMMIT")
@@ -270,7 +287,7 @@ class Journal:
         """Use the reserve to record a result on a full disk, then accept no more records."""
         (self._folder / RESERVE_FILE).unlink(missing_ok=True)
         try:
-            record = self._commit(fields)
+            record = self._commit([fields])
         except (sqlite3.Error, OSError) as error:
             raise self._make_write_error(error) from None
         self.read_only_reason = f"Cannot write to journal {self.path}: {cause}. Free some space and restart the console"

@@ -103,8 +103,11 @@ def list_completed_runs(records: Iterable[Record]) -> set[str]:
 
 def find_confirmed_plan(records: Iterable[Record], run: str) -> object:
     """The stored plan of a run; None if the journal does not have all of it."""
-    plans = (r.detail.get("plan") for r in records if r.run == run and r.kind == "plan.confirmed" and not r.corruption)
-    plan = next(plans, None)
+    intact = [record for record in records if record.run == run and not record.corruption]
+    # Each takeover plans the run again.
+    takeovers = [record for record in intact if record.kind == "plan.taken_over"]
+    sources = takeovers[-1:] or [record for record in intact if record.kind == "plan.confirmed"]
+    plan = sources[0].detail.get("plan") if sources else None
     return None if is_truncated(plan) else plan
 
 

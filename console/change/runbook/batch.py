@@ -32,6 +32,15 @@ def make_batch_runbook(snapshot: Snapshot, name: str, targets: Sequence[str]) ->
     return Runbook.decode(f"{name}-{len(targets)}", text, Path(f"{name}-{len(targets)}.toml"))
 
 
+def is_batch_runbook(runbook: Runbook) -> bool:
+    """Whether `make_batch_runbook` writes exactly this runbook."""
+    stages, names = runbook.table.stages, {parameter.name for parameter in runbook.table.parameters}
+    if not stages or not stages[0].action or runbook.name != f"{stages[0].action}-{len(stages)}":
+        return False
+    shared = [parameter for parameter in find_action(stages[0].action).parameters if parameter.name in names]
+    return runbook.text == "\n".join(_render_toml(stages[0].action, [stage.on for stage in stages], shared))
+
+
 def _render_toml(name: str, targets: Sequence[str], shared: Sequence[Parameter]) -> Iterator[str]:
     yield f"title = {_quote(name + ' ' + ', '.join(targets))}"
     yield f"purpose = {_quote(PURPOSE_TEMPLATE.format(name=name, number=len(targets)))}"

@@ -15,6 +15,14 @@ class StageError(Exception):
         self.summary, self.differences = summary, differences
 
 
+class ChangedDuringQuestion(StageError):
+    """A node that the runbook keeps out of service was changed; a retry repeats the earlier stage too."""
+
+
+class RecheckRequested(Exception):
+    """The completed changes must be checked again, as after a resume."""
+
+
 class RunStopped(Exception):
     """The runbook stops; the message gives the reason."""
 

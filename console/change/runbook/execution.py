@@ -8,17 +8,21 @@ import asyncio
 import secrets
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Mapping
+from contextlib import nullcontext
 from functools import reduce
 from itertools import dropwhile, takewhile
 
-from console.change.journal import find_confirmed_plan, list_completed_runs
 from console.change.model.action import Value
 from console.change.model.events import join_sentences
 from console.change.model.plan import PlanError
-from console.change.planning.plan_storage import PlanDecodeError, decode_plan
-from console.change.runbook.conditions import HOST_REBOOTED, TARGET_CONDITIONS
 from console.change.runbook.context import RunbookContext, require_journal
-from console.change.runbook.error import RollbackRequested, RunStopped, StageError
+from console.change.runbook.error import (
+    ChangedDuringQuestion,
+    RecheckRequested,
+    RollbackRequested,
+    RunStopped,
+    StageError,
+)
 from console.change.runbook.format import Runbook, StageTable, fill_placeholders
 from console.change.runbook.operator import (
     CONTINUE,
@@ -45,9 +49,10 @@ from console.change.runbook.progress import (
     read_changes,
     read_progress,
 )
-from console.change.runbook.rollback import describe_lost_effect, list_rollbacks
+from console.change.runbook.rollback import find_lost_effect, list_newest_changes, list_rollbacks
 from console.change.runbook.selectors import list_unavailable
 from console.change.runbook.stage import StageRunner
+from console.change.team.sharing import TakenOver
 
 
 class RunbookRun:
@@ -74,11 +79,13 @@ class RunbookRun:
 
     @classmethod
     async def resume(cls, session: RunbookSession, operator: Operator, id: str) -> "RunbookRun":
-        """Resume a run that has not finished. Raises JournalError or PlanError."""
+        """Resume a run that has not finished. Raises JournalError, PlanError or TakenOver."""
         journal = require_journal(session)
         progress = read_progress(journal, id)
         if progress.cluster != journal.cluster:
             raise PlanError(f"{progress.summary}. It cannot be resumed on {journal.cluster}: select its cluster")
+        if work := session.team.find_foreign_work(id):
+            raise TakenOver(work)
         if progress.is_finished:
             raise PlanError(f"{progress.summary}. It has ended and cannot be resumed")
         if progress.is_running_elsewhere:
@@ -118,6 +125,16 @@ class RunbookRun:
 
     async def execute(self) -> AsyncGenerator[RunbookEvent]:
         """Run the stages, and yield every event until the run has ended or stopped. Raises JournalError."""
+        sharing = self._context.session.sharing
+        async with sharing.track(self.progress.id) if sharing else nullcontext():
+            try:
+                async for event in self._run_to_end():
+                    yield event
+            except TakenOver as takeover:
+                self.progress.outcome = "stopped"
+                yield RunbookEvent(kind="stopped", message=str(takeover))
+
+    async def _run_to_end(self) -> AsyncIterator[RunbookEvent]:
         try:
             if not self.progress.rolling_back:
                 try:
@@ -147,10 +164,14 @@ class RunbookRun:
             raise RollbackRequested(f"requested by {self._rollback_by}")
         async for event in self._recheck_changes():
             yield event
-        for number, stage in enumerate(self.progress.runbook.table.stages, 1):
-            async for task in self._list_tasks(str(number), stage):
-                async for event in self._run_stage(task):
-                    yield event
+        try:
+            for number, stage in enumerate(self.progress.runbook.table.stages, 1):
+                async for task in self._list_tasks(str(number), stage):
+                    async for event in self._run_stage(task):
+                        yield event
+        except RecheckRequested:
+            async for event in self._run_stages():
+                yield event
 
     async def _roll_back(self) -> AsyncIterator[RunbookEvent]:
         """Roll back in reverse order: an interrupted run as such, a completed one with the reverse action."""
@@ -164,23 +185,14 @@ class RunbookRun:
 
     async def _recheck_changes(self) -> AsyncIterator[RunbookEvent]:
         """Check the newest completed change of each target; repeat those that are no longer in effect."""
-        started = {target: (key, id) for (key, target), id in self.progress.run_ids.items()}
-        if not started:
+        if not self.progress.run_ids:
             return
         started_s, records = time.monotonic(), read_changes(self._context.journal, self.progress)
-        completed = list_completed_runs(records)
-        # An interrupted change is resumed by its own stage.
-        newest = {target: change for target, change in started.items() if change[1] in completed}
-        snapshot = await self._context.session.refresh(*newest)
+        newest = list(list_newest_changes(self.progress, records))  # an interrupted change is resumed by its own stage
+        snapshot = await self._context.session.refresh(*(target for _, target, _ in newest))
         since_s = time.monotonic() - started_s
-        for target, (key, id) in newest.items():
-            try:
-                plan = decode_plan(find_confirmed_plan(records, id))
-            except PlanDecodeError:
-                continue
-            boot_id = self.progress.boot_ids.get(target, "")
-            rebooted = TARGET_CONDITIONS[HOST_REBOOTED](snapshot, target, boot_id).ok
-            if reason := describe_lost_effect(plan, snapshot, since_s, rebooted=rebooted):
+        for key, target, plan in newest:
+            if reason := find_lost_effect(plan, self.progress, snapshot, since_s):
                 stages = self._list_repeated_stages(key)
                 await self._context.record(STAGE_REPEATED, stage=key, target=target, stages=stages, says=reason)
                 message = f"{plan.title} (stage {key}) is no longer in effect: {reason}. The stage is repeated"
@@ -263,7 +275,10 @@ class RunbookRun:
             raise RollbackRequested(message)
         if answer.choice == "skip":
             yield await self._context.record_skip(task, answer)
-        self._stage.state_accepted = answer.choice == CONTINUE
+        if not isinstance(problem, ChangedDuringQuestion):
+            self._stage.state_accepted = answer.choice == CONTINUE
+        elif answer.choice == "again":
+            raise RecheckRequested
 
     async def _record_end(self, outcome: str, message: str = "") -> None:
         await self._context.record(RUN_FINISHED, outcome=outcome, says=message, seen=self._context.cluster_state)

@@ -34,6 +34,7 @@ def list_run_facts(report: RunReport) -> Iterator[tuple[str, str]]:
     if report.ended_at:
         ended = f"ended {format_time(report.ended_at)}; duration {format_elapsed(report.duration_s)}"
     yield "time", f"started {format_time(report.started_at)}; {ended}"
+    yield from report.interruptions
     yield "requests", report.request_counts.summary
     yield "writes", describe_writes(report)
     yield from (("drill", summary) for summary in report.drill_summaries)
@@ -73,6 +74,8 @@ def format_elapsed(seconds: float | None) -> str:
 
 
 def describe_integrity(report: RunReport) -> str:
+    if report.is_from_replica_set:
+        return "read from the replica set and numbered from 1; the hashes are those in the operators' journals"
     if report.corrupt_seqs:
         return f"CORRUPT records: {', '.join(map(str, report.corrupt_seqs))}"
     return "all records are intact"

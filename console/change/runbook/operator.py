@@ -1,7 +1,7 @@
 """Events and questions of a runbook run, and the interface of its operator."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Final, Literal, Protocol
+from typing import Final, Literal, Protocol, runtime_checkable
 
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import Journal, RecordedRun
@@ -9,9 +9,11 @@ from console.change.model.action import Value
 from console.change.model.events import Event
 from console.change.model.plan import Check, Plan
 from console.change.runbook.format import TARGET_PARAMETER, StageTable, fill_placeholders
+from console.change.team.sharing import WorkSharing
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.ports.protocols import LeaseStore
+from console.ports.team.board import TeamBoard
 
 RunbookEventKind = Literal[
     "stage",
@@ -22,6 +24,7 @@ RunbookEventKind = Literal[
     "skipped",
     "left out",
     "problem",
+    "changed",
     "paused",
     "continued",
     "approval",
@@ -126,6 +129,13 @@ class Operator(Protocol):
         ...
 
 
+@runtime_checkable
+class ShowsNotices(Protocol):
+    """An operator who can read events while a question is open."""
+
+    def show_notice(self, event: RunbookEvent) -> None: ...
+
+
 class RunbookSession(Protocol):
     """The part of a session that runbooks use."""
 
@@ -135,6 +145,10 @@ class RunbookSession(Protocol):
     def snapshot(self) -> Snapshot: ...
     @property
     def lease_store(self) -> LeaseStore | None: ...
+    @property
+    def team(self) -> TeamBoard: ...
+    @property
+    def sharing(self) -> WorkSharing | None: ...
     async def refresh(self, *nodes: str) -> Snapshot: ...
     def make_plan(self, action: str, target: str, parameters: Mapping[str, Value] | None = None) -> Plan: ...
     def start(self, plan: Plan, confirmation: Confirmation) -> Run: ...

@@ -25,6 +25,7 @@ STAGE_PROBLEM, PROBLEM_ANSWERED, RUN_PAUSED, RUN_CONTINUED, APPROVAL_ASKED, STAG
     f"runbook.{name}" for name in ("problem", "answered", "paused", "continued", "asked", "approved", "unwinding")
 )
 STAGE_MEASURED = "runbook.measured"
+RUN_TAKEN_OVER, QUESTION_ANSWERED, CHANGE_NOTICED = "runbook.taken_over", "runbook.replied", "runbook.noticed"
 STAGE_REPEATED = "runbook.repeated"
 """A completed change is no longer in effect: its stage, and the checks after it, are repeated."""
 COMPLETED_OUTCOMES = ("done", "skipped", "left out")
@@ -99,7 +100,7 @@ class Progress(msgspec.Struct, kw_only=True):
             self.stage_outcomes = {key: outcome for key, outcome in self.stage_outcomes.items() if key not in repeated}
         elif kind == STAGE_ENDED:
             self.stage_outcomes[key] = str(detail.get("outcome", ""))
-        elif kind in (RUN_FINISHED, RUN_RESUMED):
+        elif kind in (RUN_FINISHED, RUN_RESUMED, RUN_TAKEN_OVER):
             self.outcome = str(detail.get("outcome", ""))
         elif kind == STAGE_MEASURED:
             self.drill_summaries.append(str(detail.get("says", "")))
@@ -195,6 +196,12 @@ def _make_progress(id: str, record: Record) -> Progress | None:
         first_seq=record.seq,
         owner=record.body,
     )
+
+
+def encode_reversal(reversal: Reversal | None) -> dict[str, Any] | None:
+    if reversal is None:
+        return None
+    return {"action": reversal.action, "target": reversal.target, "parameters": dict(reversal.parameters)}
 
 
 def _decode_reversal(stored: Mapping[str, Any] | None) -> Reversal | None:

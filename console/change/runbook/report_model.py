@@ -101,6 +101,9 @@ class RunReport(Immutable, kw_only=True):
     """None until the run has ended."""
     outcome: str
     end_message: str
+    interruptions: tuple[tuple[str, str], ...] = ()
+    """Stops, takeovers and requests for a rollback, as label and text."""
+    is_from_replica_set: bool = False
     stages: tuple[StageReport, ...]
     figures: tuple[ReportFigure, ...]
     request_counts: RequestCounts

@@ -11,14 +11,17 @@ from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.measurements import count_requests, find_primary_change, read_state
 from console.change.runbook.progress import (
     APPROVAL_ASKED,
+    CHANGE_NOTICED,
     CHANGE_STARTED,
     PROBLEM_ANSWERED,
+    QUESTION_ANSWERED,
     ROLLBACK_STARTED,
     RUN_BEGAN,
     RUN_CONTINUED,
     RUN_FINISHED,
     RUN_PAUSED,
     RUN_RESUMED,
+    RUN_TAKEN_OVER,
     STAGE_APPROVED,
     STAGE_ENDED,
     STAGE_MEASURED,
@@ -29,6 +32,7 @@ from console.change.runbook.progress import (
 )
 from console.change.runbook.report_model import ChangeReport, ReportFigure, ReportLine, RunReport, StageReport
 from console.change.runbook.stage_keys import get_stage_title
+from console.cluster.base.times import format_time
 from console.cluster.text import clean
 from console.ports.protocols import MALFORMED
 
@@ -38,6 +42,9 @@ EVENT_LABELS = {
     STAGE_MEASURED: "measured",
     STAGE_PROBLEM: "problem",
     PROBLEM_ANSWERED: "answer",
+    QUESTION_ANSWERED: "answer",
+    CHANGE_NOTICED: "changed meanwhile",
+    RUN_TAKEN_OVER: "takeover",
     RUN_PAUSED: "paused",
     RUN_CONTINUED: "continued",
     APPROVAL_ASKED: "approval requested",
@@ -63,6 +70,8 @@ def read_report(records: Sequence[Record], id: str) -> RunReport:
 
 def _make_report(records: Sequence[Record], own: Sequence[Record], id: str) -> RunReport:
     first, last = own[0], own[-1]
+    if last.kind == CHANGE_STARTED:  # it was interrupted during this change
+        last = next((r for r in reversed(records) if r.run == last.detail.get("run") and r.seq > last.seq), last)
     runbook, values = _read_runbook(first), first.detail.get("values")
     name = _clean(first.detail.get("runbook", ""))
     end = next((r for r in reversed(own) if r.kind in (RUN_FINISHED, RUN_RESUMED)), None)
@@ -82,6 +91,7 @@ def _make_report(records: Sequence[Record], own: Sequence[Record], id: str) -> R
         ended_at=end.at if end else None,
         outcome=_format_value(end.detail.get("outcome", "")) if end else "not finished",
         end_message=_clean(end.detail.get("says", "")) if end else "",
+        interruptions=tuple(_list_interruptions(own)),
         stages=tuple(_group_stages(runbook, own, between)),
         figures=tuple(_list_figures(runbook, own)),
         request_counts=count_requests(states),
@@ -109,15 +119,14 @@ def _group_stages(runbook: Runbook | None, own: Iterable[Record], between: Seque
             continue
         key = _clean(record.detail.get("stage", ""))
         if stage and (stage.key != key or (record.kind == STAGE_REACHED and stage.start_seq)):
-            yield stage
+            yield _add_changes(stage, between, record.seq)
             stage = None
         stage = stage or StageReport(key=key, title=_clean(_format_title(runbook, key)), started_at=record.at)
         if record.kind == STAGE_REACHED:
             stage.start_seq, stage.before = record.seq, read_state(record.detail)
             continue
         stage.after = read_state(record.detail) or stage.after
-        if stage.start_seq:
-            stage.changes = tuple(_read_changes(between, stage.start_seq, record.seq))
+        _add_changes(stage, between, record.seq)
         if record.kind in EVENT_LABELS:
             stage.lines.append(_make_line(record))
             continue
@@ -126,7 +135,22 @@ def _group_stages(runbook: Runbook | None, own: Iterable[Record], between: Seque
         yield stage
         stage = None
     if stage:
-        yield stage
+        yield _add_changes(stage, between, between[-1].seq)
+
+
+def _add_changes(stage: StageReport, between: Sequence[Record], last_seq: int) -> StageReport:
+    if stage.start_seq:
+        stage.changes = tuple(_read_changes(between, stage.start_seq, last_seq))
+    return stage
+
+
+def _list_interruptions(own: Iterable[Record]) -> Iterator[tuple[str, str]]:
+    """Who has stopped the run, taken it over, or requested its rollback."""
+    labels = {RUN_FINISHED: "stopped by", RUN_TAKEN_OVER: "taken over by", ROLLBACK_STARTED: "rollback requested by"}
+    for record in own:
+        if record.kind in labels and record.detail.get("outcome", "stopped") == "stopped":
+            reason = record.reason or record.detail.get("says")
+            yield labels[record.kind], _clean(f"{_format_operator(record)} at {format_time(record.at)}: {reason}")
 
 
 def _format_title(runbook: Runbook | None, key: str) -> str:
@@ -203,6 +227,10 @@ def _make_line(record: Record) -> ReportLine:
     values = [detail.get(name) for name in ("does", "says", "seen", "answer", "way", "by", "reason", "title")]
     texts = [VALUE_LABELS.get(value, value) for value in values if value and isinstance(value, str)]
     message = ": ".join(texts if record.kind == PROBLEM_ANSWERED else texts[:1])
+    if record.kind == QUESTION_ANSWERED:
+        message = f'{_format_value(detail.get("way"))}, by {_format_operator(record)}, to "{detail.get("says")}"'
+    elif record.kind in (PROBLEM_ANSWERED, RUN_TAKEN_OVER, ROLLBACK_STARTED, "plan.taken_over"):
+        message = f"{message}, by {_format_operator(record)}"
     command = "; ".join(str(detail.get("command") or "").splitlines())
     kind = EVENT_LABELS.get(record.kind, _clean(record.kind))
     if record.kind == RUN_RESUMED:
@@ -221,7 +249,7 @@ def _make_line(record: Record) -> ReportLine:
 
 def _format_operator(record: Record) -> str:
     """User and host, and where they logged in from."""
-    body = record.body
+    body = record.writer
     host, origin, sudo = (str(body.get(name) or "") for name in ("host.name", "source.ip", "user.sudo"))
     details = ", ".join(filter(None, (sudo and f"by sudo from {sudo}", origin and f"over SSH from {origin}")))
     return _clean(f"{record.user}{f'@{host}' if host else ''}{f' ({details})' if details else ''}")

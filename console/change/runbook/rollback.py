@@ -1,12 +1,15 @@
 """The changes of a runbook run: affected nodes, lasting effects, and how to roll each back."""
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 
-from console.change.journal import Record, find_run
+from console.change.journal import Record, find_confirmed_plan, find_run, list_completed_runs
 from console.change.model.action import Reversal
 from console.change.model.plan import Plan
 from console.change.nodes.operations import ControlService
+from console.change.planning.plan_storage import PlanDecodeError, decode_plan
 from console.change.planning.registry import find_action
+from console.change.runbook.conditions import HOST_REBOOTED, TARGET_CONDITIONS
 from console.change.runbook.format import StageTable
 from console.change.runbook.operator import Task
 from console.change.runbook.progress import Progress
@@ -30,8 +33,24 @@ def list_changed_nodes(plan: Plan, target: str, snapshot: Snapshot) -> set[str]:
     return {target, *(member.name for member in members if member)}
 
 
-def describe_lost_effect(plan: Plan, snapshot: Snapshot, since_s: float, *, rebooted: bool) -> str:
-    """Why the lasting effect of a completed plan is gone, on data read within `since_s`; empty if it is not."""
+def list_newest_changes(progress: Progress, records: Sequence[Record]) -> Iterator[tuple[str, str, Plan]]:
+    """Stage, target and plan of the newest change of each target, if it is completed."""
+    completed = list_completed_runs(records)
+    for target, (key, id) in {target: (key, id) for (key, target), id in progress.run_ids.items()}.items():
+        if id in completed:
+            with suppress(PlanDecodeError):
+                yield key, target, decode_plan(find_confirmed_plan(records, id))
+
+
+def find_lost_effect(
+    plan: Plan, progress: Progress, snapshot: Snapshot, since_s: float, *, needs_data: bool = False
+) -> str:
+    """Why the lasting effect of a completed plan is gone, on data read within `since_s`; empty if it is not.
+
+    With `needs_data`, an effect does not count as gone while that is unknown.
+    """
+    boot_id = progress.boot_ids.get(plan.target, "")
+    rebooted = TARGET_CONDITIONS[HOST_REBOOTED](snapshot, plan.target, boot_id).ok or (needs_data and not boot_id)
     node, stop = snapshot.node(plan.target), ControlService(plan.target, "stop")
     ends_stopped = bool(plan.steps) and plan.steps[-1].op == stop
     if ends_stopped and not rebooted and node and node.service is ServiceState.RUNNING:
@@ -39,7 +58,7 @@ def describe_lost_effect(plan: Plan, snapshot: Snapshot, since_s: float, *, rebo
     steps = [step for step in plan.steps if step.op != stop]  # a reboot may start a service again
     proof = steps[-1].op.make_lasting_proof(steps[-1].proof) if steps else None
     result = proof.evaluate(snapshot, since_s) if proof else None
-    return "" if result is None or result.holds else result.message
+    return "" if result is None or result.holds or (needs_data and result.no_data) else result.message
 
 
 def list_rollbacks(progress: Progress, records: Sequence[Record]) -> Iterator[PendingRollback]:

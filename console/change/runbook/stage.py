@@ -15,15 +15,17 @@ from console.change.planning.planner import find_reversal
 from console.change.runbook.approval import request_approval
 from console.change.runbook.cluster_state import capture_state, list_regressions
 from console.change.runbook.context import RunbookContext
-from console.change.runbook.error import RollbackRequested, RunStopped, StageError
+from console.change.runbook.error import ChangedDuringQuestion, RollbackRequested, RunStopped, StageError
 from console.change.runbook.format import PLACEHOLDER
 from console.change.runbook.operator import DEFAULT_CHOICES, Answer, Choice, RunbookEvent, StageQuestion, Task
+from console.change.runbook.outside_changes import QuestionWatch
 from console.change.runbook.progress import (
     APPROVAL_ASKED,
     CHANGE_STARTED,
     STAGE_APPROVED,
     STAGE_MEASURED,
     STAGE_REACHED,
+    encode_reversal,
     read_changes,
 )
 from console.change.runbook.rollback import list_changed_nodes
@@ -42,7 +44,6 @@ class StageRunner:
     def __init__(self, context: RunbookContext) -> None:
         self._context = context
         self._session = context.session
-        self._operator = context.operator
         self._progress = context.progress
         self.current_run: Run | None = None
         self.cancelled = False
@@ -60,7 +61,9 @@ class StageRunner:
         if task.is_first_for_target:
             node = snapshot.node(task.target)
             boot["boot_id"] = node.boot_id if node else ""
-        await self._context.record(STAGE_REACHED, stage=task.key, compared=compares, seen=state, **boot)
+        await self._context.record(
+            STAGE_REACHED, stage=task.key, name=task.title, compared=compares, seen=state, **boot
+        )
         yield RunbookEvent(kind="stage", task=task, message=task.fill_placeholders(stage.says))
         if stage.unless and (check := check_condition(stage.unless, snapshot, task, progress)).ok:
             await self._context.record_end(task, "left out", f"{check.name}: {check.value}")
@@ -77,12 +80,12 @@ class StageRunner:
             message = f"{check.name}: {check.value}"
             yield RunbookEvent(kind="check", task=task, check=check)
         else:
-            answer = await self._ask(task)
+            named = (str(task.values.get(name, "")) for name in PLACEHOLDER.findall(stage.manual))
+            changed = {task.target, *named}
+            answer = await self._ask(task, changed)
             if answer.choice == "skip":
                 yield await self._context.record_skip(task, answer)
                 return
-            named = (str(task.values.get(name, "")) for name in PLACEHOLDER.findall(stage.manual))
-            changed = {task.target, *named}
             async for event in self._get_approval(task, task.fill_placeholders(stage.question or stage.manual)):
                 yield event
         await self._context.record_end(task, "done", message, changed)
@@ -101,6 +104,13 @@ class StageRunner:
                 raise StageError("the cluster has changed since the previous stage: ", worse)
             await asyncio.sleep(POLL_INTERVAL_S)
 
+    async def _compare_after_waiting(self, task: Task, confirmation: Confirmation) -> None:
+        """A person may have needed hours to confirm or approve a plan. Raises StageError."""
+        if confirmation.interactive or task.stage.approval:
+            await self._compare(task)
+        if self.cancelled:
+            raise StageError("not started")
+
     async def _check(self, task: Task) -> Check:
         """Check or wait for the condition. Raises StageError if it does not hold, or not in time."""
         stage, progress = task.stage, self._progress
@@ -115,13 +125,17 @@ class StageRunner:
                 raise StageError(describe_refusals([check]))
             await asyncio.sleep(POLL_INTERVAL_S)
 
-    async def _ask(self, task: Task) -> Answer:
-        """Ask the operator. Raises RunStopped or RollbackRequested."""
+    async def _ask(self, task: Task, own_nodes: set[str]) -> Answer:
+        """Ask the operator, who may change `own_nodes`. Raises StageError, RunStopped or RollbackRequested."""
         text = task.fill_placeholders(task.stage.question or task.stage.manual)
         kind: Final = "question" if task.stage.question else "manual"
         facts = describe_target(self._session.snapshot, task, self._progress)
         question = StageQuestion(kind=kind, task=task, message=text, choices=self._choices, target_facts=facts)
-        return _raise_if_ended(task, await self._operator.answer(question))
+        watch = QuestionWatch(self._context, task, own_nodes)
+        answer = _raise_if_ended(task, await watch.ask(question))
+        if answer.choice != "skip" and (conflicts := await watch.read_conflicts()):
+            raise ChangedDuringQuestion("the cluster has changed while the question was open: ", conflicts)
+        return answer
 
     @property
     def _choices(self) -> tuple[Choice, ...]:
@@ -153,16 +167,16 @@ class StageRunner:
                 raise StageError(describe_refusals(plan.refusals))
             choices: tuple[Choice, ...] = ("again", *self._choices)
             question = StageQuestion(kind="plan", task=task, message=plan.title, plan=plan, choices=choices)
-            answer = _raise_if_ended(task, await self._operator.answer(question))
+            answer = _raise_if_ended(task, await QuestionWatch(self._context, task).ask(question))
         if answer.choice == "skip" or answer.confirmation is None:
             yield await self._context.record_skip(task, answer)
             return
         async for event in self._get_approval(task, plan.title):
             yield event
+        await self._compare_after_waiting(task, answer.confirmation)
         confirmation = replace(answer.confirmation, without_lease=task.stage.without_lease, is_drill=task.stage.measure)
-        run = self._start(plan, resume_id, undo_id, confirmation)
-        await self._record_start(task, target, plan, run)
-        self.current_run = run
+        run = self.current_run = self._start(plan, resume_id, undo_id, confirmation)
+        await self._record_start(task, target, plan, run, is_new=not resume_id)
         async for run_event in run.follow():
             yield RunbookEvent(kind="event", task=task, run_event=run_event)
         outcome = await run.wait()
@@ -177,15 +191,11 @@ class StageRunner:
             return self._session.undo(undo_id, confirmation)
         return self._session.resume(resume_id, confirmation) if resume_id else self._session.start(plan, confirmation)
 
-    async def _record_start(self, task: Task, target: str, plan: Plan, run: Run) -> None:
+    async def _record_start(self, task: Task, target: str, plan: Plan, run: Run, *, is_new: bool) -> None:
         snapshot = self._session.snapshot
         reversal, changed = find_reversal(plan, snapshot), list_changed_nodes(plan, target, snapshot)
-        detail = None
-        if reversal:
-            detail = {"action": reversal.action, "target": reversal.target, "parameters": dict(reversal.parameters)}
-        await self._context.record(
-            CHANGE_STARTED, stage=task.key, target=target, run=run.id, way_back=detail, ours=sorted(changed)
-        )
+        detail = {"way_back": encode_reversal(reversal), "ours": sorted(changed), "is_new_run": is_new}
+        await self._context.record(CHANGE_STARTED, stage=task.key, target=target, run=run.id, **detail)
 
     def _has_run(self, task: Task, target: str) -> bool:
         """Whether the change was done before an interruption. Raises JournalError."""

@@ -26,6 +26,13 @@ from console.change.model.plan import Plan, PlanError
 from console.change.runbook.progress import list_runbook_runs
 from console.cli.commands.change import CONFIRM_OPTIONS, OVERRIDE_OPTIONS, confirm_plan, follow_run, require_reason
 from console.cli.commands.status import open_session, run_blocking
+from console.cli.commands.team import (
+    TAKE_OVER_OPTION,
+    confirm_takeover,
+    prepare_takeover,
+    print_unfinished_work,
+    show_team,
+)
 from console.cli.common.echo import echo, echo_encoded_json, echo_json
 from console.cli.common.settings import JSON_LINES_OPTION, JSON_OPTION, get_settings, with_common_options
 from console.cluster.base.times import format_time
@@ -53,7 +60,10 @@ def journal(context: click.Context) -> None:
 @click.option("--changes", is_flag=True, help="Show one line for each change instead of its records.")
 @with_common_options
 def show(as_json: bool = False, last: int = 50, changes: bool = False) -> None:
-    """Show the newest records, in order of time."""
+    """Show the newest records, in order of time.
+
+    `journal team` shows the changes of all operators.
+    """
     store = _open()
     if store is None:
         echo("the journal is empty: no changes were made from here", err=True)
@@ -97,8 +107,10 @@ def verify_journal(copies: bool, as_json: bool) -> None:
 def unfinished(as_json: bool) -> None:
     """List interrupted runs, for example after a crash or a power failure.
 
-    Runbooks are not included: `runbook resume` lists those.
+    Runbooks are not included: `runbook resume` lists those. The runs of other operators are named on stderr.
     """
+    if not as_json:
+        print_unfinished_work()
     store = _open()
     if store is None:
         return
@@ -159,30 +171,47 @@ async def _compare_copies(result: VerificationResult) -> VerificationResult:
 def _make_recovery_command(verb: str, description: str) -> click.Command:
     @click.argument("run")
     def command(
-        run: str, reason: str, yes: bool, confirm: str | None, without_lease: bool, again: bool, as_json: bool
+        run: str,
+        reason: str,
+        yes: bool,
+        confirm: str | None,
+        without_lease: bool,
+        again: bool,
+        take_over: bool,
+        as_json: bool,
     ) -> None:
         async def ask(plan: Plan) -> Confirmation:
             answer = await confirm_plan(plan, reason, yes, confirm)
             return replace(answer, plan_hash=None, without_lease=without_lease, skip_cooldown=again)
 
-        raise click.exceptions.Exit(run_blocking(_recover(verb, run, ask, as_json)))
+        raise click.exceptions.Exit(run_blocking(_recover(verb, run, ask, take_over, as_json)))
 
-    for option in reversed((*CONFIRM_OPTIONS, *OVERRIDE_OPTIONS, JSON_LINES_OPTION, with_common_options)):
+    for option in reversed(
+        (*CONFIRM_OPTIONS, *OVERRIDE_OPTIONS, TAKE_OVER_OPTION, JSON_LINES_OPTION, with_common_options)
+    ):
         command = option(command)
     return click.command(verb, help=description)(command)
 
 
-async def _recover(verb: str, run: str, ask: Callable[[Plan], Awaitable[Confirmation]], as_json: bool) -> int:
+async def _recover(
+    verb: str, run: str, ask: Callable[[Plan], Awaitable[Confirmation]], take_over: bool, as_json: bool
+) -> int:
     """Resume or roll back a run; first check which of its steps are in effect."""
     async with open_session(get_settings().read_cluster_file(), read_only=get_settings().read_only) as session:
         await session.refresh()
-        if get_settings().interactive:
-            await _print_step_states(session, run)
-        confirmation = await ask(session.load_interrupted_plan(run))
+        takeover = await prepare_takeover(session, run, is_runbook=False)
+        if takeover and (plan := takeover.review.runs[run].plan):
+            confirmation = await ask(plan)
+            await confirm_takeover(session, takeover, confirmation.reason, is_confirmed=take_over)
+        else:
+            if get_settings().interactive:
+                await _print_step_states(session, run)
+            confirmation = await ask(session.load_interrupted_plan(run))
         started = (session.resume if verb == "resume" else session.undo)(run, confirmation)
         return await follow_run(started, as_json)
 
 
+journal.add_command(show_team)
 journal.add_command(_make_recovery_command("resume", "Resume an interrupted run after its last completed step."))
 journal.add_command(_make_recovery_command("undo", "Roll back the steps of an interrupted run, in reverse order."))
 
@@ -192,15 +221,18 @@ journal.add_command(_make_recovery_command("undo", "Roll back the steps of an in
 @click.option(
     "--reason", default="", metavar="TEXT", help="Reason for closing the run (recorded in the journal). Required."
 )
+@TAKE_OVER_OPTION
 @with_common_options
-def close(run: str, reason: str) -> None:
+def close(run: str, reason: str, take_over: bool) -> None:
     """Close an interrupted run without changing the cluster."""
-    run_blocking(_close(run, require_reason(reason)))
+    run_blocking(_close(run, require_reason(reason), take_over))
 
 
-async def _close(run: str, reason: str) -> None:
+async def _close(run: str, reason: str, take_over: bool) -> None:
     async with open_session(get_settings().read_cluster_file(), read_only=get_settings().read_only) as session:
         await session.refresh()
+        if takeover := await prepare_takeover(session, run, is_runbook=False, needs_plan=False):
+            await confirm_takeover(session, takeover, reason, is_confirmed=take_over)
         await _print_step_states(session, run)
         await session.close_run(run, reason)
     echo(f"run {run} is closed", err=True)

@@ -249,6 +249,7 @@ class Prompt:
         else:
             for run in session.list_unfinished_runs():
                 yield f"interrupted: {run.summary}; `unfinished` lists them"
+        yield from (f"{work.summary}; `journal team` shows more" for work in session.team.list_unfinished_work())
         yield "Type `help` for a list of commands, `quit` to exit."
 
     def _enable_completion(self) -> None:

@@ -12,13 +12,14 @@ from console.change.model.action import Value
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.approval import answer_approval
 from console.change.runbook.batch import make_batch_runbook
+from console.change.runbook.context import require_journal
 from console.change.runbook.dry_run import check_plans, combine_impacts, dry_run
 from console.change.runbook.estimate import estimate_duration
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import find_runbooks, load_runbook
 from console.change.runbook.markdown_report import render_markdown
 from console.change.runbook.operator import Operator
-from console.change.runbook.progress import list_runbook_runs, read_progress
+from console.change.runbook.progress import RUN_FINISHED, list_runbook_runs, read_progress
 from console.change.runbook.report_reader import read_report
 from console.change.runbook.schema import encode_schema
 from console.cli.commands.change import require_reason
@@ -29,8 +30,16 @@ from console.cli.commands.runbook_run import (
     adapt_to_unattended,
     check_answerable,
     follow_runbook,
+    follow_stages,
 )
 from console.cli.commands.status import open_session, read_snapshot, run_blocking
+from console.cli.commands.team import (
+    TAKE_OVER_OPTION,
+    confirm_takeover,
+    prepare_takeover,
+    print_unfinished_work,
+    read_team_records,
+)
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_LINES_OPTION, UsageError, get_settings, with_common_options
 from console.cli.output.report_svg import render_html_report, write_screenshots
@@ -157,31 +166,48 @@ def run(
     is_flag=True,
     help="Roll back the completed stages, in reverse order, instead of resuming.",
 )
+@TAKE_OVER_OPTION
 @JSON_LINES_OPTION
 @with_common_options
-def resume(run_id: str, confirm: str | None, accept_state: bool, roll_back: bool, as_json: bool) -> None:
-    """Resume an interrupted runbook, also one from another console.
+def resume(
+    run_id: str, confirm: str | None, accept_state: bool, roll_back: bool, take_over: bool, as_json: bool
+) -> None:
+    """Resume an interrupted runbook, also that of another operator.
 
     Without RUN, list the interrupted runs.
     """
-    cluster = get_settings().read_cluster_file().table.name
-    with closing(Journal.open(get_settings().state_dir, cluster, read_only=True)) as journal:
-        if not run_id:
+    file = get_settings().read_cluster_file()
+    if not run_id:
+        _print_unfinished_runs(file.table.name)
+        return
+
+    async def execute() -> RunbookRun:
+        async with open_session(file, read_only=get_settings().read_only) as session:
+            await session.refresh()
+            takeover = await prepare_takeover(session, run_id, is_runbook=True)
+            progress = (takeover.review.progress if takeover else None) or read_progress(
+                require_journal(session), run_id
+            )
+            book = _drop_stages(progress.runbook) if roll_back or progress.rolling_back else progress.runbook
+            check_answerable(book, file, confirm)
+            if takeover:
+                await confirm_takeover(session, takeover, progress.reason, is_confirmed=take_over)
+            operator = TerminalOperator(progress.reason, confirm_plans=confirm is not None, accept_state=accept_state)
+            resumed = await RunbookRun.resume(session, operator, run_id)
+            if roll_back:
+                resumed.roll_back("the command line")
+            return await follow_stages(session, operator, resumed, as_json)
+
+    raise click.exceptions.Exit(OUTCOME_EXIT_CODES[run_blocking(execute()).progress.outcome])
+
+
+def _print_unfinished_runs(cluster: str) -> None:
+    print_unfinished_work()
+    if (get_settings().state_dir / JOURNAL_FILE).exists():
+        with closing(Journal.open(get_settings().state_dir, cluster, read_only=True)) as journal:
             for item in list_runbook_runs(journal.read_open_records()):
                 if not item.is_finished:
                     echo(item.summary)
-            return
-        progress = read_progress(journal, run_id)
-
-    async def start(session: Session, operator: Operator) -> RunbookRun:
-        resumed = await RunbookRun.resume(session, operator, run_id)
-        if roll_back:
-            resumed.roll_back("the command line")
-        return resumed
-
-    operator = TerminalOperator(progress.reason, confirm_plans=confirm is not None, accept_state=accept_state)
-    book = _drop_stages(progress.runbook) if roll_back or progress.rolling_back else progress.runbook
-    raise click.exceptions.Exit(_execute(book, confirm, operator, start, as_json))
 
 
 @runbook.command()
@@ -223,8 +249,15 @@ def print_schema() -> None:
 )
 @with_common_options
 def report_run(run_id: str, as_html: bool, folder: Path | None) -> None:
-    """Print a report of a runbook's run from the journal, as Markdown."""
-    report = read_report(_read_records(), run_id)
+    """Print a report of a runbook's run from the journal, as Markdown.
+
+    The run of another operator is read from the replica set.
+    """
+    records = _read_records()
+    ends = (r.detail for r in records if r.kind == RUN_FINISHED and r.detail.get("runbook_run") == run_id)
+    has_ended_here = any(end.get("outcome") in ("done", "unwound") for end in ends)
+    shared = [] if has_ended_here else run_blocking(read_team_records(run_id, only_foreign=True))
+    report = replace(read_report(shared or records, run_id), is_from_replica_set=bool(shared))
     echo(render_html_report(report) if as_html else render_markdown(report), nl=False)
     if folder:
         for path in write_screenshots(report, folder):

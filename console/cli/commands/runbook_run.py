@@ -12,6 +12,7 @@ from console.change.runbook import Runbook
 from console.change.runbook.execution import RunbookRun
 from console.change.runbook.library import BUNDLED_DIR
 from console.change.runbook.operator import CONTINUE, Answer, Choice, Operator, RunbookEvent, StageQuestion
+from console.change.team.checks import check_files
 from console.cli.commands.change import ask_choice, choose_at_deadline, stop_on_signals
 from console.cli.commands.status import ask_operator
 from console.cli.common.echo import echo, echo_json, ignore_output_errors
@@ -68,6 +69,10 @@ class TerminalOperator:
         prompt = partial(click.confirm, clean(last, limit=1000), default=False, err=True)
         yes = self._assume_yes or await ask_operator(prompt)
         return Answer(choice=CONTINUE if yes else "stop")
+
+    def show_notice(self, event: RunbookEvent) -> None:
+        with ignore_output_errors():
+            echo(f"\n  changed meanwhile: {clean(event.message, limit=1000)}", err=True)
 
     async def _confirm_plan(self, plan: Plan, name: str | None) -> Answer:
         confirmation = Confirmation(
@@ -131,7 +136,13 @@ async def follow_runbook(
 ) -> RunbookRun:
     """Run it until it ends or stops, and print its progress."""
     await session.refresh()
-    run = await start(session, operator)
+    return await follow_stages(session, operator, await start(session, operator), as_json)
+
+
+async def follow_stages(session: Session, operator: TerminalOperator, run: RunbookRun, as_json: bool) -> RunbookRun:
+    """Execute a run that was started or resumed, and print its progress."""
+    for check in check_files(session.team, session.file.layout):  # with --confirm, no plan is shown
+        echo(f"warning: {check.describe()}", err=True)
     with stop_on_signals(run.stop), session.reloader.pause():
         async for event in run.execute():
             with ignore_output_errors():

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from console.ports.protocols.application import *
 from console.ports.protocols.balancer import *
+from console.ports.protocols.documents import *
 from console.ports.protocols.errors import *
 from console.ports.protocols.health import *
 from console.ports.protocols.host import *

@@ -1,8 +1,11 @@
-"""Interrupted runs: the current state of each step; resume, roll back or close the run."""
+"""Unfinished runs and runbooks, also those of other operators: their state; resume, roll back or close them."""
 
+import asyncio
 from functools import partial
+from pathlib import Path
 from typing import Literal
 
+from msgspec.structs import replace
 from textual.app import ComposeResult
 from textual.content import Content
 
@@ -10,23 +13,35 @@ from console.change.engine.reconcile import StepObservation, StepState
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import JournalError, RecordedRun
 from console.change.model.plan import PlanError
-from console.cluster.base.times import format_time
-from console.cluster.text import pluralize
+from console.change.runbook.progress import Progress
+from console.change.runbook.stage_keys import get_stage_title
+from console.change.takeover.transfer import Takeover
+from console.change.team.sharing import list_team_problems
+from console.change.team.work import list_shared_changes
+from console.cluster.base.times import format_clock, format_time
+from console.cluster.text import clean, pluralize
+from console.ports.system.error import OperatorError
+from console.ports.team.summaries import SharedWork
 from console.tui import shell_command as shell
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
+from console.tui.runbook_driver import RunbookDriver
 from console.tui.screens.confirm import ConfirmDialog
+from console.tui.screens.runbooks.library import RunbooksScreen
+from console.tui.screens.takeover import TakeoverDialog
+from console.tui.screens.text import QuestionDialog
 from console.tui.screens.title import compose_header
 from console.tui.view import View
 from console.tui.widgets.common import TextBlock, redraw_blocks
 from console.tui.widgets.styled_text import CHANGING, DOWN, MUTED, UNKNOWN, UP, WARN, Cell, heading, line, paragraph
+from console.tui.widgets.symbols import format_outcome
 from console.tui.widgets.table import Table
 from console.tui.widgets.table_data import Column, Row, TableData
 
 COLUMNS = (
     Column("run", 8, 8),
     Column("change", 8, 30),
-    Column("who", 3, 14, priority=4),
+    Column("who", 3, 14, priority=6),
     Column("started UTC", 19, 19, priority=5),
     Column("steps", 5, align_right=True),
     Column("last step", 20, expands=True),
@@ -36,6 +51,9 @@ STEP_STATE_CELLS = {
     StepState.NOT_APPLIED: Cell("○ not applied", WARN),
     StepState.INDETERMINATE: Cell("? unknown", UNKNOWN),
 }
+TEAM_CHECK_INTERVAL_S = 1.0
+MAX_LISTED_CHANGES = 4
+Unfinished = RecordedRun | Progress | SharedWork
 Recovery = Literal["resume", "undo", "close"]
 RECOVERY_TEXTS: dict[Recovery, tuple[str, str]] = {
     "resume": ("Resume", "Resume this run after its last completed change"),
@@ -51,16 +69,15 @@ class InterruptedRunsScreen(View[Run | None]):
     BINDINGS = make_bindings("unfinished", "view")
     key_scope = "unfinished"
 
-    def __init__(self, feed: Feed) -> None:
+    def __init__(self, feed: Feed, driver: RunbookDriver, config_dir: Path) -> None:
         super().__init__()
-        self._feed = feed
-        self._runs: dict[str, RecordedRun] = {}
+        self._feed, self._driver, self._config_dir = feed, driver, config_dir
+        self._runs: dict[str, Unfinished] = {}
+        self._shared: list[SharedWork] = []
         self._observations: dict[str, tuple[StepObservation, ...]] = {}
         self._requested_run = ""
         """The run whose state was requested last."""
         self._problem = ""
-        self._only_runbooks = False
-        """There are no interrupted runs, but stopped runbooks."""
 
     def compose(self) -> ComposeResult:
         """The runs, and the current state of the selected one."""
@@ -72,22 +89,23 @@ class InterruptedRunsScreen(View[Run | None]):
     def on_mount(self) -> None:
         """Read the journal and remove the notification about interrupted runs."""
         self.app.clear_notifications()
+        self.set_interval(TEAM_CHECK_INTERVAL_S, self._follow_team)
         self._read_journal()
 
     def on_table_moved(self) -> None:
         """Read the current state of the selected run."""
         redraw_blocks(self, "whole")
         run = self.query_one(Table).selected_key
-        if run and run not in (*self._observations, self._requested_run):
+        if (
+            run
+            and isinstance(self._runs.get(run), RecordedRun)
+            and run not in (*self._observations, self._requested_run)
+        ):
             self._requested_run = run
             self.run_worker(self._reconcile(run), exclusive=True)
 
-    async def action_resume(self) -> None:
-        """Resume the selected run; without runs, show the stopped runbooks."""
-        if self._only_runbooks:
-            await self.run_action("app.view('runbooks')")
-        else:
-            self._confirm("resume")
+    def action_resume(self) -> None:
+        self._confirm("resume")
 
     def action_undo(self) -> None:
         self._confirm("undo")
@@ -95,17 +113,24 @@ class InterruptedRunsScreen(View[Run | None]):
     def action_close(self) -> None:
         self._confirm("close")
 
+    def _follow_team(self) -> None:
+        if self._feed.session.team.list_unfinished_work() != self._shared:
+            self._read_journal()
+
     def _read_journal(self) -> None:
+        session = self._feed.session
+        own: dict[str, Unfinished] = {}
         try:
-            self._runs = {change.run: change for change in self._feed.session.list_unfinished_runs()}
-            self._only_runbooks = not self._runs and bool(self._feed.session.list_stopped_runbooks())
+            own |= {change.run: change for change in session.list_unfinished_runs()}
+            own |= {runbook.id: runbook for runbook in session.list_stopped_runbooks()}
             self._problem = ""
         except JournalError as error:
-            self._runs, self._only_runbooks, self._problem = {}, False, str(error)
+            self._problem = str(error)
+        self._shared = session.team.list_unfinished_work()
+        self._runs = {id: run for id, run in own.items() if not session.team.find_foreign_work(id)}
+        self._runs |= {work.id: work for work in self._shared}
         rows = tuple(Row(run, _make_cells(change)) for run, change in self._runs.items())
         summary, empty_text = Cell(pluralize(len(rows), "run"), WARN if rows else UP), "● no interrupted runs"
-        if self._only_runbooks:
-            empty_text += "; stopped runbooks: press r"
         if self._problem:
             summary, empty_text = Cell("? unknown", UNKNOWN), "the journal cannot be read"
         self.query_one(Table).show(TableData("INTERRUPTED", summary, COLUMNS, rows, empty_text))
@@ -119,18 +144,65 @@ class InterruptedRunsScreen(View[Run | None]):
             self._problem = str(error)
         redraw_blocks(self, "whole")
 
+    def _show_problem(self, problem: str) -> None:
+        self._problem = problem
+        redraw_blocks(self, "whole")
+
     def _confirm(self, choice: Recovery) -> None:
-        run = self.query_one(Table).selected_key
-        if run is None:
-            return
-        change = self._runs[run]
+        run = self._runs.get(self.query_one(Table).selected_key or "")
+        is_runbook = run.is_runbook if isinstance(run, SharedWork) else isinstance(run, Progress)
+        if is_runbook and choice == "close":
+            self._show_problem("A runbook cannot be closed. Resume it or roll it back; you can skip each stage.")
+        elif is_runbook and self._driver.is_active:
+            self._show_problem(f"{self._driver.title} is running in this console. Finish or stop it first.")
+        elif isinstance(run, SharedWork):
+            self.run_worker(self._take_over(choice, run), group="takeover", exclusive=True)
+        elif isinstance(run, Progress) and choice == "resume":
+            self.post_message(RunbooksScreen.RunbookSelected(run.runbook, run))
+        elif isinstance(run, Progress):
+            self.run_worker(self._roll_back_runbook(run))
+        elif run:
+            self._confirm_own_run(choice, run)
+
+    async def _take_over(self, choice: Recovery, work: SharedWork) -> None:
+        session = self._feed.session
+        try:
+            takeover = await Takeover.prepare(session, work, self._config_dir)
+            if choice != "close":
+                takeover.check_plans()
+            dialog = TakeoverDialog(takeover.review, RECOVERY_TEXTS[choice][0].lower(), session.cluster)
+            if (confirmation := await self.app.push_screen_wait(dialog)) is None:
+                return
+            await asyncio.shield(takeover.complete(confirmation.reason))  # also if this screen is closed
+            if work.is_runbook:
+                await self._continue_runbook(work.id, roll_back=choice == "undo")
+            else:  # the name of the cluster confirms every grade
+                typed_name = None if choice == "close" else session.load_interrupted_plan(work.id).confirm_text
+                await self._recover(choice, work.id, replace(confirmation, typed_name=typed_name))
+        except OperatorError as error:
+            self._read_journal()
+            self._show_problem(str(error))
+
+    async def _roll_back_runbook(self, run: Progress) -> None:
+        question = f"Roll back {run.runbook.name}, newest change first? Each rollback is a plan that you confirm."
+        if await self.app.push_screen_wait(QuestionDialog(question, "Roll back", "Cancel")):
+            await self._continue_runbook(run.id, roll_back=True)
+
+    async def _continue_runbook(self, id: str, *, roll_back: bool) -> None:
+        try:
+            await self._driver.resume(self._feed.session, id, roll_back=roll_back)
+        except OperatorError as error:
+            self._show_problem(str(error))
+        else:
+            await self.run_action("app.view('runbooks')")
+
+    def _confirm_own_run(self, choice: Recovery, change: RecordedRun) -> None:
+        run = change.run
         try:
             confirm_text = None if choice == "close" else self._feed.session.load_interrupted_plan(run).confirm_text
-        except (PlanError, JournalError) as error:
-            self._problem = str(error)
-            redraw_blocks(self, "whole")
+        except OperatorError as error:
+            self._show_problem(str(error))
             return
-
         label, description = RECOVERY_TEXTS[choice]
 
         def on_answer(confirmation: Confirmation | None) -> None:
@@ -149,16 +221,21 @@ class InterruptedRunsScreen(View[Run | None]):
                 self._read_journal()
             else:
                 self.dismiss((session.resume if choice == "resume" else session.undo)(run, confirmation))
-        except (PlanError, JournalError) as error:
-            self._problem = str(error)
-            redraw_blocks(self, "whole")
+        except OperatorError as error:
+            self._show_problem(str(error))
 
     def _draw_state(self, width: int) -> list[Content]:
         run = self.query_one(Table).selected_key if self.is_mounted else None
         lines = [paragraph(Cell(" ■ ", DOWN), self._problem, width, DOWN)] if self._problem else []
+        problems = list_team_problems(self._feed.session.team, self._feed.session.sharing)
+        lines += [paragraph(Cell(" ▲ ", WARN), problem, width, WARN) for problem in problems]
         if run is None or run not in self._runs:
             return lines
         lines = [heading("CURRENT STATE", width), paragraph("  ", self._runs[run].summary, width), *lines]
+        if isinstance(work := self._runs[run], SharedWork):
+            return [*lines, *_draw_shared_work(work, width)]
+        if isinstance(work, Progress):
+            return lines
         if run not in self._observations:
             return [*lines, line(Cell("  reading the state of the cluster…", CHANGING))]
         for observed in self._observations[run]:
@@ -168,7 +245,42 @@ class InterruptedRunsScreen(View[Run | None]):
         return lines if self._observations[run] else [*lines, line(Cell("  no step was started", MUTED))]
 
 
-def _make_cells(change: RecordedRun) -> tuple[Cell, ...]:
+def _draw_shared_work(work: SharedWork, width: int) -> list[Content]:
+    hint = "It can be taken over when it is stopped, or its console has died."
+    if not work.is_running:
+        hint = "To take it over, choose resume or roll back. You are asked first."
+    changes = list_shared_changes([work])
+    rows = [
+        line(Cell(f"  {format_clock(change.at)}  ", MUTED), Cell(f"{change.subject}  "), format_outcome(change.outcome))
+        for change in reversed(changes[:MAX_LISTED_CHANGES])
+        if change.run != work.id
+    ]
+    return [*rows, paragraph("  ", hint, width, MUTED)]
+
+
+def _make_cells(change: Unfinished) -> tuple[Cell, ...]:
+    if isinstance(change, SharedWork):
+        started, state = format_time(change.line.at, zone=False), f"{change.state} at {change.position}"
+        subject, style = clean(change.line.subject), CHANGING if change.is_running else ""
+        return (
+            Cell(change.id),
+            Cell(subject, "bold"),
+            Cell(clean(change.owner)),
+            Cell(started),
+            Cell("-", MUTED),
+            Cell(clean(state), style),
+        )
+    if isinstance(change, Progress):
+        key, started = change.current_stage or "1", format_time(change.started_at, zone=False)
+        subject, stage = f"runbook {change.runbook.name}", f"stage {key} {get_stage_title(change.runbook, key)}"
+        return (
+            Cell(change.id),
+            Cell(subject, "bold"),
+            Cell(change.operator),
+            Cell(started),
+            Cell("-", MUTED),
+            Cell(stage),
+        )
     return (
         Cell(change.run),
         Cell(f"{change.action} {change.target}", "bold"),

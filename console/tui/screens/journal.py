@@ -1,10 +1,12 @@
 """The journal: one row for each change, newest first; Enter shows its records, and `v` verifies all of them."""
 
 import asyncio
+import heapq
 from contextlib import closing
 from datetime import datetime
 from pathlib import Path
 
+from msgspec.structs import replace
 from textual.app import ComposeResult
 from textual.content import Content
 
@@ -17,8 +19,11 @@ from console.change.journal import (
     list_past_changes,
     verify_chain,
 )
+from console.change.takeover.transfer import read_shared_records
+from console.change.team.work import list_shared_changes
 from console.cluster.base.times import format_time
 from console.cluster.text import clean, pluralize
+from console.ports.system.error import OperatorError
 from console.presentation.records import summarize_change
 from console.tui.commands import make_bindings
 from console.tui.feed import Feed
@@ -77,8 +82,28 @@ class JournalScreen(ListView[PastChange]):
 
     def action_detail(self) -> None:
         """Open the records of the change."""
-        if self.selected_item is not None:
-            self.app.push_screen(RecordsScreen(self._feed, self.selected_item))
+        if (change := self.selected_item) and change.records:
+            self.app.push_screen(RecordsScreen(self._feed, change))
+        elif change:
+            self.run_worker(self._open_shared_change(change), group="shared", exclusive=True)
+
+    async def _open_shared_change(self, change: PastChange) -> None:
+        team = self._feed.session.team
+        work = team.find_work(change.run)
+        try:
+            records = await read_shared_records(team, work.id if work else change.run, self._cluster)
+        except OperatorError as error:
+            self.notify(str(error), severity="error", markup=False)
+            return
+        own = tuple(record for record in records if record.run == change.run) or tuple(records)
+        self.app.push_screen(RecordsScreen(self._feed, replace(change, records=own)))
+
+    def _add_shared_changes(self, changes: tuple[PastChange, ...]) -> tuple[PastChange, ...]:
+        """With the changes of other operators, which have no records in this journal."""
+        shared = list_shared_changes(self._feed.session.team.list_foreign_work()) if self._feed.connected else []
+        known = {change.run for change in changes}
+        others = (change for change in shared if change.run not in known)
+        return tuple(heapq.merge(changes, others, key=lambda change: change.at, reverse=True))
 
     @property
     def selected_time(self) -> datetime | None:
@@ -94,7 +119,10 @@ class JournalScreen(ListView[PastChange]):
             changes, problem = await asyncio.to_thread(self._load_changes), ""
         except JournalError as error:
             changes, problem = (), str(error)
-        self.items = {str(change.records[0].seq): change for change in changes}
+        changes = self._add_shared_changes(changes)
+        self.items = {
+            str(change.records[0].seq) if change.records else f"run {change.run}": change for change in changes
+        }
         corrupt = sum(change.outcome == "CORRUPT" for change in changes)
         summary = Cell(f"{corrupt} CORRUPT", DOWN) if corrupt else Cell(pluralize(len(changes), "change"), MUTED)
         if problem:

@@ -59,6 +59,7 @@ JOURNAL_OUTCOME_CELLS = {
     "partial": Cell("▲ stopped", WARN),
     "unknown": Cell("? unknown", UNKNOWN),
     "refused": Cell("■ REFUSED", DOWN),
+    "taken over": Cell("· taken over", INACTIVE),
     "closed": Cell("· closed", INACTIVE),
     "rolled back": Cell("○ rolled back", INACTIVE),
     "interrupted": Cell("▲ INTERRUPTED", WARN),

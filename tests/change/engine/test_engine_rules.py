@@ -52,7 +52,7 @@ class Rig:
     def __init__(self, folder: Path) -> None:
         self.stored = LeaseStore()
         self.lease_store: MemoryLease | None = MemoryLease(self.stored, lambda: True)
-        self.snapshot = WORKING
+        self.snapshot, self.sharing = WORKING, None
         self.kinds: list[str] = []
         self.forgotten: list[str] = []
         self.locks: list[ClusterLock] = []
@@ -79,7 +79,7 @@ class Rig:
         await asyncio.sleep(self.write_s)
 
     def prove_after(self, seconds: float, **flags: bool) -> Any:
-        return SimpleNamespace(evaluate=lambda *_: ProofResult(self.now_s >= seconds, "seen", **flags))
+        return SimpleNamespace(inspection=None, evaluate=lambda *_: ProofResult(self.now_s >= seconds, "seen", **flags))
 
     def make_step(self, after_s: float = 0, **changes: Any) -> Step:
         return replace(

@@ -54,7 +54,7 @@ class Dashboard(NodesView):
         self._is_built = False
         self._waited_s = 0.0
         self._stabilizer = HeightStabilizer()
-        self._lease_run = ""
+        self._other_runs = [""]
         """The run that holds the lease."""
 
     def compose(self) -> ComposeResult:
@@ -110,8 +110,11 @@ class Dashboard(NodesView):
             self.query_one(KeyBar).redraw()
             self._arrange()
         lease_run = snapshot.lease.run if snapshot.lease else ""
-        if lease_run != self._lease_run:  # the former run has ended, or was interrupted
-            self._lease_run = lease_run
+        shared = (
+            [work.summary for work in self._feed.session.team.list_unfinished_work()] if self._feed.connected else []
+        )
+        if [lease_run, *shared] != self._other_runs:  # a run has continued, ended, or was interrupted
+            self._other_runs = [lease_run, *shared]
             self._update_interrupted()
 
     def _update_wait_time(self) -> None:

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 from datetime import datetime
 from functools import partial
-from itertools import islice
+from itertools import islice, takewhile
 from typing import Any
 
 from textual.content import Content
@@ -51,6 +51,7 @@ RUNBOOK_EVENT_CELLS = {
     "check": Cell("▲ again", WARN),  # without a check: an earlier stage is no longer in effect, and runs again
     **STAGE_OUTCOME_CELLS,
     "problem": Cell("■ problem", DOWN),
+    "changed": Cell("▲ changed", WARN),
     "paused": Cell("▲ paused", WARN),
     "continued": Cell("► resumed", CHANGING),
     "approval": Cell("► approval", CHANGING),
@@ -95,6 +96,10 @@ def draw_stage(driver: RunbookDriver, snapshot: Snapshot | None, width: int) -> 
         notes: Iterable[str] = driver.question.target_facts
         if snapshot and driver.run:
             notes = describe_target(snapshot, task, driver.run.progress)
+        changes = takewhile(lambda event: event.kind == "changed", (event for _, event in driver.events))
+        lines += [
+            paragraph(Cell("  ▲ ", WARN), f"Changed meanwhile: {event.message}", width, WARN) for event in changes
+        ]
         return [*lines, *_draw_question(driver.question, notes, width), *command]
     if not text:
         lines.append(paragraph("  ", task.fill_placeholders(describe_stage(task.stage)), width))

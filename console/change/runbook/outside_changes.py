@@ -1,0 +1,85 @@
+"""Notices what others change while a runbook waits for an answer."""
+
+import asyncio
+import math
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+
+from console.change.journal import JournalError
+from console.change.runbook.cluster_state import list_regressions
+from console.change.runbook.context import RunbookContext
+from console.change.runbook.operator import Answer, RunbookEvent, ShowsNotices, StageQuestion, Task
+from console.change.runbook.progress import CHANGE_NOTICED, QUESTION_ANSWERED, read_changes
+from console.change.runbook.rollback import find_lost_effect, list_newest_changes
+from console.change.team.sharing import TakenOver
+from console.cluster.text import clean
+
+CHECK_INTERVAL_S = 2.0
+
+
+class QuestionWatch:
+    """Compares the cluster with its state when a question was asked."""
+
+    def __init__(self, context: RunbookContext, task: Task, own_nodes: Collection[str] = ()) -> None:
+        """`own_nodes` are those on which the operator works. Raises JournalError."""
+        self._context, self._task, self._own_nodes = context, task, own_nodes
+        self._state = context.cluster_state
+        self._known_runs = {line.run for work in context.session.team.list_work() for line in work.lines}
+        self._reported: set[str] = set()
+        progress, snapshot = context.progress, context.session.snapshot
+        records = [] if task.stage.action else read_changes(context.journal, progress)
+        self._holding_plans = [
+            plan
+            for _, _, plan in list_newest_changes(progress, records)
+            if plan.effect.takes_out_of_service and not find_lost_effect(plan, progress, snapshot, math.inf)
+        ]
+        """The changes of this run that keep nodes out of service."""
+
+    async def ask(self, question: StageQuestion) -> Answer:
+        """Ask the operator, show changes until the answer, and record both. Raises JournalError or TakenOver."""
+        watching = asyncio.create_task(self._keep_reporting())
+        try:
+            answer = await self._context.operator.answer(question)
+        finally:
+            watching.cancel()
+        await self._context.record(QUESTION_ANSWERED, stage=self._task.key, says=question.message, way=answer.choice)
+        return answer
+
+    async def read_conflicts(self) -> tuple[str, ...]:
+        """The changes to the nodes that this run keeps out of service, on fresh data."""
+        await self._context.session.refresh(*(plan.target for plan in self._holding_plans))
+        await self._report()
+        nodes = {plan.target for plan in self._holding_plans}
+        return *(text for target, text in self._list_other_runs() if target in nodes), *self._list_lost_effects()
+
+    async def _keep_reporting(self) -> None:
+        with suppress(JournalError, TakenOver):  # the record of the answer raises it again
+            while True:
+                await asyncio.sleep(CHECK_INTERVAL_S)
+                await self._report()
+
+    async def _report(self) -> None:
+        context = self._context
+        expected = {*self._own_nodes, *(plan.target for plan in self._holding_plans)}
+        regressions = list_regressions(self._state, context.cluster_state, expected)
+        changes = [*(text for _, text in self._list_other_runs()), *self._list_lost_effects(), *regressions]
+        if work := context.session.team.find_foreign_work(context.progress.id):
+            changes = [str(TakenOver(work))]
+        for text in changes:
+            if text not in self._reported:
+                self._reported.add(text)
+                if isinstance(context.operator, ShowsNotices):
+                    context.operator.show_notice(RunbookEvent(kind="changed", task=self._task, message=text))
+                await context.record(CHANGE_NOTICED, stage=self._task.key, says=text)
+
+    def _list_other_runs(self) -> Iterator[tuple[str, str]]:
+        """Target and description of each new run."""
+        others = (work for work in self._context.session.team.list_work() if work.id != self._context.progress.id)
+        for line in (line for work in others for line in work.lines if line.run not in self._known_runs):
+            yield line.target, clean(f"{line.operator} ran `{line.subject}` (reason: {line.reason})", 400)
+
+    def _list_lost_effects(self) -> Iterator[str]:
+        snapshot = self._context.session.snapshot
+        for plan in self._holding_plans:
+            if reason := find_lost_effect(plan, self._context.progress, snapshot, math.inf, needs_data=True):
+                yield f"{plan.title} is no longer in effect: {reason}"

@@ -1,0 +1,75 @@
+"""Makes the plan of another operator's run again, and checks it against what this console sees."""
+
+import re
+from collections.abc import Iterator
+from enum import Enum
+from typing import get_args
+
+from msgspec.structs import astuple, replace
+
+from console.change.model.plan import Plan, PlanError, describe_refusals
+from console.change.planning.planner import make_plan
+from console.change.pools.down_balancers import list_backend_servers
+from console.change.pools.servers import locate_entry
+from console.change.team.plan_input import PlanInput, hash_steps
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Snapshot
+from console.cluster.text import join_names
+from console.ports.instances import PluginInstances
+from console.ports.protocols import Verb
+
+WORD = re.compile(r"[\w./-]+|[^\w :,\[\]]")
+COMMAND_SEPARATORS = {";", "\n", "\r"}
+
+
+def plan_again(plugins: PluginInstances, cluster: str, action: str, target: str, given: PlanInput) -> Plan:
+    """The plan for the state before the run, with the commands of this cluster file. Raises PlanError."""
+    before = replace(given.snapshot, cluster=cluster)
+    if unknown := [balancer.name for balancer in before.balancers if balancer.name not in plugins.balancers]:
+        raise PlanError(f"your cluster file lacks {join_names(unknown)}")
+    plan = make_plan(plugins, before, action, target, given.parameters)
+    if plan.refusals:
+        raise PlanError(describe_refusals(plan.refusals))
+    if hash_steps(plan) != given.steps_hash:
+        raise PlanError("this console plans other steps than the one that started it")
+    return plan
+
+
+def check_identities(plan: Plan, before: Snapshot, now: Snapshot) -> None:
+    """Raises PlanError unless the plan changes only what this console knows under the same names."""
+    operations = tuple((step.op, step.undo, step.end_sessions_op) for step in plan.steps)
+    entries = set(list_backend_servers(operations))
+    if entries and (missing := [balancer.name for balancer in now.balancers if not before.balancer(balancer.name)]):
+        raise PlanError(f"it was planned without {join_names(missing)}")
+    for server in now.app_servers:
+        if server.name != plan.target and not entries.isdisjoint(map(locate_entry, server.entries)):
+            raise PlanError(f"its steps would change {server.name} instead of {plan.target}")
+    addresses = dict(_list_addresses(now, plan.target))
+    for name, address in _list_addresses(before, plan.target):
+        if addresses.get(name, address) != address:
+            raise PlanError(f"{name} is {addresses[name]} for this console, and not {address}")
+    known = (_collect_words(_list_tiers(now)) | set(get_args(Verb))) - COMMAND_SEPARATORS
+    if unknown := (_collect_words(operations) & _collect_words(_list_tiers(before))) - known:
+        words = join_names(sorted(map(repr, unknown)))
+        raise PlanError(f"its steps would use {words}, which this console does not see in the cluster")
+
+
+def _list_addresses(snapshot: Snapshot, target: str) -> Iterator[tuple[str, str]]:
+    yield from ((spare.name, spare.address) for spare in snapshot.spare_members if spare.name == target)
+    yield from ((member.name, member.address) for member in snapshot.replica_set.members)
+
+
+def _list_tiers(snapshot: Snapshot) -> tuple[object, ...]:
+    """What was read from the nodes, without texts of operators."""
+    spares = snapshot.spare_servers, snapshot.spare_members
+    return snapshot.app_servers, snapshot.balancers, snapshot.replica_set, snapshot.nodes, snapshot.inspections, *spares
+
+
+def _collect_words(value: object) -> set[str]:
+    """The words in all texts of a value, without ports and other short numbers."""
+    if isinstance(value, str) and not isinstance(value, Enum):
+        return {word for word in WORD.findall(value.lower()) if not re.fullmatch(r"\d{1,5}", word)}
+    parts = (
+        astuple(value) if isinstance(value, Immutable) else tuple(value.items()) if isinstance(value, dict) else value
+    )
+    return set[str]().union(*map(_collect_words, parts)) if isinstance(parts, tuple | list | frozenset) else set()

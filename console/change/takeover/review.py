@@ -1,0 +1,120 @@
+"""Reads a shared run, and replaces everything executable in it by what this console plans itself."""
+
+from collections.abc import Iterator
+from pathlib import Path
+
+from msgspec.structs import replace
+
+from console.change.journal import RecordedRun, find_run
+from console.change.journal.open_runs import RUN_START_KINDS, read_run_id
+from console.change.model.action import Reversal
+from console.change.model.plan import Plan, PlanError
+from console.change.planning.plan_storage import encode_plan
+from console.change.planning.planner import find_reversal
+from console.change.runbook.cluster_state import capture_state, list_regressions
+from console.change.runbook.progress import CHANGE_STARTED, Progress, encode_reversal, list_runbook_runs
+from console.change.takeover.replanning import check_identities, plan_again
+from console.change.takeover.runbooks import check_change, check_parameters, check_runbook
+from console.change.team.content import SHARED_KINDS, SharedRecord, WorkContent, to_records, unpack
+from console.change.team.plan_input import PlanInput
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Snapshot
+from console.ports.instances import PluginInstances
+from console.ports.team.summaries import ALTERED, SharedWork
+
+FINAL_OUTCOMES = ("done", "failed", "abandoned")
+
+
+class ReplannedRun(Immutable):
+    """One change of a shared run."""
+
+    state: RecordedRun
+    plan: Plan | None = None
+    plan_input: PlanInput | None = None
+    problem: str = ""
+    """Why there is no plan."""
+
+    @property
+    def is_unfinished(self) -> bool:
+        return self.state.outcome not in FINAL_OUTCOMES
+
+
+class Review:
+    """A shared run that has passed the checks. Creating one raises PlanError, RunbookError or one of MALFORMED."""
+
+    def __init__(
+        self, work: SharedWork, content: WorkContent, plugins: PluginInstances, snapshot: Snapshot, config_dir: Path
+    ) -> None:
+        self.work = work
+        self.progress: Progress | None = None
+        self.runs: dict[str, ReplannedRun] = {}
+        self._content, self._plugins, self._snapshot = content, plugins, snapshot
+        self._records = to_records(content.records, snapshot.cluster)
+        self._reversals: dict[tuple[str, str], Reversal | None] = {}
+        if work.is_runbook:
+            self._review_runbook(config_dir)
+        elif (state := find_run(self._records, work.id)) and state.outcome not in FINAL_OUTCOMES:
+            self.runs[work.id] = self._replan(state, "")
+        self._check_records()
+
+    @property
+    def unfinished_runs(self) -> list[ReplannedRun]:
+        return [run for run in self.runs.values() if run.is_unfinished]
+
+    def list_records(self) -> Iterator[SharedRecord]:
+        """The shared records, with the plans and reversals of this console."""
+        for record in self._content.records:
+            detail = {name: value for name, value in record.detail.items() if name not in ("plan", "way_back")}
+            if record.kind in ("plan.confirmed", "plan.taken_over") and (plan := self.runs[record.run or ""].plan):
+                detail["plan"] = encode_plan(plan)
+            elif record.kind == CHANGE_STARTED:
+                detail["way_back"] = encode_reversal(self._reversals.get((detail["stage"], detail["target"])))
+            yield replace(record, detail=detail)
+
+    def _review_runbook(self, config_dir: Path) -> None:
+        self.progress = next((run for run in list_runbook_runs(self._records) if run.id == self.work.id), None)
+        if self.progress is None or self.progress.is_finished:
+            raise PlanError("this version of Watchkeeper cannot read its runbook or its progress")
+        check_runbook(self.progress, config_dir, self._snapshot)
+        list(list_regressions(self.progress.last_state, capture_state(self._snapshot), ()))  # raises if it is malformed
+        for detail in (record.detail for record in self._records if record.kind == CHANGE_STARTED):
+            key, target, id = detail["stage"], detail["target"], detail["run"]
+            state = find_run((record for record in self._records if record.run == id), id)
+            if state is None:  # it was refused
+                continue
+            check_change(self.progress, key, state, self._reversals)
+            run = self.runs[id] = self.runs.get(id) or self._replan(state, key)
+            reversal = find_reversal(run.plan, run.plan_input.snapshot) if run.plan and run.plan_input else None
+            self._reversals.setdefault((key, target), reversal)
+
+    def _replan(self, state: RecordedRun, stage_key: str) -> ReplannedRun:
+        try:
+            given = unpack(self._content.plan_inputs.get(state.run, b""), PlanInput)
+        except ValueError:
+            return ReplannedRun(state, problem="the state before it was not shared in a format that this version reads")
+        try:
+            plan = plan_again(self._plugins, self._snapshot.cluster, state.action, state.target, given)
+            if state.outcome not in FINAL_OUTCOMES:
+                check_identities(plan, given.snapshot, self._snapshot)
+                if self.progress:
+                    check_parameters(self.progress, stage_key, plan)
+        except PlanError as error:
+            return ReplannedRun(state, plan_input=given, problem=str(error))
+        return ReplannedRun(state, plan, given)
+
+    def _check_records(self) -> None:
+        """Raises ValueError unless the records are those of the run in the summary, and of no other."""
+        starts = [read_run_id(record) for record in self._records if record.kind in RUN_START_KINDS]
+        single = None if self.progress else self.runs[self.work.id].state
+        subject = (
+            f"{single.action} {single.target}" if single else f"runbook {self.progress and self.progress.runbook.name}"
+        )
+        if sorted(starts) != sorted({self.work.id, *self.runs}) or subject.strip() != self.work.line.subject:
+            raise ValueError(ALTERED)
+        for record in self._records:
+            if record.kind.startswith("runbook."):
+                belongs = self.work.is_runbook and record.run is None and read_run_id(record) == self.work.id
+            else:
+                belongs = record.kind.startswith(SHARED_KINDS) and record.run in self.runs
+            if not belongs:
+                raise ValueError(ALTERED)

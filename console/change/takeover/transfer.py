@@ -1,0 +1,171 @@
+"""Makes a shared run one of this journal. It is then resumed, rolled back, closed and reported like any other."""
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, Protocol
+
+from msgspec.structs import replace
+
+from console.change.journal import Journal, Record
+from console.change.journal.open_runs import RUN_START_KINDS, read_run_id
+from console.change.journal.record import format_owner
+from console.change.model.plan import PlanError
+from console.change.planning.plan_storage import encode_plan
+from console.change.planning.registry import find_action
+from console.change.runbook.progress import RUN_TAKEN_OVER
+from console.change.takeover.review import Review
+from console.change.team.content import WorkContent, to_records, unpack
+from console.change.team.sharing import WorkSharing
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Snapshot
+from console.cluster.text import clean
+from console.ports.instances import PluginInstances
+from console.ports.protocols import MALFORMED, Refused, Unclear
+from console.ports.system.error import OperatorError
+from console.ports.team.board import Entry, TeamBoard
+from console.ports.team.summaries import ALTERED, SharedWork, compute_digest, decode_summary
+from console.ports.watch.polling import Poller
+
+
+class TakeoverRefused(PlanError):
+    """The run was not taken over, and nothing was changed in the cluster."""
+
+
+class TeamSession(Protocol):
+    """The part of a session that a takeover uses."""
+
+    @property
+    def plugins(self) -> PluginInstances: ...
+    @property
+    def sharing(self) -> WorkSharing | None: ...
+    @property
+    def watch(self) -> Poller: ...
+    async def refresh(self, *nodes: str) -> Snapshot: ...
+
+
+class Takeover(Immutable):
+    """A takeover that waits for the operator's confirmation."""
+
+    review: Review
+    entry: Entry
+    """The document as it was reviewed."""
+    sharing: WorkSharing
+
+    @classmethod
+    async def prepare(cls, session: TeamSession, work: SharedWork, config_dir: Path) -> "Takeover":
+        """Read, check and plan the run; this changes nothing. Raises TakeoverRefused."""
+        with _explain_errors(f"Cannot take over run {work.id}"):
+            if (sharing := session.sharing) is None:
+                raise PlanError("this console is read-only")
+            newest = work.lines[-1]
+            if newest.outcome != "done" and (work.changes or not work.is_runbook):
+                await session.watch.inspect(find_action(newest.action).make_request(newest.target))
+            snapshot = await session.refresh(newest.target)
+            entry, work, content, age_s = await _read_document(sharing.board, work.id)
+            if not work.is_unfinished:
+                raise PlanError(f"{work.owner} has ended it: {work.line.outcome}")
+            lease = snapshot.lease
+            lease_left_s = lease.left_s if lease and any(line.run == lease.run for line in work.lines) else 0.0
+            if (left_s := max(work.running_for_s - age_s, lease_left_s)) > 0:
+                raise PlanError(
+                    f"{work.owner} is running it. If that console has died, try again in {left_s + 1:.0f} s"
+                )
+            work = replace(work, running_for_s=0.0)
+            review = await asyncio.to_thread(Review, work, content, session.plugins, snapshot, config_dir)
+            return cls(review, entry, sharing)
+
+    def check_plans(self) -> None:
+        """Raises TakeoverRefused if a single run can be neither resumed nor rolled back by this console."""
+        if (run := self.review.runs.get(self.review.work.id)) and run.problem:
+            raise TakeoverRefused(
+                f"Cannot plan run {run.state.run} again: {clean(run.problem, 1000)}. Correct that, or check "
+                f"{clean(run.state.target)} and close the run: `watchkeeper journal close {run.state.run}`"
+            )
+
+    async def complete(self, reason: str) -> None:
+        """Take the run, unless its document has changed since the review. Raises TakeoverRefused."""
+        sharing, board, old = self.sharing, self.sharing.board, self.review.work
+        former_ids = (*old.former_journal_ids, old.journal_id)
+        work = replace(
+            old, owner=format_owner(), journal_id="", former_journal_ids=former_ids, running_for_s=sharing.ttl_s
+        )
+        with _explain_errors(f"Cannot take over run {work.id}"):
+            async with sharing.lock:
+                copies = await asyncio.to_thread(self._list_missing_records, sharing.journal)
+                # The run belongs to no journal until this one has all its records: this console may die, too.
+                entry = await self._write(work, self.entry)
+                await asyncio.to_thread(self._store, [*copies, *self._list_own_records(reason, len(former_ids))])
+                await self._write(replace(work, journal_id=sharing.journal.journal_id), entry)
+                board.journal_id = sharing.journal.journal_id
+
+    async def _write(self, work: SharedWork, previous: Entry) -> Entry:
+        board = self.sharing.board
+        if entry := await board.write(work, previous):
+            return entry
+        await board.read(fully=True)
+        winner = board.find_foreign_work(work.id)
+        raise PlanError(f"{winner.owner if winner else 'another console'} has continued it in the meantime")
+
+    def _store(self, records: list[dict[str, Any]]) -> None:
+        for id, run in self.review.runs.items():
+            if run.plan_input:
+                self.sharing.outbox.save_plan_input(id, run.plan_input)
+        self.sharing.journal.append_all(records)
+
+    def _list_missing_records(self, journal: Journal) -> list[dict[str, Any]]:
+        """Raises ValueError if the document uses the id of another run of this journal."""
+        review = self.review
+        shared = {record.id: record for record in review.list_records()}
+        ids = {review.work.id, *review.runs, *(review.progress.run_ids.values() if review.progress else ())}
+        own = [record for record in journal.read_records() if read_run_id(record) in ids]
+        if any(record.kind in RUN_START_KINDS and record.original_hash not in shared for record in own):
+            raise ValueError(ALTERED)
+        known = {record.original_hash for record in own}
+        return [record.journal_fields for id, record in shared.items() if id not in known]
+
+    def _list_own_records(self, reason: str, number: int) -> Iterator[dict[str, Any]]:
+        work = self.review.work
+        detail = {"says": f"taken over from {work.owner}", "from": work.owner, "takeover": number}
+        for run in self.review.unfinished_runs:
+            subject = {"plan.id": run.state.run, "event.action": run.state.action, "target.name": run.state.target}
+            plan = {"plan": encode_plan(run.plan)} if run.plan else {}
+            outcome = "partial" if run.state.outcome == "partial" else "unknown"
+            yield {"event.kind": "plan.taken_over", **subject, "event.reason": reason, "detail": detail | plan}
+            # This also opens the run again in a journal from which it was taken before.
+            yield {"event.kind": "plan.finished", **subject, "event.outcome": outcome, "detail": detail}
+        if work.is_runbook:
+            detail |= {"runbook_run": work.id, "outcome": "stopped"}
+            yield {"event.kind": RUN_TAKEN_OVER, "event.reason": reason, "detail": detail}
+
+
+async def read_shared_records(board: TeamBoard, id: str, cluster: str) -> list[Record]:
+    """The records of a shared run, only to be shown. Raises PlanError."""
+    with _explain_errors(f"Cannot read run {id}"):
+        _, _, content, _ = await _read_document(board, id)
+        return to_records(content.records, cluster)
+
+
+async def _read_document(board: TeamBoard, id: str) -> tuple[Entry, SharedWork, WorkContent, float]:
+    """The current document of a run, and its age in seconds."""
+    entry = board.find_entry(id)
+    document = await board.store.read_document(entry.key) if entry else None
+    work = decode_summary(document.summary) if document else None
+    if entry is None or document is None or not isinstance(work, SharedWork) or work.id != id:
+        raise PlanError(". ".join(["it is not shared any more", *board.list_problems()]))
+    if not work.content_digest:
+        raise PlanError(f"it is too large to be shared; only the journal of {work.owner} has its records")
+    if not document.content or compute_digest(document.content) != work.content_digest:
+        raise ValueError(ALTERED)
+    return replace(entry, revision=document.revision), work, unpack(document.content, WorkContent), document.age_s
+
+
+@contextmanager
+def _explain_errors(failure: str) -> Iterator[None]:
+    try:
+        yield
+    except (OperatorError, Refused, Unclear) as error:
+        raise TakeoverRefused(clean(f"{failure}: {error}", 1000)) from None
+    except MALFORMED:
+        raise TakeoverRefused(f"{failure}: its shared document {ALTERED}. Its operator can still resume it") from None

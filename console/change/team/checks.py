@@ -1,0 +1,57 @@
+"""The warnings of a plan about other operators: their cluster files, and their unfinished runs."""
+
+from collections.abc import Iterator
+
+from msgspec.structs import replace
+
+from console.change.model.plan import Check, Plan
+from console.cluster.layout import Layout
+from console.cluster.text import clean, inflect, join_names
+from console.ports.team.board import TeamBoard
+
+FILES_CHECK = "cluster files of other operators"
+
+
+def add_team_checks(plan: Plan, board: TeamBoard, layout: Layout) -> Plan:
+    checks = (*check_files(board, layout), *_check_unfinished_work(board, plan.target))
+    return replace(plan, checks=(*plan.checks, *checks)) if checks else plan
+
+
+def check_files(board: TeamBoard, layout: Layout) -> Iterator[Check]:
+    """A warning for each operator whose file names other load balancers or members."""
+    for file in board.list_other_files():
+        balancers, members = {b.name for b in layout.balancers}, {node.name for node in layout.role("member")}
+        differences = [
+            *_describe_difference("load balancer", balancers, set(file.balancers), file.owner),
+            *_describe_difference("member", members, set(file.members), file.owner),
+        ]
+        if missing := sorted(set(file.balancers) - balancers):
+            differences.append(f"your changes leave out {join_names(missing)}")
+        if differences:
+            value, fix = (
+                clean("; ".join(differences), 1000),
+                "correct the file, or share one in /etc/watchkeeper/clusters",
+            )
+            yield Check(name=FILES_CHECK, ok=False, value=value, limit="the same names", fix=fix, only_warns=True)
+
+
+def _describe_difference(noun: str, ours: set[str], theirs: set[str], owner: str) -> Iterator[str]:
+    places = (
+        (theirs - ours, f"the file of {owner}, but not in yours"),
+        (ours - theirs, f"your file, but not in that of {owner}"),
+    )
+    for names, place in places:
+        if count := len(names):
+            label = inflect(count, noun, f"{noun}s")
+            yield f"{label} {join_names(sorted(names))} {inflect(count, 'is', 'are')} in {place}"
+
+
+def _check_unfinished_work(board: TeamBoard, target: str) -> Iterator[Check]:
+    for work in board.list_unfinished_work():
+        # A single run that is running holds the lease, which has its own warning.
+        if work.lines[-1].target == target and (work.is_runbook or not work.is_running):
+            fix = "" if work.is_running else f"`{work.resume_command}` continues it"
+            value = clean(work.summary, 1000)
+            yield Check(
+                name=f"unfinished runs on {target}", ok=False, value=value, limit="none", fix=fix, only_warns=True
+            )

@@ -1,0 +1,112 @@
+"""The content of a shared run: its records, and the states from which its plans were made. It has no operations."""
+
+import zlib
+from collections.abc import Iterable, Mapping
+from datetime import UTC, datetime
+from typing import Annotated, Any, TypeVar
+
+import msgspec
+
+from console.change.journal.process import ORIGIN_KEY
+from console.change.journal.record import Record, make_record
+from console.cluster.base.immutable import Immutable
+from console.ports.team.summaries import ALTERED, RunId, UnixTime
+
+MAX_PLAIN_BYTES = 32 * 2**20
+MAX_PACKED_BYTES = 8 * 2**20
+SHARED_KINDS = ("plan.", "step.", "runbook.", "hold.", "session.lost")
+WRITER_PREFIXES = ("user.", "host.", "source.", "web.")
+HANDOVER_KEY = "taken_over_by"
+"""In the record that ends a run in the journal of its former owner; that record is not shared."""
+
+Value = TypeVar("Value")
+
+
+class SharedRecord(Immutable, kw_only=True):
+    """A journal record without its process and its place in the hash chain."""
+
+    id: Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{64}\Z")]
+    """Its hash in the journal in which it was first written."""
+    at_s: UnixTime
+    writer: dict[str, str]
+    kind: str
+    run: RunId | None
+    action: str | None
+    effect: str | None
+    target: str | None
+    step: Annotated[int, msgspec.Meta(ge=0, le=10_000)] | None
+    outcome: str | None
+    reason: str | None
+    plan_hash: str | None
+    detail: dict[str, Any]
+
+    @classmethod
+    def from_record(cls, record: Record) -> "SharedRecord":
+        detail = dict(record.detail)
+        if isinstance(plan := detail.get("plan"), Mapping):
+            detail["plan"] = {"checks": plan.get("checks")}  # for reports
+        return cls(
+            id=record.original_hash,
+            at_s=record.at.timestamp(),
+            writer={name: str(value) for name, value in record.writer.items() if name.startswith(WRITER_PREFIXES)},
+            kind=record.kind,
+            run=record.run,
+            action=record.action,
+            effect=record.body.get("event.effect"),
+            target=record.target,
+            step=record.step,
+            outcome=record.outcome,
+            reason=record.reason,
+            plan_hash=record.plan_hash,
+            detail=detail,
+        )
+
+    @property
+    def journal_fields(self) -> dict[str, Any]:
+        """The fields of its copy in a journal."""
+        at = datetime.fromtimestamp(self.at_s, UTC).isoformat()
+        return {
+            "event.kind": self.kind,
+            "plan.id": self.run,
+            "event.action": self.action,
+            "event.effect": self.effect,
+            "target.name": self.target,
+            "step.no": self.step,
+            "event.outcome": self.outcome,
+            "event.reason": self.reason,
+            "plan.hash": self.plan_hash,
+            "detail": self.detail,
+            ORIGIN_KEY: {**self.writer, "@timestamp": at, "hash": self.id},
+        }
+
+
+class WorkContent(Immutable):
+    """Its format has the version of its summary."""
+
+    records: tuple[SharedRecord, ...]
+    plan_inputs: dict[RunId, bytes]
+    """A packed `PlanInput` for each run; none after the end."""
+
+
+def to_records(shared: Iterable[SharedRecord], cluster: str) -> list[Record]:
+    """The records as if they were the only ones of a journal."""
+    return [
+        make_record(seq, {**item.journal_fields, "cluster": cluster}, item.id) for seq, item in enumerate(shared, 1)
+    ]
+
+
+def pack(value: object, secrets: Iterable[str] = ()) -> bytes:
+    """Compressed JSON without the secrets; empty if it is too large."""
+    plain = msgspec.json.encode(value, enc_hook=str.__str__)
+    for secret in sorted(filter(None, secrets), key=len, reverse=True):
+        plain = plain.replace(msgspec.json.encode(secret)[1:-1], b"***")
+    packed = zlib.compress(plain, level=1) if len(plain) <= MAX_PLAIN_BYTES else b""
+    return packed if len(packed) <= MAX_PACKED_BYTES else b""
+
+
+def unpack(packed: bytes, kind: type[Value]) -> Value:
+    """Raises ValueError."""
+    try:
+        return msgspec.json.decode(zlib.decompressobj().decompress(packed, MAX_PLAIN_BYTES), type=kind)
+    except (zlib.error, msgspec.DecodeError, RecursionError, UnicodeError):
+        raise ValueError(ALTERED) from None

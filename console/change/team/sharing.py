@@ -1,0 +1,247 @@
+"""Copies the progress of runs from the journal to the replica set, and notices their takeover by other operators.
+
+The journal is written first. If the replica set does not answer, the run continues, and is shared later.
+"""
+
+import asyncio
+import sqlite3
+import time
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
+
+from msgspec.structs import replace
+
+from console.change.journal import Journal, JournalError
+from console.change.journal.open_runs import TAKEN_OVER_OUTCOME
+from console.change.journal.record import format_owner
+from console.change.journal.unfinished import list_unfinished_runs
+from console.change.team.content import HANDOVER_KEY
+from console.change.team.outbox import Outbox
+from console.change.team.work import describe_work, is_runbook_unfinished
+from console.cluster.text import clean
+from console.ports.config.clusterfile import ClusterFile
+from console.ports.protocols import Refused
+from console.ports.system.error import OperatorError
+from console.ports.team.board import WAIT_TIMEOUT_S, TeamBoard
+from console.ports.team.summaries import FileSummary, SharedWork
+
+SYNC_INTERVAL_S, IDLE_SYNC_INTERVAL_S = 1.0, 10.0
+FINAL_SYNC_TIMEOUT_S, RETRY_TIMEOUT_S = 2.0, 0.2
+FILE_RENEWAL_S = 86400.0
+RENEWALS_PER_TTL = 4
+WRITE_ATTEMPTS = 4
+
+
+class TakenOver(OperatorError):
+    """Another operator has taken the run over; this console must not continue it."""
+
+    def __init__(self, work: SharedWork) -> None:
+        self.owner = clean(work.owner)
+        super().__init__(f"{self.owner} has taken over run {work.id}. `watchkeeper journal team` shows its state")
+
+
+class WorkSharing:
+    """The runs of one journal on the board of the team."""
+
+    def __init__(self, board: TeamBoard, journal: Journal, outbox: Outbox, get_file: Callable[[], ClusterFile]) -> None:
+        self.board, self.journal, self.outbox = board, journal, outbox
+        self.problem = ""
+        """Why the last attempt to share has failed."""
+        self.lock = asyncio.Lock()
+        """Held while the outbox is used."""
+        self._get_file = get_file
+        self._running_ids: set[str] = set()
+        self._touched_ids: set[str] = set()
+        """Runs that have started or ended since the last attempt."""
+        self._noted_takeovers: set[tuple[str, int]] = set()
+        self._shared_file: tuple[ClusterFile, float] | None = None
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._timer: asyncio.TimerHandle | None = None
+        board.journal_id = outbox.journal_id
+        self._schedule(SYNC_INTERVAL_S)
+
+    @classmethod
+    async def start(
+        cls, board: TeamBoard, journal: Journal, get_file: Callable[[], ClusterFile]
+    ) -> "WorkSharing | None":
+        """None if the journal cannot be read, which each change reports by itself."""
+        try:
+            return cls(board, journal, await asyncio.to_thread(Outbox, journal), get_file)
+        except (JournalError, sqlite3.Error):
+            return None
+
+    @property
+    def ttl_s(self) -> float:
+        return self._get_file().table.safety.lease_ttl_s
+
+    async def sync(self, timeout_s: float = WAIT_TIMEOUT_S) -> None:
+        """Share what is new; after the timeout that continues in the background. Never raises."""
+        _, pending = await asyncio.wait([self._start_sync()], timeout=timeout_s)
+        if pending and not self.problem:
+            self.problem = f"no answer within {timeout_s:g} s"
+
+    async def share(self, run: str, *, insist: bool = False) -> None:
+        """Share a run before it continues; after a failure, wait for that only with `insist`. Raises TakenOver."""
+        if insist or not self.problem:
+            await self.sync()
+        if work := self.board.find_foreign_work(self.outbox.get_work_id(run)) or self.board.find_foreign_work(run):
+            raise TakenOver(work)
+
+    async def claim(self, run: str) -> None:
+        """Mark an interrupted run as running, so that it cannot be taken over. Raises TakenOver."""
+        self._touched_ids.add(run)
+        await self.share(run, insist=True)
+
+    @asynccontextmanager
+    async def track(self, run: str) -> AsyncIterator[None]:
+        """Within this block, other consoles see the run as running."""
+        self._running_ids.add(run)
+        try:
+            yield
+        finally:
+            self._running_ids.discard(run)
+            if (entry := self.board.find_entry(self.outbox.get_work_id(run))) and _is_running(entry.summary):
+                self._touched_ids.add(run)
+        await self.sync(RETRY_TIMEOUT_S if self.problem else FINAL_SYNC_TIMEOUT_S)
+
+    async def close(self) -> None:
+        if self.outbox.changed_ids or self._touched_ids or (self._shared_file is None and not self.board.problem):
+            await self.sync(FINAL_SYNC_TIMEOUT_S)
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.gather(*self._tasks, return_exceptions=True)
+        if self._timer:
+            self._timer.cancel()
+
+    def _schedule(self, delay_s: float) -> None:
+        if self._timer:
+            self._timer.cancel()
+        self._timer = asyncio.get_running_loop().call_later(delay_s, self._start_sync)
+
+    def _start_sync(self) -> asyncio.Task[None]:
+        task = asyncio.create_task(self._try_sync())
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+    async def _try_sync(self) -> None:
+        async with self.lock:
+            try:
+                if self.board.is_supported:
+                    await self._sync()
+                self.problem = ""
+            except Exception as error:  # noqa: BLE001 - no error of the journal or of a plugin may end a run here
+                self.problem = str(error) or type(error).__name__
+        busy_interval_s = min(SYNC_INTERVAL_S, self.ttl_s / RENEWALS_PER_TTL)
+        self._schedule(busy_interval_s if self._running_ids else IDLE_SYNC_INTERVAL_S)
+
+    async def _sync(self) -> None:
+        outbox = self.outbox
+        await asyncio.to_thread(outbox.read_new_records)
+        self.board.journal_id = outbox.journal_id
+        outbox.changed_ids |= dict.fromkeys(self._touched_ids)
+        self._touched_ids.clear()
+        if self.problem or self._shared_file is None:
+            await self.board.read()
+        running = {*self._running_ids, *map(outbox.get_work_id, self._running_ids)}
+        while outbox.changed_ids:
+            await self._share_next(running)
+        for id in running:
+            await self._renew(id)
+        for work in self.board.list_foreign_work():
+            if work.journal_id and outbox.journal_id in work.former_journal_ids and work.id not in running:
+                await self._record_handover(work)
+        await self._share_file()
+        if not running:
+            await asyncio.to_thread(outbox.save_position)
+
+    async def _share_next(self, running: set[str]) -> None:
+        """Share one changed run: a running one first, because it waits for that."""
+        outbox = self.outbox
+        id = min(map(outbox.get_work_id, outbox.changed_ids), key=lambda id: id not in running)
+        runs = [run for run in outbox.changed_ids if outbox.get_work_id(run) == id]
+        for run in runs:
+            if run != id and self.board.find_entry(run):  # a single run that this runbook has resumed
+                await self._write_work(run, run in running)
+        has_ended = await self._write_work(id, id in running)
+        for run in runs:
+            del outbox.changed_ids[run]
+        if has_ended:
+            outbox.forget(id, {run.run for run in list_unfinished_runs(outbox.read_work(id))})
+
+    async def _write_work(self, id: str, is_running: bool) -> bool:
+        """Return whether the run has ended. Raises Refused or Unclear."""
+        for _ in range(WRITE_ATTEMPTS):
+            entry = self.board.find_entry(id)
+            old = entry.summary if entry and isinstance(entry.summary, SharedWork) else None
+            if old and old.journal_id != self.outbox.journal_id:
+                return False
+            if (description := await asyncio.to_thread(self._describe, id)) is None:
+                return False
+            work, content = description
+            running_for_s = self.ttl_s if is_running and work.is_unfinished else work.running_for_s
+            work = replace(work, running_for_s=running_for_s, former_journal_ids=old.former_journal_ids if old else ())
+            if await self.board.write(work, entry, content):
+                return not work.is_unfinished
+            await self.board.read(fully=True)
+        raise Refused("other consoles keep writing the same document")
+
+    def _describe(self, id: str) -> tuple[SharedWork, bytes] | None:
+        self.outbox.read_new_records()  # another console with this journal may have shared newer ones
+        return describe_work(id, self.outbox.read_work(id), format_owner(), self.ttl_s, self.outbox.read_plan_input)
+
+    async def _renew(self, id: str) -> None:
+        entry = self.board.find_entry(id)
+        if entry is None or time.monotonic() - entry.written_s < self.ttl_s / RENEWALS_PER_TTL:
+            return
+        work = entry.summary
+        if (
+            isinstance(work, SharedWork)
+            and work.journal_id == self.outbox.journal_id
+            and not await self.board.write(work, entry)
+        ):
+            await self.board.read(fully=True)
+
+    async def _record_handover(self, work: SharedWork) -> None:
+        """End the run in this journal. Raises JournalError."""
+        number = len(work.former_journal_ids)
+        if (work.id, number) in self._noted_takeovers:
+            return
+        ids = {line.run for line in work.lines}
+        open_records = await asyncio.to_thread(self.journal.read_open_records)
+        records = [record for record in open_records if (record.run or record.detail.get("runbook_run")) in ids]
+        # Another console with this journal may just have taken it back.
+        if not any(record.detail.get("takeover") == number + 1 for record in records):
+            detail = {HANDOVER_KEY: work.owner, "says": f"taken over by {work.owner}", "outcome": TAKEN_OVER_OUTCOME}
+            for run in list_unfinished_runs(records):
+                await self.journal.append(
+                    "plan.abandoned", run=run.run, action=run.action, target=run.target, detail=detail
+                )
+            if is_runbook_unfinished(records):
+                await self.journal.append("runbook.finished", detail={"runbook_run": work.id, **detail})
+            self.outbox.delete_plan_inputs(ids)
+        self._noted_takeovers.add((work.id, number))
+
+    async def _share_file(self) -> None:
+        file, now_s = self._get_file(), time.monotonic()
+        if self._shared_file and self._shared_file[0] is file and now_s - self._shared_file[1] < FILE_RENEWAL_S:
+            return
+        summary = FileSummary(
+            id=self.board.console_id,
+            owner=format_owner(),
+            balancers=tuple(balancer.name for balancer in file.layout.balancers),
+            members=tuple(node.name for node in file.layout.role("member")),
+        )
+        entry = self.board.find_entry(summary.id)
+        is_current = entry and entry.summary == summary and now_s - entry.written_s < FILE_RENEWAL_S
+        self._shared_file = (file, now_s) if is_current or await self.board.write(summary, entry) else None
+
+
+def list_team_problems(board: TeamBoard, sharing: WorkSharing | None) -> list[str]:
+    """Why this console and the others may not see the same runs."""
+    reason = sharing.problem if sharing and sharing.outbox.changed_ids else ""
+    return board.list_problems() + ([f"Other operators cannot see your newest changes yet: {reason}"] if reason else [])
+
+
+def _is_running(summary: object) -> bool:
+    return isinstance(summary, SharedWork) and summary.is_running

@@ -1,0 +1,88 @@
+"""Converts between the records of a run and its shared summary."""
+
+from collections.abc import Callable, Iterable, Sequence
+
+from console.change.journal import PastChange, Record, find_run, list_past_changes
+from console.change.journal.open_runs import FINAL_RUNBOOK_OUTCOMES, RUN_START_KINDS, read_run_id
+from console.change.journal.unfinished import list_unfinished_runs
+from console.change.team.content import HANDOVER_KEY, SharedRecord, WorkContent, pack
+from console.cluster.snapshot.activity import read_effect
+from console.cluster.text import clean
+from console.ports.team.summaries import ChangeLine, SharedWork, compute_digest
+
+MAX_CHANGE_LINES = 100
+RUNBOOK_STATE_KINDS = ("runbook.began", "runbook.resumed", "runbook.taken_over", "runbook.finished")
+
+
+def describe_work(
+    id: str, records: Sequence[Record], owner: str, ttl_s: float, read_plan_input: Callable[[str], bytes]
+) -> tuple[SharedWork, bytes] | None:
+    """Summary and content of a run; None if it has not started."""
+    start = next((record for record in records if record.kind in RUN_START_KINDS and read_run_id(record) == id), None)
+    if start is None:
+        return None
+    lines = {change.run: _make_line(change) for change in reversed(list_past_changes(records))}
+    is_runbook = start.kind == "runbook.began"
+    is_unfinished = is_runbook_unfinished(records) if is_runbook else bool(list_unfinished_runs(records))
+    inputs = {run: packed for run in lines if is_unfinished and (packed := read_plan_input(run))}
+    shared = tuple(SharedRecord.from_record(record) for record in records if HANDOVER_KEY not in record.detail)
+    content, line = pack(WorkContent(shared, inputs)), lines.pop(id)
+    work = SharedWork(
+        line=line,
+        changes=tuple(lines.values())[-MAX_CHANGE_LINES:],
+        is_runbook=is_runbook,
+        position=clean(_describe_position(id, records)),
+        owner=owner,
+        journal_id=str(start.body.get("journal_id")),
+        is_unfinished=is_unfinished,
+        running_for_s=0.0 if line.outcome else ttl_s,
+        content_digest=compute_digest(content) if content else "",
+    )
+    return work, content
+
+
+def is_runbook_unfinished(records: Sequence[Record]) -> bool:
+    last = next((record for record in reversed(records) if record.kind in RUNBOOK_STATE_KINDS), None)
+    return last is not None and last.detail.get("outcome") not in FINAL_RUNBOOK_OUTCOMES
+
+
+def list_shared_changes(runs: Iterable[SharedWork]) -> list[PastChange]:
+    """One change for each line, without records, newest first."""
+    changes = {
+        line.run: PastChange(
+            at=line.at,
+            operator=line.operator,
+            action=line.action,
+            effect=read_effect(line.effect),
+            target=line.target,
+            title=line.title,
+            reason=line.reason,
+            outcome=line.outcome or ("" if work.is_running else "interrupted"),
+            message=f"{'taken over by' if work.former_journal_ids else 'in the journal of'} {work.owner}",
+            run=line.run,
+        )
+        for work in runs
+        for line in work.lines
+    }
+    return sorted(changes.values(), key=lambda change: change.at, reverse=True)
+
+
+def _make_line(change: PastChange) -> ChangeLine:
+    return ChangeLine(
+        run=change.run,
+        started_s=change.at.timestamp(),
+        operator=change.operator,
+        action=change.action,
+        effect=str(change.effect),
+        target=change.target,
+        title=clean(change.title),
+        reason=clean(change.reason),
+        outcome=change.outcome,
+    )
+
+
+def _describe_position(id: str, records: Sequence[Record]) -> str:
+    if stage := next((record.detail for record in reversed(records) if record.kind == "runbook.reached"), None):
+        return f"stage {stage.get('stage')}" + (f" ({stage['name']})" if stage.get("name") else "")
+    run = find_run(records, id)
+    return f"step {run.step} of {run.step_count} ({run.last_intent})" if run and run.step else "its start"

@@ -1,0 +1,168 @@
+"""The runs of other operators on the command line: the command `journal team`, and the question before a takeover."""
+
+import sys
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, redirect_stdout, suppress
+from functools import partial
+
+import click
+
+from console.change.journal import JOURNAL_FILE, Record
+from console.change.takeover.transfer import Takeover, TakeoverRefused, read_shared_records
+from console.change.team.checks import check_files
+from console.change.team.sharing import list_team_problems
+from console.change.team.work import list_shared_changes
+from console.cli.commands.status import ask_operator, open_session, run_blocking
+from console.cli.common.echo import echo, echo_json
+from console.cli.common.settings import JSON_LINES_OPTION, UsageError, get_settings, with_common_options
+from console.cli.output.tables import print_sections
+from console.cluster.base.times import format_time
+from console.cluster.text import clean
+from console.ports.system.error import OperatorError
+from console.ports.team.board import UNSUPPORTED_REASON
+from console.ports.team.summaries import SharedWork
+from console.presentation.records import summarize_change, summarize_record
+from console.presentation.team import present_takeover
+from console.session import Session
+
+TAKE_OVER_OPTION = click.option("--take-over", is_flag=True, help="Confirm the takeover of another operator's run.")
+
+
+class TakeoverError(click.ClickException):
+    """A takeover was refused, and nothing was changed."""
+
+    exit_code = 3
+
+
+@click.command(name="team")
+@click.argument("run", default="")
+@JSON_LINES_OPTION
+@with_common_options
+def show_team(run: str, as_json: bool) -> None:
+    """Show the changes and unfinished runs of all operators, or the steps of one RUN.
+
+    They are read from the replica set. Changes of this journal that are not there yet are sent first.
+    """
+    run_blocking(_print_steps(run, as_json) if run else _print_changes(as_json))
+
+
+def print_unfinished_work() -> None:
+    """Name the unfinished runs of other operators on stderr, if a cluster is selected."""
+
+    async def print_work() -> None:
+        async with _open_team() as session:
+            for line in (*session.team.list_problems(), *map(_describe_work, session.team.list_unfinished_work())):
+                echo(clean(line, limit=1000), err=True)
+
+    with suppress(UsageError, OperatorError):  # the local journal can be read without a cluster file
+        run_blocking(print_work())
+
+
+async def read_team_records(run: str, *, only_foreign: bool = False) -> list[Record]:
+    """The shared records of a run; empty if it is not shared, or no cluster is selected. Raises PlanError."""
+    try:
+        get_settings().read_cluster_file()
+    except (UsageError, OperatorError):
+        return []
+    async with _open_team() as session:
+        work = session.team.find_foreign_work(run) if only_foreign else session.team.find_work(run)
+        if work is None:
+            _print_problems(session)
+        return await read_shared_records(session.team, work.id, session.cluster) if work else []
+
+
+async def prepare_takeover(session: Session, run: str, *, is_runbook: bool, needs_plan: bool = True) -> Takeover | None:
+    """Review and print the run of another operator; None for a run of this journal. Raises TakeoverError."""
+    if session.sharing:
+        await session.sharing.sync()
+    if (work := session.team.find_foreign_work(run)) is None:
+        _print_problems(session)
+        return None
+    if work.is_unfinished and (work.id, work.is_runbook) != (run, is_runbook):
+        raise UsageError(clean(f"{run} belongs to {work.summary}. Use `{work.resume_command}`", limit=1000))
+    try:
+        takeover = await Takeover.prepare(session, work, get_settings().config_dir)
+        if needs_plan:
+            takeover.check_plans()
+    except TakeoverRefused as refusal:
+        raise TakeoverError(str(refusal)) from None
+    with redirect_stdout(sys.stderr):  # stdout may be JSON
+        echo(clean(f"{work.line.subject} belongs to {work.owner}"))
+        print_sections(present_takeover(takeover.review))
+    return takeover
+
+
+async def confirm_takeover(session: Session, takeover: Takeover, reason: str, *, is_confirmed: bool) -> None:
+    """Ask, and take the run over. Raises UsageError or TakeoverError."""
+    owner = clean(takeover.review.work.owner)
+    if not is_confirmed:
+        if not sys.stdin.isatty():
+            raise UsageError(f"Not confirmed: give --take-over to take this run over from {owner}")
+        prompt = f"Type {session.cluster} to take this run over from {owner}"
+        if (
+            await ask_operator(partial(click.prompt, prompt, default="", show_default=False, err=True))
+            != session.cluster
+        ):
+            raise TakeoverError("Not confirmed: nothing was changed")
+    try:
+        await takeover.complete(reason)
+    except TakeoverRefused as refusal:
+        raise TakeoverError(str(refusal)) from None
+    echo(f"taken over from {owner}", err=True)
+
+
+@asynccontextmanager
+async def _open_team() -> AsyncIterator[Session]:
+    settings = get_settings()
+    read_only = settings.read_only or not (settings.state_dir / JOURNAL_FILE).exists()
+    async with open_session(settings.read_cluster_file(), read_only=read_only) as session:
+        await session.team.refresh()
+        if session.sharing and not session.team.problem:
+            await session.sharing.sync()
+        yield session
+
+
+async def _print_changes(as_json: bool) -> None:
+    async with _open_team() as session:
+        board = session.team
+        if board.problem or not board.is_supported:
+            raise UsageError(clean(f"Cannot read the changes of the team: {board.problem or UNSUPPORTED_REASON}", 1000))
+        works = {work.id: work for work in board.list_work()}
+        for change in reversed(list_shared_changes(works.values())):
+            if as_json:
+                work = works.get(change.run)
+                state = {"owner": work.owner, "position": work.position} if work and work.is_unfinished else None
+                request = {"at": change.at, "who": change.operator, "what": change.subject, "why": change.reason}
+                echo_json({**request, "outcome": change.outcome, "run": change.run, "unfinished": state})
+            else:
+                echo(clean(f"{change.run}  {summarize_change(change)}", limit=1000))
+        if not works:
+            echo("no changes were shared yet", err=True)
+        for unfinished in board.list_unfinished_work():
+            echo(clean(_describe_work(unfinished), limit=1000), err=as_json)
+        for check in check_files(board, session.file.layout):
+            echo(f"warning: {check.describe()}", err=True)
+        _print_problems(session)
+
+
+async def _print_steps(run: str, as_json: bool) -> None:
+    get_settings().read_cluster_file()  # raises if no cluster is selected
+    records = await read_team_records(run)
+    if not records:
+        raise UsageError(f"No shared run '{clean(run)}'; `watchkeeper journal team` lists them")
+    for record in [record for record in records if record.run == run] or records:
+        if as_json:
+            echo_json(record)
+            continue
+        step = f"step {record.step}" if record.step else ""
+        columns = format_time(record.at), record.operator, record.kind, step, record.outcome, summarize_record(record)
+        echo(clean("  ".join(filter(None, columns)), limit=1000))
+
+
+def _describe_work(work: SharedWork) -> str:
+    return work.summary if work.is_running else f"{work.summary}; `{work.resume_command}` takes it over"
+
+
+def _print_problems(session: Session) -> None:
+    for problem in list_team_problems(session.team, session.sharing):
+        echo(clean(problem, limit=1000), err=True)

@@ -1,0 +1,33 @@
+"""Documents that all consoles share besides the lease; the store does not interpret them."""
+
+from collections.abc import Sequence
+from typing import Protocol, runtime_checkable
+
+from console.cluster.base.immutable import Immutable
+
+
+class SharedDocument(Immutable, kw_only=True):
+    """A short summary, and a content of up to 8 MiB that is read only on request."""
+
+    key: str
+    revision: int
+    """Counts the writes, from 1."""
+    summary: str
+    content: bytes | None = None
+    """None: not read, or not to be changed."""
+    age_s: float = 0.0
+    """Seconds since it was written, by the clock of the store."""
+
+
+@runtime_checkable
+class KeepsDocuments(Protocol):
+    """A `LeaseStore` that also keeps the progress of runs. All methods raise Refused or Unclear."""
+
+    async def list_documents(self, max_age_s: float | None = None) -> Sequence[SharedDocument]:
+        """Return all documents, or those written within this time, without their contents."""
+
+    async def read_document(self, key: str) -> SharedDocument | None:
+        """Return a document with its content; None if there is none."""
+
+    async def write_document(self, document: SharedDocument) -> bool:
+        """Store it atomically if its revision follows the stored one; return whether it was stored."""

@@ -1,0 +1,200 @@
+"""The shared documents as this console has last read them.
+
+Their number is fixed, because the operator's role cannot delete them: a new one replaces the oldest.
+"""
+
+import asyncio
+import os
+import time
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, suppress
+from pathlib import Path
+
+from msgspec.structs import replace
+
+from console.cluster.base.immutable import Immutable
+from console.ports.protocols import KeepsDocuments, Refused, SharedDocument
+from console.ports.team.summaries import (
+    FileSummary,
+    NewerFormatError,
+    SharedWork,
+    Summary,
+    compute_digest,
+    decode_summary,
+    encode_summary,
+)
+
+WORK_KEYS = tuple(f"run/{number}" for number in range(200))
+FILE_KEYS = tuple(f"file/{number}" for number in range(50))
+FILE_MAX_AGE_S = 14 * 86400.0
+"""A cluster file that was not used for this time is no longer compared."""
+UNSUPPORTED_REASON = "the lease is turned off, or the plugin of the replica set cannot store shared runs"
+WAIT_TIMEOUT_S = 5.0
+FULL_READ_INTERVAL_S = 300.0
+READ_OVERLAP_S = 15.0
+"""Between full reads, only new writes are read; a write is visible only after a majority has it."""
+
+
+class Entry(Immutable):
+    """One document without its content."""
+
+    key: str
+    revision: int
+    written_s: float
+    """By the monotonic clock."""
+    summary: Summary | ValueError
+
+
+class TeamBoard:
+    """Reads and writes the summaries. Without a store for documents it stays empty."""
+
+    def __init__(self, get_store: Callable[[], object], state_dir: Path | None) -> None:
+        self.journal_id: str | None = None
+        """Of this console; None if it is read-only."""
+        self.console_id = compute_digest(os.fsencode(f"{os.uname().nodename} {state_dir}"))[:16]
+        self.problem = ""
+        """Why the last read has failed."""
+        self._get_store = get_store
+        self._entries: dict[str, Entry] = {}
+        """Replaced, never changed: other threads read it."""
+        self._read_s = self._fully_read_s = float("-inf")
+        self._lock = asyncio.Lock()
+        self._refresh_task: asyncio.Task[None] | None = None
+
+    @property
+    def is_supported(self) -> bool:
+        return isinstance(self._get_store(), KeepsDocuments)
+
+    @property
+    def store(self) -> KeepsDocuments:
+        """Raises Refused if there is none."""
+        if not isinstance(store := self._get_store(), KeepsDocuments):
+            raise Refused(UNSUPPORTED_REASON)
+        return store
+
+    def list_work(self) -> list[SharedWork]:
+        """All shared runs, oldest first; one whose console has stopped writing is not running."""
+        runs = (
+            work if self._read_s - entry.written_s < work.running_for_s else replace(work, running_for_s=0.0)
+            for entry in self._entries.values()
+            if isinstance(work := entry.summary, SharedWork)
+        )
+        return sorted(runs, key=lambda work: work.line.started_s)
+
+    def list_foreign_work(self) -> list[SharedWork]:
+        """The runs that belong to other journals."""
+        return [work for work in self.list_work() if work.journal_id != self.journal_id]
+
+    def find_work(self, run: str) -> SharedWork | None:
+        """The run with this id, or else the runbook with such a change."""
+        matches = [work for work in self.list_work() if any(line.run == run for line in work.lines)]
+        return min(matches, key=lambda work: work.id != run, default=None)
+
+    def find_foreign_work(self, run: str) -> SharedWork | None:
+        work = self.find_work(run)
+        return work if work and work.journal_id != self.journal_id else None
+
+    def list_unfinished_work(self) -> list[SharedWork]:
+        """The running and interrupted runs of other journals."""
+        return [work for work in self.list_foreign_work() if work.is_unfinished and not self._is_superseded(work)]
+
+    def list_other_files(self) -> list[FileSummary]:
+        recent = (entry.summary for entry in self._entries.values() if self._read_s - entry.written_s < FILE_MAX_AGE_S)
+        return [file for file in recent if isinstance(file, FileSummary) and file.id != self.console_id]
+
+    def list_problems(self) -> list[str]:
+        """Why runs of other operators may be missing."""
+        invalid = (entry for entry in self._entries.values() if isinstance(entry.summary, ValueError))
+        problems = [f"The shared document {entry.key} is ignored: it {entry.summary}" for entry in invalid]
+        return [f"Cannot read the runs of other operators: {self.problem}"] if self.problem else problems
+
+    def find_entry(self, id: str) -> Entry | None:
+        entries = self._entries.values()
+        return next((e for e in entries if not isinstance(e.summary, ValueError) and e.summary.id == id), None)
+
+    async def read(self, *, fully: bool = False) -> None:
+        """Raises Refused, Unclear, or any error of the plugin."""
+        async with self._lock:
+            started_s = time.monotonic()
+            fully = fully or bool(self.problem) or started_s - self._fully_read_s > FULL_READ_INTERVAL_S
+            try:
+                documents = await self.store.list_documents(
+                    None if fully else started_s - self._read_s + READ_OVERLAP_S
+                )
+            except Exception as error:
+                self.problem = str(error) or type(error).__name__
+                raise
+            entries = {d.key: _make_entry(d) for d in documents if d.key in WORK_KEYS or d.key in FILE_KEYS}
+            self._entries = entries if fully else self._entries | entries
+            self._read_s, self.problem = started_s, ""
+            self._fully_read_s = started_s if fully else self._fully_read_s
+
+    async def refresh(self) -> None:
+        """Read within a deadline; never raises."""
+        if not self.is_supported:
+            return
+        if self._refresh_task is None or self._refresh_task.done():
+            self._refresh_task = asyncio.create_task(self._try_read())
+        _, pending = await asyncio.wait([self._refresh_task], timeout=WAIT_TIMEOUT_S)
+        if pending:
+            self.problem = f"no answer within {WAIT_TIMEOUT_S:g} s"
+
+    async def write(self, summary: Summary, previous: Entry | None, content: bytes | None = None) -> Entry | None:
+        """Replace a document, or add one; None if another console was faster. Raises Refused or Unclear."""
+        async with self._lock:
+            if previous is None and self.find_entry(summary.id):
+                return None
+            key, revision = (previous.key, previous.revision) if previous else self._choose_place(summary)
+            document = SharedDocument(key=key, revision=revision + 1, summary=encode_summary(summary), content=content)
+            if not await self.store.write_document(document):
+                return None
+            self._entries = {**self._entries, key: Entry(key, document.revision, time.monotonic(), summary)}
+            return self._entries[key]
+
+    @asynccontextmanager
+    async def keep_reading(self, get_interval_s: Callable[[], float]) -> AsyncIterator[None]:
+        async def poll() -> None:
+            while True:
+                await asyncio.sleep(get_interval_s())
+                await self.refresh()
+
+        polling = asyncio.create_task(poll())
+        try:
+            yield
+        finally:
+            tasks = [task for task in (polling, self._refresh_task) if task]
+            for task in tasks:
+                task.cancel()
+            await asyncio.wait(tasks)
+
+    async def _try_read(self) -> None:
+        with suppress(Exception):  # it is kept in `problem`
+            await self.read()
+
+    def _is_superseded(self, work: SharedWork) -> bool:
+        is_stopped = work.line.outcome == "partial" and not work.is_runbook
+        return is_stopped and any(line.supersedes(work.line) for other in self.list_work() for line in other.lines)
+
+    def _choose_place(self, summary: Summary) -> tuple[str, int]:
+        """Key and revision of the document that is needed least."""
+
+        def rank(key: str) -> tuple[int, float]:
+            if (entry := self._entries.get(key)) is None:
+                return 1, 0.0
+            if isinstance(old := entry.summary, ValueError):
+                return 3 if isinstance(old, NewerFormatError) else 0, entry.written_s
+            # A former owner must still learn of the takeover.
+            is_needed = isinstance(old, SharedWork) and (old.is_unfinished or old.former_journal_ids)
+            return 3 if is_needed else 2, entry.written_s
+
+        key = min(WORK_KEYS if isinstance(summary, SharedWork) else FILE_KEYS, key=rank)
+        return key, self._entries[key].revision if key in self._entries else 0
+
+
+def _make_entry(document: SharedDocument) -> Entry:
+    summary: Summary | ValueError
+    try:
+        summary = decode_summary(document.summary)
+    except ValueError as error:
+        summary = error
+    return Entry(document.key, document.revision, time.monotonic() - document.age_s, summary)

@@ -1,0 +1,136 @@
+"""The summaries of shared documents, and their format."""
+
+import hashlib
+from datetime import UTC, datetime
+from typing import Annotated
+
+import msgspec
+
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot.activity import Effect, read_effect
+
+FORMAT_VERSION = 1
+ALTERED = "was altered or damaged"
+
+RunId = Annotated[str, msgspec.Meta(pattern=r"\A[0-9A-Za-z]{1,32}\Z")]
+UnixTime = Annotated[float, msgspec.Meta(ge=0, le=1e11)]
+
+
+class NewerFormatError(ValueError):
+    """The document has a format that this version does not know."""
+
+
+class ChangeLine(Immutable, kw_only=True):
+    """One run of an action or of a runbook; the fields are those of `PastChange`."""
+
+    run: RunId
+    started_s: UnixTime
+    operator: str
+    action: str
+    effect: str
+    target: str
+    title: str
+    reason: str
+    outcome: str
+
+    @property
+    def at(self) -> datetime:
+        return datetime.fromtimestamp(self.started_s, UTC)
+
+    @property
+    def subject(self) -> str:
+        return f"{self.action} {self.target}".strip()
+
+    def supersedes(self, stopped: "ChangeLine") -> bool:
+        """Whether it has completed what a stopped run has left."""
+        is_later = self.outcome == "done" and self.target == stopped.target and self.started_s > stopped.started_s
+        effect = read_effect(self.effect)
+        return is_later and (self.action == stopped.action or effect.returns_to_service or effect is Effect.RESTART)
+
+
+class SharedWork(Immutable, kw_only=True, tag="work"):
+    """A single run, or a run of a runbook with its changes."""
+
+    line: ChangeLine
+    changes: tuple[ChangeLine, ...] = ()
+    """The newest changes of a runbook, oldest first."""
+    is_runbook: bool
+    position: str
+    """The stage or step that it has reached."""
+    owner: str
+    journal_id: str
+    """Only a console with this journal may continue it; empty during a takeover."""
+    former_journal_ids: tuple[str, ...] = ()
+    """One for each takeover."""
+    is_unfinished: bool
+    running_for_s: float
+    """It counts as running for this time after each write; 0: it does not run."""
+    content_digest: str
+    """Empty: its records are too large to be shared."""
+
+    @property
+    def id(self) -> str:
+        return self.line.run
+
+    @property
+    def lines(self) -> tuple[ChangeLine, ...]:
+        return self.line, *self.changes
+
+    @property
+    def is_running(self) -> bool:
+        return self.running_for_s > 0
+
+    @property
+    def state(self) -> str:
+        return "running" if self.is_running else "stopped" if self.line.outcome == "partial" else "interrupted"
+
+    @property
+    def summary(self) -> str:
+        state = f"{self.state} at {self.position}" if self.is_unfinished else self.line.outcome
+        return f"run {self.id}: {self.line.subject} by {self.owner} (reason: {self.line.reason}), {state}"
+
+    @property
+    def resume_command(self) -> str:
+        return f"watchkeeper {'runbook' if self.is_runbook else 'journal'} resume {self.id}"
+
+
+class FileSummary(Immutable, kw_only=True, tag="file"):
+    """The names in the cluster file of one operator."""
+
+    id: str
+    """Identifies the machine and the state directory."""
+    owner: str
+    balancers: tuple[str, ...]
+    members: tuple[str, ...]
+
+
+Summary = SharedWork | FileSummary
+
+
+class _Envelope(Immutable):
+    version: int
+    checksum: str = ""
+    data: msgspec.Raw = msgspec.field(default_factory=msgspec.Raw)
+
+
+def compute_digest(data: bytes) -> str:
+    return hashlib.sha256(data).hexdigest()
+
+
+def encode_summary(summary: Summary) -> str:
+    data = msgspec.json.encode(summary)
+    return msgspec.json.encode(_Envelope(FORMAT_VERSION, compute_digest(data), msgspec.Raw(data))).decode()
+
+
+def decode_summary(text: str) -> Summary:
+    """Raises ValueError, whose message completes "The document …"."""
+    try:
+        envelope = msgspec.json.decode(text, type=_Envelope)
+        if envelope.version == FORMAT_VERSION and envelope.checksum == compute_digest(bytes(envelope.data)):
+            summary: Summary = msgspec.json.decode(envelope.data, type=Summary)
+            return summary
+    except (msgspec.DecodeError, RecursionError, UnicodeError):
+        raise ValueError(ALTERED) from None
+    if envelope.version > FORMAT_VERSION:
+        raise NewerFormatError(f"has the format {envelope.version}, which needs a newer Watchkeeper")
+    raise ValueError(ALTERED)

@@ -1,0 +1,35 @@
+"""A takeover, as the operator reads it before confirming."""
+
+from console.change.takeover.review import ReplannedRun, Review
+from console.cluster.base.times import format_time
+from console.presentation.plans import present_plan
+from console.presentation.rows import Level, Row, Section, Status, list_facts
+
+
+def present_takeover(review: Review) -> list[Section]:
+    """Whose run it is, how far it is, and this console's plan for each unfinished change."""
+    work, progress = review.work, review.progress
+    facts = {
+        work.state: f"at {work.position}",
+        "started": f"{format_time(work.line.at, 'minutes')} by {work.line.operator}",
+        "reason": work.line.reason,
+    }
+    if progress:
+        completed = (run.state for run in review.runs.values() if run.state.outcome == "done")
+        facts["title"] = progress.runbook.table.title
+        facts["completed"] = ", ".join(f"{run.action} {run.target}" for run in completed) or "no change"
+        facts["parameters"] = ", ".join(f"{name}={value}" for name, value in progress.values.items() if value != "")
+        facts["next"] = "each remaining change is planned from your cluster file"
+    return [Section(f"Run {work.id}", list_facts(facts)), *map(_present_run, review.unfinished_runs)]
+
+
+def _present_run(run: ReplannedRun) -> Section:
+    state = run.state
+    if run.plan is None:
+        advice = f"Check {state.target}, and close run {state.run}"
+        problem = Row("", f"{run.problem}. {advice}", Status("no plan", Level.FAILED))
+        return Section(f"Unfinished: {state.action} {state.target}", [problem])
+    statuses = Status("started", Level.CHANGING), Status("to do", Level.QUIET)
+    _, steps = present_plan(run.plan)
+    rows = [row._replace(status=statuses[index >= state.started_steps]) for index, row in enumerate(steps.rows)]
+    return Section(f"{run.plan.title}, planned from your file", rows)

@@ -1,0 +1,80 @@
+"""A console is killed, and another operator finishes its run or rolls it back."""
+
+import asyncio
+from collections import Counter
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from console.change.journal import verify_chain
+from console.change.model.events import Outcome
+from console.change.runbook.execution import RunbookRun
+from console.cluster.snapshot import Admin
+from plugins.memory import world
+from tests.change.action_cases import Example, complete, parametrize_examples
+from tests.change.runbook.operator import Says, followed
+from tests.change.team.colleagues import CLUSTER, collect_kills, confirm, kill_run, open_console, start_patch, take_over
+
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
+
+
+@pytest.mark.parametrize("everywhere", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("rolls_back", [False, True])
+async def test_rolling_patch_has_no_step_twice_and_none_left_out(
+    tmp_path: Path, rolls_back: bool, everywhere: bool, record_property: Callable[..., None]
+) -> None:
+    async with open_console(tmp_path, "ann") as ann:
+        with collect_kills(ann) as kills:
+            whole, _ = await followed(await start_patch(ann, Says(), "app1,db1" if everywhere else "app1"))
+    commands = world(CLUSTER).commands
+    if not everywhere:  # check, manual task, question, wait, and each operation
+        first = [next(kill for kill in kills if kill.stage == key) for key in ("1", "4/app1/2", "4/app1/3", "4/app1/4")]
+        kills = first + [kill for kill in kills if kill.kind == "step.result"]
+    for number, kill in enumerate(kills):
+        state, place = kill.restore(), f"kill {number} at stage {kill.stage}, {kill.kind}"
+        async with open_console(tmp_path / str(number), "bob") as bob:
+            run = await RunbookRun.resume(bob, Says(), await take_over(bob))
+            if rolls_back:
+                run.roll_back("bob")
+            _, events = await followed(run)
+            assert run.progress.outcome == ("unwound" if rolls_back else "done"), (place, events[-1].message)
+            assert bob.list_interrupted() == ([], []), place
+            assert verify_chain(bob.journal.path).ok
+        assert (state.stopped, state.get_admin_states("app1"), state.lease_store.holds) == (set(), {Admin.READY}, {}), (
+            place
+        )
+        if not rolls_back:
+            assert state.commands == commands, place
+            ends = Counter(r.detail["stage"] for r in bob.journal.read_records() if r.kind == "runbook.ended")
+            assert ends == Counter(list(whole.progress.stage_outcomes)), place
+    record_property("kills", len(kills))
+
+
+@parametrize_examples()
+async def test_each_action_is_planned_again_and_finished(tmp_path: Path, action: str, example: Example) -> None:
+    async with open_console(tmp_path, "ann") as ann:
+        plan = await example.prepare(ann, action)
+        if ann.snapshot.replica_set.primary is None:
+            pytest.skip("nothing is shared without a Primary")
+        with collect_kills(ann) as kills:
+            await complete(ann, plan)
+    commands = world(CLUSTER).commands
+    state = [kill for kill in kills if kill.kind == "step.result"][-1].restore()
+    async with open_console(tmp_path, "bob") as bob:
+        id = await take_over(bob)
+        run = bob.resume(id, confirm(bob, id))
+        assert await asyncio.wait_for(run.wait(), 60) is Outcome.DONE, run.events[-1].message
+        assert run.plan.steps == ann.run.plan.steps
+    assert state.commands == commands
+
+
+async def test_a_single_run_is_rolled_back(tmp_path: Path) -> None:
+    state = await kill_run(tmp_path, "restart", "app2")
+    assert state.get_admin_states("app2") == {Admin.DRAIN}
+    async with open_console(tmp_path, "bob") as bob:
+        assert any("restart app2 by ann@" in check.value for check in bob.make_plan("ready", "app2").checks)
+        id = await take_over(bob)
+        assert await bob.undo(id, confirm(bob, id)).wait() is Outcome.DONE
+        assert [work.line.outcome for work in bob.team.list_work()] == ["rolled back"]
+    assert state.get_admin_states("app2") == {Admin.READY}

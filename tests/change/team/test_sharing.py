@@ -1,0 +1,126 @@
+"""What the consoles of other operators see, and when."""
+
+import asyncio
+from pathlib import Path
+
+import pytest
+
+from console.change.engine.run import Confirmation
+from console.change.model.events import Outcome
+from console.change.runbook.operator import Answer, RunbookEvent, StageQuestion
+from console.change.team.sharing import list_team_problems
+from console.change.team.work import list_shared_changes
+from console.ports.team import board
+from plugins.memory import world
+from plugins.memory.lease import MemoryLease
+from tests.change.action_cases import complete
+from tests.change.runbook.operator import Says, followed
+from tests.change.team.colleagues import CLUSTER, open_console, remove_lb2, start_patch, stop_patch
+
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
+
+
+async def test_an_open_console_sees_progress_and_one_line_for_each_change(tmp_path: Path) -> None:
+    async with open_console(tmp_path, "bob") as bob:
+        await stop_patch(tmp_path)
+        await asyncio.sleep(11)
+        [work] = bob.team.list_unfinished_work()
+    assert work.summary.endswith("(reason: kernel), stopped at stage 4/app1/2 (patch: app1)")
+    lines = [(change.operator, change.subject, change.outcome) for change in list_shared_changes([work])]
+    assert lines == [("ann", "stop app1", "done"), ("ann", "runbook rolling-patch", "partial")]
+
+
+@pytest.mark.parametrize("stays_open", [True, False])
+async def test_a_change_without_the_replica_set_is_shared_later(tmp_path: Path, stays_open: bool) -> None:
+    store = world(CLUSTER).lease_store
+    store.refusal_reason = "no Primary found"
+    async with open_console(tmp_path, "ann") as ann:
+        run = ann.start(ann.make_plan("drain", "app2"), Confirmation("a test", CLUSTER, without_lease=True))
+        assert await run.wait() is Outcome.DONE
+        assert "cannot see your newest changes yet: no Primary found" in list_team_problems(ann.team, ann.sharing)[-1]
+        if stays_open:
+            store.refusal_reason = ""
+            await asyncio.sleep(11)
+            assert "run/0" in store.documents
+    store.refusal_reason = ""
+    async with open_console(tmp_path, "ann") as ann:
+        await asyncio.sleep(2)
+        assert [(work.id, work.line.outcome) for work in ann.team.list_work()] == [(run.id, "done")]
+
+
+async def test_new_runs_replace_the_oldest_finished_ones(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(board, "WORK_KEYS", board.WORK_KEYS[:3])
+    await stop_patch(tmp_path)
+    async with open_console(tmp_path, "bob") as bob:
+        for weight in (70, 80, 90):
+            await complete(bob, bob.make_plan("set-weight", "app2", {"weight": weight}))
+        assert [work.line.title[-2:] for work in bob.team.list_work()] == ["", "80", "90"]
+
+
+async def test_a_lease_store_of_the_released_interface_keeps_working(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    methods = {name: value for name, value in vars(MemoryLease).items() if callable(value) and "document" not in name}
+    monkeypatch.setattr("plugins.memory.replica_set.MemoryLease", type("ReleasedLease", (), methods))
+    async with open_console(tmp_path, "ann") as ann:
+        run, _ = await followed(await start_patch(ann, Says()))
+        assert (run.progress.outcome, list_team_problems(ann.team, ann.sharing)) == ("done", [])
+    assert (world(CLUSTER).lease_store.state.fence, world(CLUSTER).lease_store.documents) == (2, {})
+
+
+async def test_plans_name_the_differences_between_cluster_files(tmp_path: Path) -> None:
+    async def list_warnings(user: str, is_complete: bool) -> str:
+        async with open_console(
+            tmp_path, user, str if is_complete else lambda text: remove_lb2(text).replace("db4", "db9")
+        ) as session:
+            plan = session.make_plan("drain", "app2")
+        assert not plan.refusals
+        return " ".join(check.value for check in plan.checks if not check.ok)
+
+    assert await list_warnings("ann", True) == ""
+    warning = await list_warnings("bob", False)
+    for text in (
+        "load balancer lb2 is in the file of ann@",
+        "member db9 is in your file",
+        "your changes leave out lb2",
+    ):
+        assert text in warning
+    assert "load balancer lb2 is in your file, but not in that of bob@" in await list_warnings("ann", True)
+    assert await list_warnings("bob", True) == await list_warnings("ann", True) == ""
+
+
+async def test_a_runbook_notices_that_a_colleague_starts_the_node_to_patch(tmp_path: Path) -> None:
+    notices: list[str] = []
+
+    class SlowOperator(Says):
+        def show_notice(self, event: RunbookEvent) -> None:
+            notices.append(event.message)
+
+        async def answer(self, question: StageQuestion) -> Answer:
+            if question.kind == "manual" and not notices:
+                async with open_console(tmp_path, "bob") as bob:
+                    await complete(bob, bob.make_plan("start", "app1"))
+                await asyncio.sleep(12)
+                assert "bob ran `start app1` (reason: a test)" in notices
+            return await super().answer(question)
+
+    operator = SlowOperator(solved=lambda question: Answer(choice="again"))
+    async with open_console(tmp_path, "ann") as ann:
+        run, _ = await followed(await start_patch(ann, operator))
+    [problem] = operator.problems
+    assert problem.differences[-1] == "Stop app1 is no longer in effect: the service of app1 is running"
+    assert (run.progress.outcome, operator.asked.count("4/app1/1")) == ("done", 2)
+
+
+async def test_a_plan_does_not_start_if_a_node_failed_while_it_was_shown(tmp_path: Path) -> None:
+    class SlowOperator(Says):
+        async def answer(self, question: StageQuestion) -> Answer:
+            if question.kind != "plan":
+                return await super().answer(question)
+            world(CLUSTER).kill("db3")
+            return Answer(choice="go on", confirmation=Confirmation("a test", question.confirm_text, interactive=True))
+
+    async with open_console(tmp_path, "ann") as ann:
+        _, events = await followed(await start_patch(ann, SlowOperator()))
+    assert "db3 was SECONDARY and is now" in events[-1].message
+    assert world(CLUSTER).commands == []
