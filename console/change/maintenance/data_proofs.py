@@ -18,6 +18,9 @@ from console.cluster.diagnoses.progress import describe_sync_progress, is_syncin
 from console.cluster.snapshot import Health, MemberState, ServiceState, Snapshot
 from console.cluster.snapshot.inspection import DataDirectory, InspectionRequest, OldData, Topic
 
+STARTING_STATES = (MemberState.STARTUP, MemberState.REMOVED, MemberState.UNKNOWN)
+"""How a member without data and users appears before its sync begins."""
+
 
 def check_dispensable(snapshot: Snapshot, name: str) -> Iterator[Check]:
     """The replica set needs neither the data nor the vote of this member, and can give it a new copy."""
@@ -111,6 +114,6 @@ class MemberResynced(Immutable, Proof, tag="MemberResynced"):
             return ProofResult(False, f"{self.member} is copying all data: {progress}")
         if member and member.health is Health.DOWN:
             return ProofResult(False, f"{self.member} does not answer yet")
-        if member and member.configured and member.state in (MemberState.STARTUP, MemberState.REMOVED):
-            return ProofResult(False, f"{self.member} waits for the configuration from the other members")
+        if member and member.configured and member.health is Health.UP and member.state in STARTING_STATES:
+            return ProofResult(False, f"{self.member} has started, and prepares its sync")
         return MemberCaughtUp(self.member).evaluate(snapshot, since_s)
