@@ -1,4 +1,4 @@
-"""Kills every bundled runbook with SIGKILL between and within its stages, on the lab under load, and resumes it.
+"""Kills each runbook that the lab can run with SIGKILL between and within its stages, under load, and resumes it.
 
 At the end, the cluster must be in the state that the dry run predicted, and the journal intact, without interrupted
 runs. No acknowledged write is lost, and no request fails (except after a lost majority).
@@ -35,6 +35,8 @@ LAB = "lab"
 WITHIN_S = 0.8
 """The longest after its beginning that a stage is killed in its middle."""
 READY_WITHIN_S = 60.0
+LAB_RUNBOOKS = sorted(name for name in find_runbooks(BUNDLED_DIR) if load_runbook(name, BUNDLED_DIR).can_be_rehearsed)
+"""tests/live/hosts/site/test_maintenance.py runs the upgrade, which needs two versions of MongoDB."""
 UNPROMISED = ("recover-majority", "balancer-reload")
 """Requests may fail: the one begins without a Primary, in the other a balancer is killed by hand."""
 
@@ -164,7 +166,7 @@ class RunbookKill:
 def main() -> None:
     """Run each on its own lab, and print one line of results."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("names", nargs="*", default=sorted(find_runbooks(BUNDLED_DIR)))
+    parser.add_argument("names", nargs="*", default=LAB_RUNBOOKS)
     parser.add_argument("--seed", type=int, default=random.randrange(10**6))
     asked = parser.parse_args()
     print(f"seed {asked.seed}", flush=True)

@@ -15,12 +15,11 @@ import pytest
 
 from console import lab as labs
 from console.change.runbook import approval as approving
-from console.change.runbook.library import BUNDLED_DIR, find_runbooks
 from console.ports.config.clusterfile import ClusterFile
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from console.session import Session
 from tests.conftest import RunningLab
-from tests.faults.runbooks import UNPROMISED
+from tests.faults.runbooks import LAB_RUNBOOKS, UNPROMISED
 from tests.live.test_console import Shell
 
 pytestmark = [pytest.mark.live, pytest.mark.slow, pytest.mark.timeout(600)]
@@ -64,7 +63,7 @@ def shell(short_dir: Path) -> Iterator[Books]:
     labs.down("books", state_dir)
 
 
-@pytest.mark.parametrize("name", sorted(find_runbooks(BUNDLED_DIR)))
+@pytest.mark.parametrize("name", LAB_RUNBOOKS)
 def test_a_bundled_runbook_completes_and_has_a_complete_report(name: str, short_dir: Path) -> None:
     state_dir = short_dir / name
     words = [sys.executable, "-m", "console", "--state-dir", str(state_dir), "runbook"]

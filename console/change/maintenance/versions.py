@@ -66,7 +66,7 @@ def check_upgrade_path(snapshot: Snapshot, version: str) -> Check:
 
 def _list_obstacles(snapshot: Snapshot, version: str) -> Iterator[str]:
     if not VERSION_PATTERN.fullmatch(version):
-        yield "that is no version: give a series such as 8.0, or a release such as 8.0.23"
+        yield "that is not a version: give a series such as 8.0, or a release such as 8.0.23"
     if not members.check_primary(snapshot.replica_set).ok:
         yield "there is no single Primary"
     for member in list_configured(snapshot):

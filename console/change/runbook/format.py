@@ -19,6 +19,7 @@ from console.change.model.action import Action, Value
 from console.change.model.plan import PlanError
 from console.change.planning.registry import find_action
 from console.change.runbook.conditions import (
+    ALL_UPGRADED,
     CONDITIONS,
     MEMBER_UPGRADED,
     TARGET_CONDITIONS,
@@ -182,6 +183,13 @@ class Runbook:
         """The actions of its stages, each once."""
         names = dict.fromkeys(stage.action for _, stage in _walk_stages("$", self.table.stages) if stage.action)
         return [find_action(name) for name in names]
+
+    @property
+    def can_be_rehearsed(self) -> bool:
+        """Not if it waits for another version of the database, which cannot be installed in the lab."""
+        return all(
+            stage.wait not in (MEMBER_UPGRADED, ALL_UPGRADED) for _, stage in _walk_stages("$", self.table.stages)
+        )
 
     def make_error(self, field: str, message: str) -> RunbookError:
         """An error in the field at a path such as `$.stages[1].on`, with its line."""

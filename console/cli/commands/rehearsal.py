@@ -33,6 +33,11 @@ async def run_rehearsal(runbook: Runbook, given: Mapping[str, Value], as_json: b
 
     It has its own journal, so that its durations are not used in estimates for real clusters.
     """
+    if not runbook.can_be_rehearsed:
+        raise UsageError(
+            f"Cannot rehearse {runbook.name}: the lab has only one version of MongoDB. Use --dry-run to check it on "
+            "your cluster, or rehearse rolling-restart, which also restarts each member in turn."
+        )
     state_dir = get_settings().state_dir / "rehearsals"
     started = lab.up(LAB_NAME, state_dir, lambda message: echo(message, err=True))
     try:

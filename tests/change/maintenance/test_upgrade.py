@@ -3,10 +3,12 @@
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
 from console.change.maintenance.versions import check_upgrade_path
-from console.change.runbook.library import BUNDLED_DIR
+from console.change.runbook.library import BUNDLED_DIR, find_runbooks, load_runbook
 from console.change.runbook.operator import Task
+from console.cli.root import root
 from tests.change.maintenance.planning import set_versions
 from tests.change.memory_session import memory_session
 from tests.change.runbook.operator import Says, begun, followed
@@ -25,7 +27,7 @@ VALUES = {"version": "8.0", "absence": 1800.0}
         ("7.0", "8.3", "the next series is 8.0"),
         ("6.0", "8.0", "`raise-compatibility` first"),
         ("7.0", "7.0.2", "downgrade"),
-        ("7.0", "8", "no version"),
+        ("7.0", "8", "not a version"),
         ("", "8.0", "unknown"),
     ],
 )
@@ -54,3 +56,11 @@ async def test_a_forgotten_package_stops_it_and_a_new_run_does_the_rest(tmp_path
             assert run.progress.outcome == outcome
         assert questions == ["backup", "db2", "db3", "backup", "db3", "db1"]
         assert world.compatibility == "7.0"
+
+
+def test_it_is_the_only_bundled_runbook_without_a_rehearsal(tmp_path: Path) -> None:
+    [name] = [name for name in find_runbooks(BUNDLED_DIR) if not load_runbook(name, BUNDLED_DIR).can_be_rehearsed]
+    result = CliRunner().invoke(root, ["--state-dir", str(tmp_path), "runbook", "run", name, "--rehearse"])
+    assert result.exit_code == 2
+    assert "Cannot rehearse upgrade-mongodb" in result.stderr
+    assert not (tmp_path / "rehearsals").exists()

@@ -85,7 +85,8 @@ async def dry(
     tmp_path: Path, runbook: Runbook, given: Mapping[str, Value], *, checks: bool = False
 ) -> list[DryRunStage]:
     async with memory_session(tmp_path) as (session, world):
-        if "version" in runbook.table.rehearsal.parameters:
+        if runbook.name == "upgrade-mongodb":
+            given = {"version": "8.0", **given}
             set_versions(world, "7.0", "7.0.34")
         for node in runbook.table.rehearsal.breaks:
             world.kill(node)
