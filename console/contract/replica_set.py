@@ -9,11 +9,25 @@ from msgspec.structs import replace
 from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import difference
 from console.cluster.snapshot import Health, MemberState
+from console.cluster.snapshot.inspection import DataDirectory, InspectionRequest, Topic
 from console.cluster.views import MemberConfig, MemberView
 from console.contract.behaviour import Suite, expect, expect_raw_output, expect_refusal, poll_until
-from console.ports.protocols import ExplainsLog, Freezes, Reconfigures, ReplicaSetPort, StepsDown, TellsRaw
+from console.ports.protocols import (
+    ExplainsLog,
+    Freezes,
+    InspectsMembers,
+    MovesData,
+    Reconfigures,
+    ReplicaSetPort,
+    ResizesOplog,
+    RotatesCertificates,
+    SetsCompatibility,
+    StepsDown,
+    TellsRaw,
+)
 
 FOLLOW_TIMEOUT_S = 10.0
+UNKNOWN_MEMBER = "watchkeeper-trial"
 
 
 class _FullReplicaSet(ReplicaSetPort, StepsDown, Reconfigures, Freezes, Protocol):
@@ -224,6 +238,54 @@ async def a_secondary_can_be_frozen_and_unfrozen_and_the_primary_cannot(subject:
     error = await expect_refusal(request, "freezing the Primary")
     expect("Primary" in error, f"expected the reason in {error!r}")
     expect("60" in subject.plugin.freeze_command("a:1", 60), "expected the seconds in the command")
+
+
+# Maintenance cannot be reversed, and a faulty plugin may not refuse it: these behaviours never request a change.
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(MovesData,))
+async def commands_for_data_name_the_member_and_its_directory(subject: ReplicaSetSubject) -> None:
+    assert isinstance(subject.port, MovesData)
+    directory = DataDirectory("/nonexistent/data", "no host")
+    commands = {subject.port.move_data_command(UNKNOWN_MEMBER, directory, back=back) for back in (False, True)}
+    commands.add(subject.port.delete_old_data_command(UNKNOWN_MEMBER, directory))
+    expect(len(commands) == 3, f"expected different commands to move, move back and delete, got {sorted(commands)}")
+    for command in commands:
+        _expect_parts(command, UNKNOWN_MEMBER, directory.path)
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(ResizesOplog,))
+async def commands_for_the_oplog_name_the_member_and_its_file(subject: ReplicaSetSubject) -> None:
+    assert isinstance(subject.port, ResizesOplog)
+    path = "/nonexistent/member.conf"
+    _expect_parts(subject.port.resize_oplog_command(UNKNOWN_MEMBER, 2**31, 37), UNKNOWN_MEMBER)
+    _expect_parts(subject.port.store_retention_command(UNKNOWN_MEMBER, path, 37), UNKNOWN_MEMBER, path, "37")
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(SetsCompatibility,))
+async def the_command_for_the_compatibility_version_names_it(subject: ReplicaSetSubject) -> None:
+    assert isinstance(subject.port, SetsCompatibility)
+    _expect_parts(subject.port.set_compatibility_command("99.0"), "99.0")
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(RotatesCertificates,))
+async def the_command_for_certificates_names_the_member(subject: ReplicaSetSubject) -> None:
+    assert isinstance(subject.port, RotatesCertificates)
+    _expect_parts(subject.port.rotate_certificates_command(UNKNOWN_MEMBER), UNKNOWN_MEMBER)
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(InspectsMembers,))
+async def inspecting_an_unknown_member_is_refused(subject: ReplicaSetSubject) -> None:
+    await subject.port.look()
+    assert isinstance(subject.port, InspectsMembers)
+    for topic in (Topic.DATA, Topic.OPLOG, Topic.CERTIFICATE):
+        request = subject.port.inspect(InspectionRequest(topic, UNKNOWN_MEMBER))
+        await expect_refusal(request, f"reading the {topic} of an unknown member")
+
+
+def _expect_parts(command: str, *parts: str) -> None:
+    for part in parts:
+        expect(part in command, f"expected {part} in {command!r}")
 
 
 @REPLICA_SET_SUITE.behaviour(needs=(ExplainsLog,))

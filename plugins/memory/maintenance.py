@@ -11,7 +11,8 @@ class MemoryMaintenance(MemoryPort):
     """Inspects and changes the files of simulated members."""
 
     async def inspect(self, request: api.InspectionRequest) -> api.Inspection:
-        if request.member and not request.path and not self.world.is_up(request.member):
+        answers = request.member in self.world.members and self.world.is_up(request.member)
+        if request.member and not request.path and not answers:
             raise api.Refused(f"{request.member} cannot be read")
         files = self.world.files[request.member]
         return api.Inspection(request=request, data=files.data, oplog=files.oplog, certificate=files.certificate)
