@@ -2,11 +2,13 @@
 
 import asyncio
 import re
+from collections.abc import Awaitable
 
 from msgspec.structs import replace
 
 from console import api
 from plugins._shared.host import sudo
+from plugins._shared.host.output import get_message
 
 from .host import SCRIPT_COMMAND, MemberHost
 
@@ -15,10 +17,42 @@ LIST_SCRIPT = r"""for comm in $(grep -slx mongod /proc/[0-9]*/comm); do
 done"""
 """Prints the folder in /proc and the command line of each mongod."""
 CONFIG_PATTERN = re.compile(r" (?:--config[= ]|-f )(/[\w./@-]+) ")
-ACCESS_NOTE = (
-    "The rules for /bin/sh (resync, delete-old-data, rotate-certificates) and for mongod's configuration file give "
-    "access to all data of the database. They follow the running mongod processes: check user and path. Without "
-    "them, only the actions that need them are refused."
+CONFIG_SCRIPT = r"""refuse() { echo "$*" >&2; exit 1; }
+[ -f "$1" ] || refuse "$1 is not visible on this host"
+[ "$(readlink -f -- "$1")" = "$1" ] || refuse "$1 has a symbolic link in its path, so the rules could give root access"
+grep -qsE '^(storage|replication)[:.]' "$1" || stat -c '%U %G' "$1" | grep -q mongo ||
+  refuse "$1 is not recognised as a configuration file of mongod"
+folder=$1
+while [ "$folder" != / ]; do
+  folder=$(dirname "$folder")
+  [ -n "$(find "$folder" -maxdepth 0 -user 0 ! -perm /022)" ] ||
+    refuse "users other than root can write to $folder, so the rules would give root access: move the file to /etc"
+done"""
+"""Fails unless root may safely write this file. Any user can start a process named mongod with any path, and a link in
+a writable folder would redirect the write."""
+ROOT_GROUPS = frozenset({"root", "sudo", "wheel", "admin", "docker", "lxd", "incus-admin", "libvirt", "disk"})
+"""Their members can usually become root."""
+
+
+class OptionalRules(api.Immutable):
+    """The texts of one part of the output."""
+
+    title: str
+    grants: str
+    needed_by: str
+
+
+SHELL_RULES = OptionalRules(
+    "a shell as mongod's user",
+    "This allows ANY command as that user: reading, changing and deleting all data and keys of the database. "
+    "Check that it is mongod's user, and that it has no sudo rules of its own.",
+    "`resync`, `delete-old-data` and `rotate-certificates`",
+)
+CONFIG_RULES = OptionalRules(
+    "editing mongod's configuration file",
+    "This allows reading and replacing that file, and so turning access control off at the next start, which gives "
+    "access to all data of the database. Check the path.",
+    "`resize-oplog --hours`, and `resize` if it changes the cache size in that file",
 )
 
 
@@ -29,25 +63,70 @@ async def list_host_permissions(context: api.Context) -> list[api.Permission]:
     return [permission for group in groups for permission in group]
 
 
+async def list_process_permissions(host: MemberHost, process_path: str, config_path: str) -> list[api.Permission]:
+    """The rules for the mongod with this folder in /proc, without those that would give root access."""
+    permissions = await _make_permissions(host, SHELL_RULES, _list_shell_commands(host, process_path))
+    if config_path:
+        permissions += await _make_permissions(
+            host, CONFIG_RULES, _list_config_commands(host, process_path, config_path)
+        )
+    return permissions
+
+
 async def _list_permissions(host: MemberHost) -> list[api.Permission]:
-    """The rules for each mongod on the host of a member. They are optional, so a failure is only a note."""
     try:
-        commands = await _list_commands(host)
-        permissions = await sudo.list_sudo_permissions(host.run, host.name, commands)
+        if not (processes := (await host.run(("sh", "-c", LIST_SCRIPT))).stdout.splitlines()):
+            raise api.Refused("no running mongod is visible")
     except api.Refused as problem:
-        note = f"The rules for the files of mongod are unknown: {problem}."
-        return [api.Permission(where=f"sudoers on {host.name} (edit it with visudo)", note=note)]
-    return [replace(permission, note=permission.problem or ACCESS_NOTE, problem="") for permission in permissions]
-
-
-async def _list_commands(host: MemberHost) -> list[sudo.SudoCommand]:
-    processes = (await host.run(("sh", "-c", LIST_SCRIPT))).stdout.splitlines()
-    if not processes:
-        raise api.Refused("no running mongod is visible")
-    commands = []
+        return [_describe_omission(host, rules, problem) for rules in (SHELL_RULES, CONFIG_RULES)]
+    permissions = []
     for process in processes:
-        if owner := await host.find_other_owner(process.partition(" ")[0]):
-            commands.append(sudo.SudoCommand(SCRIPT_COMMAND, run_as=owner))
-        if config := CONFIG_PATTERN.search(process):
-            commands += await (await host.open_file(config[1])).list_sudo_commands()
+        config = CONFIG_PATTERN.search(process)
+        permissions += await list_process_permissions(host, process.partition(" ")[0], config[1] if config else "")
+    return permissions
+
+
+async def _list_shell_commands(host: MemberHost, process_path: str) -> list[sudo.SudoCommand]:
+    owner = await _find_unprivileged_owner(host, process_path)
+    return [sudo.SudoCommand(SCRIPT_COMMAND, run_as=owner)] if owner else []
+
+
+async def _list_config_commands(host: MemberHost, process_path: str, path: str) -> list[sudo.SudoCommand]:
+    if commands := await (await host.open_file(path)).list_sudo_commands():
+        await _find_unprivileged_owner(host, process_path)  # the file decides which files mongod overwrites
+        if (result := await host.run(("sh", "-c", CONFIG_SCRIPT, "sh", path))).status:
+            raise api.Refused(get_message(result))
     return commands
+
+
+async def _find_unprivileged_owner(host: MemberHost, process_path: str) -> str:
+    """The user of a process; empty if it needs no sudo. Raises Refused if that user is root, or can become root."""
+    owner = await host.find_other_owner(process_path)
+    groups = ROOT_GROUPS.intersection((await host.run(("id", "-Gn", "--", owner))).stdout.split()) if owner else ()
+    if owner == "root" or groups:
+        user = owner if owner == "root" else f"{owner} of the group {min(groups)}"
+        raise api.Refused(f"mongod runs as {user}, so the rules would give root access: give it a user of its own")
+    return owner
+
+
+async def _make_permissions(
+    host: MemberHost, rules: OptionalRules, commands: Awaitable[list[sudo.SudoCommand]]
+) -> list[api.Permission]:
+    try:
+        permissions = await sudo.list_sudo_permissions(host.run, host.name, await commands)
+        if missing := next((permission.problem for permission in permissions if permission.problem), ""):
+            raise api.Refused(missing)
+    except api.Refused as problem:
+        return [_describe_omission(host, rules, problem)]
+    note = f"{rules.grants} You can leave this part out; only these are then refused: {rules.needed_by}."
+    return [replace(permission, where=_format_heading(host, rules), note=note) for permission in permissions]
+
+
+def _describe_omission(host: MemberHost, rules: OptionalRules, problem: api.Refused) -> api.Permission:
+    """Only a note, because the rules are optional."""
+    note = f"Not printed, because {problem}. Only these need this part: {rules.needed_by}."
+    return api.Permission(where=_format_heading(host, rules), note=note)
+
+
+def _format_heading(host: MemberHost, rules: OptionalRules) -> str:
+    return f"sudoers on {host.name} (edit it with visudo), OPTIONAL: {rules.title}, with access to all data"
