@@ -61,9 +61,9 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     if facts is None:
         return plan
     if facts.stored == facts.served:
-        return replace(
-            plan, notes=(f"{target} already uses the certificate in {facts.path}. Replace that file first.",)
-        )
+        warnings = (replace(check, only_warns=True) for check in _check_file(facts) if not check.ok)
+        note = f"{target} already uses the certificate in {facts.path}. Replace that file first."
+        return replace(plan, checks=(*plan.checks, *warnings), notes=(note,))
     step = Step(
         description=f"let {target} load {facts.path}",
         op=RotateCertificates(target, facts.stored.fingerprint),
@@ -92,7 +92,7 @@ def _check_file(facts: CertificateFacts) -> Iterator[Check]:
         fix="replace the file now: a restart would load it too",
     )
     if stored.issuer != served.issuer:
-        fix = "all other members and all clients must already trust the new one"
+        fix = "all members and clients must trust the new one; CAFile is loaded too, and must keep the old one"
         yield Check(name="its issuer", ok=False, value=stored.issuer, limit=served.issuer, fix=fix, only_warns=True)
     if stored.expires_at < served.expires_at:
         value = format_time(stored.expires_at, "minutes")

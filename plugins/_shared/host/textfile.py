@@ -25,6 +25,8 @@ class TextFile(api.Immutable):
     shell: api.Shell
     path: str
     sudo: bool = False
+    has_secrets: bool = False
+    """Errors do not quote its lines."""
 
     async def read(self) -> str:
         """The whole text. Raises Refused if it could not be written back unchanged."""
@@ -77,8 +79,8 @@ class TextFile(api.Immutable):
             if validate and (reason := await validate(new)):
                 raise api.Refused(reason)
             if (current := await self.read()) != before:
-                diff = _format_diff(before, current)
-                raise api.Refused(f"{target} on {self.host} was changed in the meantime: {diff}")
+                detail = "make a new plan" if self.has_secrets else _format_diff(before, current)
+                raise api.Refused(f"{target} on {self.host} was changed in the meantime: {detail}")
         except api.Refused:
             await self._remove(new)
             raise

@@ -32,6 +32,8 @@ check_layout() {
         is_data "$entry" || continue
         [ ! -L "$entry" ] || refuse "$here/$entry is a symbolic link"
         [ -d "$entry" ] || continue
+        # MongoDB 8.3 keeps a temporary database of its own in _tmp/spilldb.
+        [ "$entry" != _tmp ] || continue
         found=$(find "./$entry" \( -type l -o -name WiredTiger.wt \) -print -quit 2>/dev/null) || true
         [ -z "$found" ] || refuse "$here/${found#./} is a symbolic link, or belongs to another database"
     done
@@ -131,8 +133,8 @@ done
 cd -P -- "$path" 2>/dev/null || refuse "cannot open the directory $path"
 here=$(pwd -P)
 case $here in / | *[!A-Za-z0-9_./+@=,:-]*) refuse "the path $here is the root, or has special characters" ;; esac
-[ -f mongod.lock ] || refuse "$here is no data directory: it has no mongod.lock"
-for entry in mongod.lock "$old" "$moving" "$deleting"; do
+[ -f mongod.lock ] || refuse "$here is not a data directory: it has no mongod.lock"
+for entry in mongod.lock "$old" "$moving" "$deleting" "$old/.lock" "$moving/.lock"; do
     [ ! -L "$entry" ] || refuse "$here/$entry is a symbolic link"
 done
 # Without the device number, which can change with a reboot.

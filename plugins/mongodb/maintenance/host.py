@@ -69,7 +69,7 @@ class MemberHost:
     async def open_file(self, path: str) -> TextFile:
         """A file, with sudo unless the SSH user can replace it."""
         needs_sudo = bool((await self.run(("sh", "-c", WRITABLE_SCRIPT, "sh", path))).status)
-        return TextFile(self.node, self.shell, path, needs_sudo)
+        return TextFile(self.node, self.shell, path, needs_sudo, has_secrets=True)
 
     async def find_other_owner(self, path: str) -> str:
         """The owner of a path as sudo names it; empty if the SSH user is that owner, or root."""

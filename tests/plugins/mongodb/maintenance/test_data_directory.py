@@ -113,6 +113,19 @@ async def test_a_copy_inside_the_directory_is_refused(host: MemberHost, folder: 
         await identify(host, folder)
 
 
+async def test_the_temporary_database_of_newer_versions_is_moved_too(host: MemberHost, folder: Path) -> None:
+    (folder / "_tmp/spilldb").mkdir(parents=True)
+    shutil.copy(folder / "WiredTiger.wt", folder / "_tmp/spilldb")
+    await change_directory(host, await identify(host, folder), "move_aside")
+    assert "_tmp/spilldb/WiredTiger.wt" in read_files(folder / OLD_DATA_NAME)
+
+
+async def test_a_conflict_does_not_quote_the_configuration_file(host: MemberHost, folder: Path) -> None:
+    (folder / "mongod.conf").write_text("certificateKeyFilePassword: secret\n")
+    with pytest.raises(Refused, match=r"changed in the meantime: make a new plan$"):
+        await (await host.open_file(str(folder / "mongod.conf"))).replace("old\n", "new\n")
+
+
 @contextmanager
 def bind_mount(path: Path) -> Iterator[None]:
     if subprocess.run(["mount", "--bind", path, path], capture_output=True, check=False).returncode:
