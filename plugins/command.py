@@ -31,6 +31,8 @@ class CommandService:
         """Command that prints running or active; stopped, inactive, failed or dead; anything else means unknown."""
         start: list[str] = []
         stop: list[str] = []
+        reload: list[str] = []
+        """For a load balancer."""
         logs: list[str] = []
         """Command that prints the last `{lines}` lines of the log, oldest first."""
         sudo: bool = False
@@ -59,6 +61,15 @@ class CommandService:
     def command(self, verb: api.Verb) -> str:
         return self._commands.format(self._get_argv(verb))
 
+    async def check_reload(self) -> None:
+        await self._commands.require_sudo(self._get_argv("reload"))
+
+    async def reload(self) -> None:
+        await self._commands.run_change(self._get_argv("reload"))
+
+    def reload_command(self) -> str:
+        return self._commands.format(self._get_argv("reload"))
+
     async def log(self, lines: int) -> str:
         if not self._settings.logs:
             fix = 'add `logs = ["tail", "-n", "{lines}", "/path/of/its.log"]`'
@@ -69,14 +80,14 @@ class CommandService:
         return shlex.join(self._make_log_argv(lines))
 
     async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
-        argvs = [] if use is api.Use.READ_ONLY else [self._settings.stop, self._settings.start]
+        argvs = [] if use is api.Use.READ_ONLY else [self._settings.stop, self._settings.start, self._settings.reload]
         return await self._commands.list_permissions([SudoCommand(argv) for argv in argvs if argv])
 
     def _make_log_argv(self, lines: int) -> list[str]:
         return [arg.replace("{lines}", str(lines)) for arg in self._settings.logs]
 
-    def _get_argv(self, verb: api.Verb) -> list[str]:
-        argv = self._settings.start if verb == "start" else self._settings.stop
+    def _get_argv(self, verb: str) -> list[str]:
+        argv: list[str] = getattr(self._settings, verb)
         if not argv:
             raise api.Refused(f"the service table of {self._node} has no `{verb}`")
         return argv

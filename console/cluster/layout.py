@@ -42,6 +42,8 @@ class BalancerLine(Immutable, kw_only=True):
 
     name: str
     plugin: str
+    failover: str = ""
+    """The plugin for its virtual addresses; empty: none."""
 
 
 class Layout(Immutable, kw_only=True):

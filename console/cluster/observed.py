@@ -11,6 +11,7 @@ from console.cluster.identity import NodeIndex
 from console.cluster.identity import split as split  # released plugins import it from here
 from console.cluster.layout import Layout, NodeLine
 from console.cluster.snapshot import Health, Probe
+from console.cluster.snapshot.failover import Failover
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.views import (
@@ -43,6 +44,7 @@ _SOURCE_NAME_FIELDS: dict[type[View], str] = {
     Inspection: "source",
     Probe: "name",
     Installation: "node",
+    Failover: "node",
 }
 """The field with the name of the source; there is only one source of the other views."""
 

@@ -27,6 +27,7 @@ from console.cluster.snapshot import (
     SpareMember,
     WriteConcern,
 )
+from console.cluster.snapshot.failover import Failover
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.past import AutomaticRestart
@@ -221,4 +222,5 @@ View = (
     | NamesView
     | Probe
     | Installation
+    | Failover
 )

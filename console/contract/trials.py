@@ -10,6 +10,7 @@ from console.cluster.snapshot import PoolMember, Size
 from console.contract.balancer import BALANCER_SUITE
 from console.contract.balancer_subject import BalancerSubject
 from console.contract.behaviour import Suite
+from console.contract.failover import FAILOVER_SUITE, FailoverSubject
 from console.contract.health import HEALTH_SUITE, HealthSubject
 from console.contract.host import FACTS_SUITE, SHELL_SUITE, FactsSubject, ShellSubject
 from console.contract.journal import JOURNAL_SUITE, JournalSubject
@@ -134,6 +135,10 @@ def _list_node_runs(file: ClusterFile, plugins: PluginInstances, plugin: str, ta
         if service and (node.service or {}).get("plugin") == plugin:
             subject = ServiceSubject(port=service, node=node.name)
             yield SuiteRun(SERVICE_SUITE, node.name, subject, node.name == target)
+        if (node.failover or {}).get("plugin") == plugin:
+            yield SuiteRun(
+                FAILOVER_SUITE, node.name, FailoverSubject(port=plugins.failovers[node.name]), node.name == target
+            )
         size = plugins.sizes.get(node.name)
         if size and (node.size or {}).get("plugin") == plugin:
             sized = SizeSubject(port=size, node=node.name, initial_size=Size(), test_size=Size(), service=service)

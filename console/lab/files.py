@@ -123,7 +123,7 @@ logs = {format_array(["tail", "-n", "{lines}", str(layout.get_path(f"{node.name}
 deadline_s = 40
 """
     if node.role == "balancer":
-        return service
+        return f"{service}reload = {format_command('reload')}\n"
     resize = (f"{key}={{{key}}}" for key in Size.__dataclass_fields__)
     return f"""{service}
 [nodes.size]

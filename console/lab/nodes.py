@@ -34,12 +34,12 @@ def find(name: str) -> Node:
     return names[name]
 
 
-def start_service(record: LabRecord, node: Node) -> None:
+def start_service(record: LabRecord, node: Node, *options: str) -> None:
     """Start the node's service with its size limits, and record the process; does not wait until it listens.
 
     Raises LabError if its program can't be executed.
     """
-    argv = _make_command(record, node)
+    argv = [*_make_command(record, node), *options]
     record.layout.get_fault_file(node).unlink(missing_ok=True)
     try:
         size = record.sizes.get(node.name)

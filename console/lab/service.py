@@ -1,6 +1,6 @@
 """A lab node's service, driven through the node's own shell as the cluster file declares it.
 
-`python -P -m console.lab.service DIR NODE state|start|stop|restart|size|resize [KEY=NUMBER ...]`
+`python -P -m console.lab.service DIR NODE state|start|stop|restart|reload|size|resize [KEY=NUMBER ...]`
 """
 
 import signal
@@ -13,7 +13,7 @@ from console.lab.record import load_record
 from console.lab.size import apply_changes
 
 STOP_TIMEOUT_S = 30.0
-COMMANDS = ("state", "start", "stop", "restart", "size", "resize")
+COMMANDS = ("state", "start", "stop", "restart", "reload", "size", "resize")
 
 
 def start(home: Path, name: str) -> None:
@@ -41,6 +41,14 @@ def stop(home: Path, name: str) -> None:
         raise LabError(f"{name} did not stop within {STOP_TIMEOUT_S:.0f} s after SIGTERM; see {log}")
 
 
+def reload(home: Path, name: str) -> None:
+    """Start a new HAProxy, which lets the old one finish its requests. Raises LabError."""
+    with nodes.open_locked(home, name) as (record, node):
+        if node.role != "balancer" or processes.read_state(record.processes[name]) == "dead":
+            raise LabError(f"{name} is not a running load balancer")
+        nodes.start_service(record, node, "-sf", str(record.processes[name].pid))
+
+
 def resize(home: Path, name: str, args: list[str]) -> None:
     """Store another size for the service's next start.
 
@@ -60,6 +68,8 @@ def run_command(args: list[str]) -> str:
             start(Path(home), node)
         case [home, node, "stop"]:
             stop(Path(home), node)
+        case [home, node, "reload"]:
+            reload(Path(home), node)
         case [home, node, "restart"]:
             stop(Path(home), node)
             start(Path(home), node)

@@ -15,6 +15,7 @@ from console.ports.protocols import (
     BalancerPort,
     Closes,
     DescribesApplication,
+    FailoverPort,
     HealthCheck,
     HostFacts,
     InstallationReader,
@@ -47,6 +48,7 @@ class PluginInstances(Immutable, kw_only=True):
     services: Mapping[str, ServicePort] = field(default_factory=dict)
     """By node; nodes whose service is not declared are missing."""
     sizes: Mapping[str, SizePort] = field(default_factory=dict)
+    failovers: Mapping[str, FailoverPort] = field(default_factory=dict)
     installations: Mapping[str, InstallationReader] = field(default_factory=dict)
     """Of the application servers whose files are compared, by node."""
     journal_copies: Mapping[str, JournalCopy] = field(default_factory=dict)
@@ -85,6 +87,9 @@ class PluginInstances(Immutable, kw_only=True):
             host_facts=make_optional("facts", facts, "facts"),
             services={n.name: make("service", n.service, i, n.name) for i, n in enumerate(table.nodes) if n.service},
             sizes={n.name: make("size", n.size, i, n.name) for i, n in enumerate(table.nodes) if n.size},
+            failovers={
+                n.name: make("failover", n.failover, i, n.name) for i, n in enumerate(table.nodes) if n.failover
+            },
             hosts=file.shell_names,
             probers=tuple(_make_prober(file, index, shells) for index in range(len(table.probes))),
             journal_copies={
@@ -124,9 +129,15 @@ class PluginInstances(Immutable, kw_only=True):
             raise Refused(f"{node} has no `size` in the cluster file: add it to its [[nodes]] table")
         return self.sizes[node]
 
+    def get_failover(self, node: str) -> FailoverPort:
+        """The plugin for that node's virtual addresses. Raises Refused with the setting to add."""
+        if node not in self.failovers:
+            raise Refused(f"{node} has no `failover` in the cluster file: add it to its [[nodes]] table")
+        return self.failovers[node]
+
     async def close(self) -> None:
         """Close every connection; a plugin that hangs or fails does not stop the others, or the end of the program."""
-        groups = (self.balancers, self.health_overrides, self.services, self.sizes, self.journal_copies)
+        groups = (self.balancers, self.health_overrides, self.services, self.sizes, self.failovers, self.journal_copies)
         ports = [port for group in groups for port in group.values()]
         await _close(*ports, *(prober.port for prober in self.probers), self.replica_set, self.health)
         await _close(self.shells)  # last, because the others use them

@@ -19,6 +19,7 @@ PROTOCOL_BY_PORT: Mapping[str, type] = {
     "size": protocols.SizePort,
     "journal": protocols.JournalCopy,
     "probe": protocols.ProbePort,
+    "failover": protocols.FailoverPort,
 }
 
 

@@ -10,6 +10,7 @@ from console.cluster.base.duration import format_span
 from console.cluster.base.times import format_date, format_time
 from console.cluster.diagnoses.progress import describe_sync_progress
 from console.cluster.snapshot import AppServer, Balancer, Member, Node, PoolMember, Route, Snapshot, SpareMember
+from console.cluster.snapshot.failover import Failover
 from console.cluster.snapshot.installation import Installation, ItemKind
 from console.cluster.text import pluralize
 from console.presentation.rows import Row, Section, format_number, format_value, list_facts, make_remark
@@ -120,6 +121,7 @@ def _present_balancer(balancer: Balancer, snapshot: Snapshot) -> Section:
     servers = (server for server in snapshot.app_servers if any(p.balancer == balancer.name for p in server.entries))
     facts: dict[str, object] = {
         "plugin": f"{balancer.plugin} {balancer.version}",
+        **(_describe_failover(balancer.failover) if balancer.failover else {}),
         "up for": "unknown" if balancer.uptime_s is None else format_span(balancer.uptime_s),
         "process ID": format_value(balancer.process_id),
         "reloads seen": balancer.reloads,
@@ -129,6 +131,15 @@ def _present_balancer(balancer: Balancer, snapshot: Snapshot) -> Section:
         "servers": [server.name for server in servers],
     }
     return _collect_facts(balancer, "health", facts)
+
+
+def _describe_failover(host: Failover) -> dict[str, object]:
+    routers = (f"{r.name}: priority {r.priority}, {'preempts' if r.preempts else 'nopreempt'}" for r in host.routers)
+    return {
+        "virtual address": ", ".join(host.addresses),
+        "failover": f"{host.program}: {host.describe()}",
+        "election": "; ".join(routers),
+    }
 
 
 def _present_member(member: Member) -> Section:

@@ -6,6 +6,7 @@ from console.change.model.action import Value
 from console.change.runbook import Runbook
 from console.change.runbook.dry_run import DryRunStage
 from console.change.runbook.format import PLACEHOLDER, TARGET_PARAMETER, StageTable, fill_placeholders
+from console.change.runbook.selectors import ALL_NODES, NO_NODES
 from console.presentation.plans import present_result
 from console.presentation.rows import Level, Row, Status, make_remark
 
@@ -48,7 +49,9 @@ def present_stages(
         number = f"{prefix}{position}"
         name = "" if stage.name in (stage.check, stage.wait, describe_stage(stage)) else f"{stage.name}: "
         chosen = fill_placeholders(stage.only, values)
-        only = f", only {chosen}" if chosen and not PLACEHOLDER.search(chosen) else ""
+        if chosen == NO_NODES:
+            continue
+        only = f", only {chosen}" if chosen not in ("", ALL_NODES) and not PLACEHOLDER.search(chosen) else ""
         details = [make_remark(fill_placeholders(stage.says, values))] if stage.says else []
         details += results.get(number, ())
         if not any(row.status == DRY_RUN_STATUS["left out"] for row in details):

@@ -18,6 +18,7 @@ from console.cluster.snapshot import (
     Probe,
     Snapshot,
 )
+from console.cluster.snapshot.failover import Failover
 
 
 def status_to_json(snapshot: Snapshot) -> dict[str, Any]:
@@ -128,7 +129,12 @@ def _balancer_to_json(balancer: Balancer) -> dict[str, Any]:
         "version": balancer.version,
         "uptime_s": balancer.uptime_s,
         "age_s": round_number(balancer.age_s),
+        "failover": balancer.failover and _failover_to_json(balancer.failover),
     }
+
+
+def _failover_to_json(host: Failover) -> dict[str, Any]:
+    return {"role": host.role, "reason": host.reason, "addresses": [*host.addresses], "held": [*host.held_addresses]}
 
 
 def _probe_to_json(probe: Probe) -> dict[str, Any]:

@@ -109,6 +109,10 @@ class HAProxy(ServerCommands):
             reason = f"cannot read the answer of HAProxy: {problem}"
             return BalancerView(balancer=self._name, health=Health.UNKNOWN, reason=reason)
 
+    async def check_configuration(self) -> None:
+        await self._persistence.check()
+        self._config_due_s = float("-inf")  # it has probably been edited
+
     async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
         try:
             current = answers.parse_info(await self._runtime.send("show info", self._runtime.make_deadline()))

@@ -59,6 +59,11 @@ class ConfigurationFile:
             self._accepted = text, time.monotonic()
         return "", read_lines(text)
 
+    async def check(self) -> None:
+        """Raises Refused unless HAProxy accepts the file."""
+        if reason := await self._validate(self._file.path):
+            raise Refused(reason)
+
     async def write(self, changes: Sequence[LineChange]) -> None:
         """Make all changes or none. Raises Refused or Unclear."""
         async with self._write_lock:
@@ -116,6 +121,12 @@ class ConfigPersistence:
         if self._file is None:
             raise Refused(f"cannot write haproxy.cfg: {self._refusal}")
         return self._file
+
+    async def check(self) -> None:
+        """Raises Refused unless the file is accessible and valid."""
+        if self._file is None:
+            raise Refused(f"cannot test haproxy.cfg: {self._refusal}")
+        await self._file.check()
 
     async def list_permissions(self) -> tuple[Permission, ...]:
         """The lines for sudoers to write the file, if it is accessible."""

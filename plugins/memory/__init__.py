@@ -1,6 +1,7 @@
 """A cluster in memory for tests; the contract tests check that it behaves like a real one."""
 
 from .balancer import MemoryBalancer, MemoryHealth
+from .failover import MemoryFailover
 from .members import MEMBERS, SPARES
 from .nodes import MemoryFacts, MemoryService, MemoryShells, MemorySize
 from .replica_set import MemoryReplicaSet
@@ -9,11 +10,12 @@ from .world import BALANCERS, SERVERS, SPARE_SERVERS, WORLDS, World, world
 __all__ = ["WORLDS", "MemoryBalancer", "World", "cluster_file", "world"]
 
 
-def cluster_file(world: str = "default") -> str:
-    """The text of a cluster file for a world; all tables use this plugin."""
+def cluster_file(world: str = "default", *, failover: bool = False) -> str:
+    """The text of a cluster file for a world; all tables use this plugin. `failover` adds a virtual address."""
     settings = f'plugin = "memory"\nworld = "{world}"'
     tables = [f"[{table}]\n{settings}" for table in ("replica_set", "health", "shell", "facts")]
     tables += [f'[[balancers]]\nname = "{name}"\n{settings}' for name in BALANCERS]
+    tables += [f"[roles.balancer.failover]\n{settings}"] if failover else []
     for role, names in (("app", SERVERS), ("balancer", BALANCERS), ("member", MEMBERS)):
         for name, rack in zip(names, "abc", strict=False):
             node = f'name = "{name}"\naddress = "{name}"\ndomain = "rack-{rack}"\nroles = ["{role}"]'
@@ -35,4 +37,5 @@ PROVIDES = {
     "facts": MemoryFacts,
     "service": MemoryService,
     "size": MemorySize,
+    "failover": MemoryFailover,
 }

@@ -30,6 +30,10 @@ class MemoryBalancer(MemoryPort):
     async def raw(self, node: str) -> tuple[RawDocument, ...]:
         return self.to_documents(make_balancer_view(self.world, self.name))
 
+    async def check_configuration(self) -> None:
+        if error := self.world.balancers[self.name].config_error:
+            raise Refused(error)
+
     async def set_admin(self, backend: str, server: str, admin: Admin) -> None:
         command = self.admin_command(backend, server, admin)
         self._change(command, backend, server, lambda state: state.admin_states.update({(backend, server): admin}))

@@ -32,6 +32,18 @@ class MemoryService(MemoryPort):
         elif verb == "start" and self.name in self.world.stopped:
             self.world.stopped.discard(self.name)
             self.world.revive(self.name)
+            if self.name in self.world.balancers:
+                self.world.reload(self.name)
+
+    async def check_reload(self) -> None:
+        """It is always allowed."""
+
+    async def reload(self) -> None:
+        self.world.commands.append(f"{self.name}: {self.reload_command()}")
+        self.world.reload(self.name)
+
+    def reload_command(self) -> str:
+        return f"systemctl reload {self.name}"
 
     async def log(self, lines: int) -> str:
         """One line for each command run on the node."""

@@ -9,6 +9,7 @@ import msgspec
 from console.api import Admin, Context, RawDocument, Size
 from plugins._shared.text import format_json
 
+from .election import AddressElection
 from .lease import LeaseStore
 from .members import ReplicaSetState
 
@@ -52,6 +53,8 @@ class Balancer:
     """The lines in its configuration, which apply after a reload."""
     config_refusal: str = ""
     """Why its configuration cannot be changed; empty: it can."""
+    config_error: str = ""
+    """Why its configuration cannot be loaded; empty: it can."""
     process_id: int = 100
     refusal_reason: str = ""
     """The error for every change; empty: none."""
@@ -77,6 +80,7 @@ class World(ReplicaSetState):
     """Three application servers, two load balancers with two backends, three members; tests may change all fields."""
 
     balancers: dict[str, Balancer] = field(default_factory=lambda: {name: Balancer() for name in BALANCERS})
+    address: AddressElection = field(default_factory=AddressElection)
     latency_ms: dict[str, float] = field(default_factory=dict)
     """Latency of the health checks of a server in ms, if not 3 ms."""
     stopped: set[str] = field(default_factory=set)
@@ -121,6 +125,7 @@ class World(ReplicaSetState):
             process_id=before.process_id + 1,
             backend_refusals=before.backend_refusals,
             maint_only=before.maint_only,
+            config_refusal=before.config_refusal,
             config_lines=before.config_lines,
         )
         for entry in set(after.admin_states) - set(after.config_lines):

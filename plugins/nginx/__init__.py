@@ -82,6 +82,9 @@ class Nginx:
             health, reason = api.Health.UNKNOWN, api.describe_timeout(self._settings.deadline_s)
         return api.BalancerView(balancer=self._name, health=health, reason=reason)
 
+    async def check_configuration(self) -> None:
+        await self._configuration.check()
+
     async def find_old_workers(self, addresses: Sequence[str]) -> api.OldWorkers:
         try:
             master = (await self._configuration.read_processes()).master_pid
@@ -175,6 +178,7 @@ class Nginx:
             version=version.partition("/")[2].partition(" ")[0],
             uptime_s=process.uptime_s,
             process_id=process.master_pid,
+            facts=api.BalancerFacts(worker_id=min(process.worker_pids)),
             writable=not refusal,
             writable_reason=refusal,
             backends=tuple(upstream.name for upstream in upstreams),

@@ -118,6 +118,15 @@ class Configuration:
             self._loaded = process.worker_pids, config.files
         return newer
 
+    async def check(self) -> None:
+        """Raises Refused unless nginx accepts its files."""
+        try:
+            result = await self._run_nginx("-t")
+        except api.ShellError as problem:
+            raise api.Refused(str(problem)) from None
+        if result.status:
+            raise api.Refused(f"{self._host}: `nginx -t` failed: {get_message(result)}")
+
     async def check_writable(self, upstreams: Sequence[Upstream]) -> str:
         """Why the files cannot be changed, by a dry run; empty: they can."""
         files = dict.fromkeys(file for upstream in upstreams for file in upstream.files)

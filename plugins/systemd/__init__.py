@@ -33,6 +33,7 @@ class SystemdService:
 
     def __init__(self, settings: Settings, context: Context) -> None:
         self._unit = settings.unit
+        self._context = context
         self._commands = CommandRunner(context, settings.deadline_s, sudo=settings.sudo)
         self._restarts = RestartReader(self._commands)
 
@@ -67,6 +68,15 @@ class SystemdService:
     def command(self, verb: Verb) -> str:
         return self._commands.format(self._make_argv(verb))
 
+    async def check_reload(self) -> None:
+        await self._commands.require_sudo(self._make_argv("reload"))
+
+    async def reload(self) -> None:
+        await self._commands.run_change(self._make_argv("reload"))
+
+    def reload_command(self) -> str:
+        return self._commands.format(self._make_argv("reload"))
+
     async def log(self, lines: int) -> str:
         """The log of the unit, with sudo only if the user may not read the journal. Raises ShellError with the fix."""
         argv = self._make_log_argv(lines)
@@ -85,7 +95,8 @@ class SystemdService:
         return shlex.join(self._make_log_argv(lines))
 
     async def permissions(self, use: Use) -> tuple[Permission, ...]:
-        verbs: tuple[Verb, ...] = () if use is Use.READ_ONLY else ("stop", "start")
+        is_balancer = any(node.name == self._context.name and "balancer" in node.roles for node in self._context.lines)
+        verbs = [] if use is Use.READ_ONLY else ["stop", "start", *["reload"] * is_balancer]
         allowed = await self._commands.list_permissions([SudoCommand(self._make_argv(verb)) for verb in verbs])
         return (*await self._commands.list_group_permissions("systemd-journal", "Allows `logs`."), *allowed)
 
@@ -93,7 +104,7 @@ class SystemdService:
         options = ["--output=short-iso", "--utc", "--no-pager"]
         return ["journalctl", f"--unit={self._unit}", f"--lines={lines}", *options]
 
-    def _make_argv(self, verb: Verb) -> list[str]:
+    def _make_argv(self, verb: str) -> list[str]:
         return ["systemctl", verb, self._unit]
 
     async def _read_last_log_line(self) -> str:

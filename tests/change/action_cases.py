@@ -46,6 +46,8 @@ class Example:
     """Nodes whose services are stopped first."""
     arrange: Callable[[World], None] = lambda world: None
     """Changes the cluster first."""
+    failover: bool = False
+    """The cluster needs a virtual address."""
 
     async def prepare(self, session: Session, action: str) -> Plan:
         """Bring the cluster into the state before the action; return its plan."""

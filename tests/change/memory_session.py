@@ -15,12 +15,12 @@ _numbers = itertools.count()
 
 @asynccontextmanager
 async def memory_session(
-    state_dir: Path, *, read_only: bool = False, name: str = "", more: str = ""
+    state_dir: Path, *, read_only: bool = False, name: str = "", more: str = "", failover: bool = False
 ) -> AsyncIterator[tuple[Session, World]]:
     """A session, looked at once, and the world that it shows: one of its own, or that of a name."""
     plugins = PluginLoader((find_bundled_dir("plugins"),))
     name = name or f"world{next(_numbers)}"
-    file = ClusterFile.decode(cluster_file(name) + more, Path("memory.toml"), plugins)
+    file = ClusterFile.decode(cluster_file(name, failover=failover) + more, Path("memory.toml"), plugins)
     async with Session.open(file, state_dir, read_only=read_only) as session:
         await session.refresh("app2", "db1", "db2", "db4")
         yield session, world(name)

@@ -38,6 +38,8 @@ pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
 
 def is_in_service(snapshot: Snapshot, name: str) -> bool:
+    if balancer := snapshot.balancer(name):
+        return balancer.accepts_clients
     server, member = snapshot.app_server(name), snapshot.member(name)
     return bool((server and server.serving) or (member and member.configured and member.up))
 
@@ -58,7 +60,7 @@ def test_every_action_has_a_case(action: Action) -> None:
 @parametrize_examples()
 async def test_effect_and_reverse_are_as_declared(tmp_path: Path, action: str, example: Example) -> None:
     effect, target = find_action(action).effect, example.target
-    async with memory_session(tmp_path) as (session, _):
+    async with memory_session(tmp_path, failover=example.failover) as (session, _):
         plan = await example.prepare(session, action)
         reverse = find_reversal(plan, session.snapshot)
         assert (reverse and str(reverse)) == example.reverse
@@ -73,7 +75,7 @@ async def test_effect_and_reverse_are_as_declared(tmp_path: Path, action: str, e
 async def test_a_refusal_of_the_last_operation_rolls_back(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, action: str, example: Example
 ) -> None:
-    async with memory_session(tmp_path) as (session, _):
+    async with memory_session(tmp_path, failover=example.failover) as (session, _):
         plan = await example.prepare(session, action)
         before = things_of(session.snapshot)
         *earlier, last = (step for step in plan.steps if not isinstance(step.op, Wait))
@@ -94,7 +96,7 @@ async def test_a_refusal_of_the_last_operation_rolls_back(
 
 @parametrize_examples()
 async def test_every_changed_field_is_predicted_and_rolled_back(tmp_path: Path, action: str, example: Example) -> None:
-    async with memory_session(tmp_path) as (session, _):
+    async with memory_session(tmp_path, failover=example.failover) as (session, _):
         plan = await example.prepare(session, action)
         before = session.snapshot
         changes = list_differences(before, after := await complete(session, plan))
@@ -112,7 +114,7 @@ async def test_every_changed_field_is_predicted_and_rolled_back(tmp_path: Path, 
 async def test_the_model_knows_each_operation_that_changes_its_state(
     tmp_path: Path, action: str, example: Example
 ) -> None:
-    async with memory_session(tmp_path) as (session, _):
+    async with memory_session(tmp_path, failover=example.failover) as (session, _):
         plan, snapshot = await example.prepare(session, action), session.snapshot
     for step in plan.steps:
         before, snapshot = snapshot, step.op.predict(snapshot)
@@ -124,7 +126,7 @@ async def test_the_model_knows_each_operation_that_changes_its_state(
 async def test_a_plugin_without_a_declared_capability_refuses_the_plan(
     tmp_path: Path, action: str, example: Example
 ) -> None:
-    async with memory_session(tmp_path) as (session, _):
+    async with memory_session(tmp_path, failover=example.failover) as (session, _):
         assert not (await example.prepare(session, action)).refusals
         for protocol in find_action(action).capabilities:
             plugins = replace(
@@ -141,7 +143,7 @@ async def test_a_backend_without_a_declared_capability_refuses_the_plan(
     tmp_path: Path, action: str, example: Example
 ) -> None:
     unsupported = {CAPABILITIES[protocol].name: "too old" for protocol in find_action(action).capabilities}
-    async with memory_session(tmp_path) as (session, _):
+    async with memory_session(tmp_path, failover=example.failover) as (session, _):
         await example.prepare(session, action)
         first, second = session.snapshot.balancers
         second = replace(second, pools=(replace(second.pools[0], unsupported=unsupported), *second.pools[1:]))

@@ -6,6 +6,7 @@ import sys
 from collections import Counter
 from collections.abc import Iterable
 
+from tests.model.balancers import list_sites
 from tests.model.drive import Tallies, examine_in_parallel, merge
 from tests.model.questions import COLUMNS, QUESTIONS
 from tests.model.states import State, constrained_sets, drawn, impaired_pools, odd_sets, pools, sets
@@ -43,6 +44,7 @@ def choose_states(limit: int | None, seed: int) -> dict[str, list[State]]:
         "sets with locks and broken links": list(constrained_sets(4)),
         "pools of 1 to 3 servers": list(pools(3)),
         "pools with a lost load balancer": list(impaired_pools(2)),
+        "sites with a virtual address": [*list_sites(2), *list_sites(3)],
     }
     remainder = RANDOM_CLUSTERS
     if limit is not None:

@@ -20,12 +20,13 @@ from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from plugins.memory import cluster_file
-from tests.model import maintenance, reference
+from tests.model import balancers, maintenance, reference
+from tests.model.balancer_simulation import BalancerSimulation, make_snapshot
 from tests.model.pictures import member_name, picture, server_name
 from tests.model.simulation import Simulation
 from tests.model.states import State
 
-Target = Literal["set", "member", "successor", "server", "spare member", "spare server", "any target"]
+Target = Literal["set", "member", "successor", "server", "spare member", "spare server", "balancer", "any target"]
 Rule = Callable[[State, int], str]
 GRADES = ("safe", "degraded", "unsafe")
 UNSAFE, NEEDLESS, VIOLATION = "unsafe allowed", "safe refused", "violations"
@@ -90,7 +91,7 @@ class Question:
             )
         tally.counts["allowed"] += not plan.refusals
         if not plan.refusals and plan.steps:
-            simulation = Simulation(state, plan)
+            simulation = (BalancerSimulation if self.about == "balancer" else Simulation)(state, plan)
             if violation := simulation.find_violation():
                 tally.add_problem(VIOLATION, violation, state)
             tally.counts["announced outages"] += simulation.stops_writes
@@ -120,6 +121,16 @@ class Maintenance(Question):
         super().ask(state, picture(state), number, target if find_action(self.action).needs_target else "", tally)
 
 
+class BalancerQuestion(Question):
+    """About each load balancer of a site with a virtual address."""
+
+    def list_targets(self, state: State) -> list[tuple[int, str]]:
+        return [(number, f"lb{number + 1}") for number in range(len(getattr(state, "hosts", ())))]
+
+    def ask(self, state: State, snapshot: Snapshot, number: int, target: str, tally: Tally) -> None:
+        super().ask(state, make_snapshot(state), number, target, tally)
+
+
 @dataclass(frozen=True, kw_only=True)
 class WhatIf(Question):
     """The grade of a loss."""
@@ -138,12 +149,16 @@ class WhatIf(Question):
 @cache
 def _make_plugins() -> PluginInstances:
     """The planner only asks them for the text of commands, so all nodes can share those of the cluster in memory."""
-    file = ClusterFile.decode(cluster_file("model"), Path("memory.toml"), PluginLoader((find_bundled_dir("plugins"),)))
+    file = ClusterFile.decode(
+        cluster_file("model", failover=True), Path("memory.toml"), PluginLoader((find_bundled_dir("plugins"),))
+    )
     plugins = PluginInstances.from_file(file)
     nodes = [name_node(number) for name_node in (member_name, server_name) for number in range(10)]
+    nodes += ["lb1", "lb2", "lb3"]
     return replace(
         plugins,
         balancers=dict.fromkeys(("lb1", "lb2", "lb3"), plugins.balancers["lb1"]),
+        failovers=dict.fromkeys(nodes, plugins.failovers["lb1"]),
         services=dict.fromkeys(nodes, plugins.services["app1"]),
         sizes=dict.fromkeys(nodes, plugins.sizes["app1"]),
     )
@@ -178,6 +193,12 @@ TABLE = (
     Maintenance("rotate-certificates", "member", maintenance.rotate_certificates),
     Maintenance("raise-compatibility", "member", maintenance.raise_compatibility, properties={"upgraded": False}),
     Question("raise-compatibility", "set", maintenance.raise_compatibility),
+    BalancerQuestion("move-address", "balancer", balancers.move_address),
+    BalancerQuestion("reload", "balancer", balancers.reload),
+    BalancerQuestion("stop", "balancer", balancers.stop),
+    BalancerQuestion("start", "balancer", balancers.start),
+    BalancerQuestion("restart", "balancer", balancers.restart),
+    BalancerQuestion("resize", "balancer", balancers.restart, {"cpus": 2}),
     WhatIf("what if lost", "member", reference.grade_of_lost_member, assume=with_member_down),
     WhatIf("what if removed", "member", reference.grade_of_removed_member, assume=with_member_removed),
     WhatIf("what if lost", "server", reference.grade_of_lost_server, assume=with_server_in_maint),

@@ -43,7 +43,7 @@ class StillWatch(Poller):
     def __init__(self, picture: Snapshot) -> None:
         self.picture = picture
         self.samples: tuple[Sample, ...] = ()
-        self.inspector = Inspector(lambda: None, lambda *_: asyncio.sleep(0))
+        self.inspector = Inspector(lambda _: None, lambda *_: asyncio.sleep(0))
 
     def snapshot(self) -> Snapshot:
         return self.picture

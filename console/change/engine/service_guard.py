@@ -4,6 +4,7 @@ import asyncio
 import time
 from math import inf
 
+from console.change.balancers.operations import ControlFailover
 from console.change.engine.run import Run
 from console.change.model.operation import Wait
 from console.change.planning.registry import find_action
@@ -58,6 +59,8 @@ class ServiceGuard:
         steps = self._run.plan.steps
         # A member that starts or stops can cause an election too, by its priority.
         if steps[number - 1].op.causes_election or self._watch.snapshot().member(self._run.plan.target):
+            self.expect_interruption()
+        if isinstance(steps[number - 1].op, ControlFailover):
             self.expect_interruption()
         # A service that this run stopped is always started again; its rollback would do the same.
         if any(done.stops_rollback and done.undo == later.op for done in steps[:number] for later in steps[number:]):

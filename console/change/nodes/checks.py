@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 
+from console.change.balancers.checks import check_handover, check_writable
 from console.change.members import stop_checks
 from console.change.model.action import Value
 from console.change.model.plan import Check, Plan
@@ -24,6 +25,7 @@ def check_stop(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Va
         *check_service_permission(roles.node),
         *_check_roles(snapshot, roles),
         *_check_server(snapshot, roles),
+        *_check_balancer(snapshot, roles),
         *data_checks,
         *absence_checks,
         *(check for check in _check_primary(snapshot, roles) if check not in data_checks),
@@ -70,6 +72,12 @@ def _check_server(snapshot: Snapshot, roles: NodeRoles) -> tuple[Check, ...]:
     if roles.server is None:
         return ()
     return (*check_backends(snapshot, roles.server), check_capacity(snapshot, roles.server, Admin.MAINT))
+
+
+def _check_balancer(snapshot: Snapshot, roles: NodeRoles) -> tuple[Check, ...]:
+    if roles.failover is None:
+        return ()
+    return *check_handover(snapshot, roles.failover), *check_writable(snapshot, roles.node.name)
 
 
 def _check_primary(snapshot: Snapshot, roles: NodeRoles) -> tuple[Check, ...]:

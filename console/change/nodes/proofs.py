@@ -122,24 +122,6 @@ class MemberRejoined(Immutable, Proof, tag="Rejoined"):
         return ProofResult(member.state in working, f"{self.member} is {member.state}")
 
 
-class BalancerUp(Immutable, Proof, tag="Answers"):
-    """A load balancer answers."""
-
-    balancer: str
-
-    @property
-    def description(self) -> str:
-        return f"{self.balancer} answers"
-
-    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
-        balancer = snapshot.balancer(self.balancer)
-        if balancer is None or is_outdated(balancer.age_s, since_s):
-            return report_no_data(f"from {self.balancer}")
-        if balancer.health is not Health.UP:
-            return ProofResult(False, f"{self.balancer} is {balancer.health}: {balancer.reason or 'no reason given'}")
-        return ProofResult(True, self.description)
-
-
 class MemberCanStop(Immutable, Proof, tag="Spared"):
     """A member is not Primary, and the replica set can do without it."""
 

@@ -191,5 +191,7 @@ ACTION = Action(
     check_resume=check_resume,
     parameters=PARAMETERS,
     read_settings=read_settings,
-    list_targets=lambda snapshot: tuple(n.name for n in snapshot.nodes if n.has_size and "balancer" not in n.roles),
+    list_targets=lambda snapshot: tuple(
+        n.name for n in snapshot.nodes if n.has_size and service.can_move_clients(snapshot, n)
+    ),
 )

@@ -1,13 +1,16 @@
 """The steps that stop, start, restart and resize share: take a node out of service, stop and start it, put it back.
 
 An application server is first drained and put into maintenance on every load balancer. A member is stopped only if the
-replica set can do without it, and a Primary steps down first. If a rollback fails, the node stays out of service.
+replica set can do without it, and a Primary steps down first. A load balancer first gives up its virtual
+addresses. If a rollback fails, the node stays out of service.
 """
 
 from collections.abc import Mapping
 
 from msgspec.structs import replace
 
+from console.change.balancers import handover as addresses
+from console.change.balancers.proofs import BalancerUp, OthersCanServe
 from console.change.members import step_down, stop_checks
 from console.change.model.action import Parameter, Value
 from console.change.model.operation import Wait
@@ -20,10 +23,12 @@ from console.change.pools import servers as pool
 from console.change.pools.proofs import HasAdminState
 from console.cluster.analysis.absence import is_lost
 from console.cluster.analysis.simulation import with_member_down, with_server_in_maint
+from console.cluster.analysis.virtual_addresses import find_failover
 from console.cluster.analysis.whatif import Impact, assess_impact
 from console.cluster.base.duration import Duration
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Admin, AppServer, Health, Member, Node, ServiceState, Snapshot
+from console.cluster.snapshot.failover import Failover
 
 MIN_STOP_TIMEOUT_S = 60.0
 """The shortest time limit for a clean stop, in which mongod writes and closes its files."""
@@ -55,6 +60,8 @@ class NodeRoles(Immutable, kw_only=True):
     """Set if it has a vote or can become Primary."""
     in_replica_set: bool = False
     """It is in the configuration of the replica set, also without a vote."""
+    failover: Failover | None = None
+    """Set if it is a load balancer."""
 
     @property
     def is_primary(self) -> bool:
@@ -62,8 +69,13 @@ class NodeRoles(Immutable, kw_only=True):
 
 
 def list_targets(snapshot: Snapshot) -> tuple[str, ...]:
-    """The nodes that can be restarted; not load balancers, because their clients would be disconnected."""
-    return tuple(node.name for node in snapshot.nodes if node.has_service and "balancer" not in node.roles)
+    """The nodes that can be restarted."""
+    return tuple(node.name for node in snapshot.nodes if node.has_service and can_move_clients(snapshot, node))
+
+
+def can_move_clients(snapshot: Snapshot, node: Node) -> bool:
+    """False for a load balancer without a virtual address, or whose service may be that of another role."""
+    return "balancer" not in node.roles or (len(node.roles) == 1 and find_failover(snapshot, node.name) is not None)
 
 
 def is_down(snapshot: Snapshot, name: str) -> bool:
@@ -82,12 +94,11 @@ def find_node(snapshot: Snapshot, name: str) -> Node:
 
 
 def find_roles(snapshot: Snapshot, name: str) -> NodeRoles:
-    """The node with this name and its roles. Raises PlanError with the closest name, or for a load balancer."""
+    """The node with this name and its roles. Raises PlanError with the closest name, or if it cannot stop."""
     node = find_node(snapshot, name)
-    if "balancer" in node.roles:
-        raise PlanError(
-            f"{name} is a load balancer: stopping it would disconnect its clients, and this console cannot move them"
-        )
+    if not can_move_clients(snapshot, node):
+        fix = "To move them first, give it a [[nodes]] table with `failover` and without other roles"
+        raise PlanError(f"{name} is a load balancer: stopping it would disconnect its clients. {fix}")
     server = snapshot.app_server(name)
     member = snapshot.member(name)
     return NodeRoles(
@@ -95,6 +106,7 @@ def find_roles(snapshot: Snapshot, name: str) -> NodeRoles:
         server=server if server and server.entries else None,
         member=member if member and (member.votes or member.priority) else None,
         in_replica_set=member is not None and member.configured,
+        failover=find_failover(snapshot, name),
     )
 
 
@@ -107,7 +119,8 @@ def make_restart_steps(
 ) -> tuple[Step, ...]:
     """Take out of service, stop, `between`, start, `after_start`, and put back."""
     stop_steps = make_stop_steps(snapshot, roles, parameters)
-    return (*stop_steps, *between, _make_start_step(roles, between), *after_start, *_make_restore_steps(roles))
+    last_steps = _make_restore_steps(snapshot, roles)
+    return (*stop_steps, *between, _make_start_step(roles, between), *after_start, *last_steps)
 
 
 def make_stop_steps(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Value]) -> tuple[Step, ...]:
@@ -117,6 +130,7 @@ def make_stop_steps(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[st
     return (
         *(pool.make_maint_steps(snapshot, roles.server, deadline_s, stops=True) if roles.server else ()),
         *(handover.steps if handover else ()),
+        *(addresses.make_withdraw_steps(snapshot, roles.failover) if roles.failover else ()),
         _make_stop_step(roles),
     )
 
@@ -138,7 +152,9 @@ def _make_start_step(roles: NodeRoles, between: tuple[Step, ...]) -> Step:
 
 
 def list_notes(snapshot: Snapshot, roles: NodeRoles) -> tuple[str, ...]:
-    """Notes on sticky sessions and on the next Primary."""
+    """Notes on sticky sessions, on the next Primary, and on virtual addresses."""
+    if roles.failover:
+        return tuple(addresses.list_notes(roles.failover))
     handover = plan_step_down(snapshot, roles)
     notes = handover.notes if handover else ()
     if roles.server is None:
@@ -148,6 +164,8 @@ def list_notes(snapshot: Snapshot, roles: NodeRoles) -> tuple[str, ...]:
 
 def assess_downtime(snapshot: Snapshot, roles: NodeRoles, parameters: Mapping[str, Value]) -> Impact:
     """The impact while the node is out of service."""
+    if roles.failover:
+        return addresses.assess_absence(snapshot, roles.failover)
     if roles.member or (roles.in_replica_set and stop_checks.is_needed_for_write_concern(snapshot, roles.node.name)):
         after, absence_s = with_member_down(snapshot, roles.node.name), float(parameters["absence"])
         return assess_impact(snapshot, after, tier="replica_set", absence_s=absence_s)
@@ -162,6 +180,8 @@ def make_fingerprint(snapshot: Snapshot, roles: NodeRoles) -> tuple[tuple[str, s
         state += pool.make_fingerprint(roles.server)
     if roles.member:
         state += step_down.make_fingerprint(snapshot.replica_set)
+    if roles.failover:
+        state += addresses.make_fingerprint(snapshot, roles.node.name)
     return tuple(state)
 
 
@@ -171,6 +191,8 @@ def make_availability_proof(roles: NodeRoles) -> Proof:
         return MemberCaughtUp(roles.node.name)
     if roles.in_replica_set:
         return MemberRejoined(roles.node.name)
+    if roles.failover:
+        return BalancerUp(roles.node.name)
     if "app" in roles.node.roles:
         return ServerHealthy(roles.node.name)
     return HasServiceState(roles.node.name, ServiceState.RUNNING)
@@ -203,12 +225,17 @@ def _make_stop_precondition(roles: NodeRoles) -> Proof | None:
         return MemberCanStop(roles.node.name)
     if roles.server:
         return HasAdminState(_list_maint_states(roles.server))
-    return None
+    return OthersCanServe(roles.node.name, is_done=True) if roles.failover else None
 
 
-def _make_restore_steps(roles: NodeRoles) -> tuple[Step, ...]:
+def _make_restore_steps(snapshot: Snapshot, roles: NodeRoles) -> tuple[Step, ...]:
     """Restore the previous state in each backend; if all were ready, the proof is every health check."""
     name, server = roles.node.name, roles.server
+    if roles.failover:
+        restore = addresses.plan_restore(snapshot, name)
+        if roles.failover.is_running:
+            return addresses.make_return_steps(snapshot, roles.failover, restore)
+        return addresses.make_restore_steps(restore)
     if not server or server.admin_states == {Admin.MAINT}:
         return ()
     previous = tuple((pool.locate_entry(entry), entry.admin) for entry in server.entries)

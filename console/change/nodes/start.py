@@ -4,18 +4,21 @@ from collections.abc import Iterator, Mapping
 
 from msgspec.structs import replace
 
+from console.change.balancers.proofs import BalancerUp
+from console.change.balancers.start import add_handover
 from console.change.model.action import Action, Reversal, Value, make_deadline_parameters
 from console.change.model.plan import Check, Plan, PlannedHold, Step, make_wait_step
 from console.change.model.proof import Proof
 from console.change.nodes.checks import check_service
 from console.change.nodes.operations import ControlService
-from console.change.nodes.proofs import BalancerUp, HasServiceState, MemberRejoined, ServerHealthy
-from console.change.nodes.service import is_down
+from console.change.nodes.proofs import HasServiceState, MemberRejoined, ServerHealthy
+from console.change.nodes.service import can_move_clients, is_down
 from console.change.nodes.start_checks import NodeToStart, check_start, find_node_to_start
 from console.change.pools import ready, reload
 from console.change.pools import servers as pool
 from console.change.pools.down_balancers import skip_down_balancers
 from console.cluster.analysis.simulation import with_node_started, with_server_ready
+from console.cluster.analysis.virtual_addresses import find_failover
 from console.cluster.analysis.whatif import Grade, Impact, assess_impact
 from console.cluster.snapshot import Admin, ServiceState, Snapshot
 from console.cluster.snapshot.activity import Effect
@@ -43,7 +46,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         start_steps = (make_wait_step(description, HasServiceState(target, ServiceState.RUNNING), 15.0),)
     entries = roles.server.entries if roles.server else ()
     admin_states = ((str(pool.locate_entry(entry)), str(entry.admin)) for entry in entries)
-    return Plan(
+    plan = Plan(
         title=f"Start {target}",
         checks=tuple(check_start(snapshot, roles)),
         steps=(*start_steps, *([ready_step] if ready_step else [])),
@@ -52,6 +55,8 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
         notes=tuple(_list_notes(snapshot, roles)),
         hold=PlannedHold(admin=Admin.READY) if roles.server_to_enable or (has_stop and not roles.hold) else None,
     )
+    failover = find_failover(snapshot, target)
+    return add_handover(snapshot, plan, failover, service_runs=roles.is_running) if failover else plan
 
 
 def _make_start_steps(roles: NodeToStart, deadline_s: float) -> Iterator[Step]:
@@ -109,14 +114,15 @@ def _list_notes(snapshot: Snapshot, roles: NodeToStart) -> Iterator[str]:
     if roles.member and primary and roles.member.priority > primary.priority:
         yield f"{name} has a higher priority than {primary.name}: it becomes Primary by an election after the start."
     drained = [s.name for s in snapshot.app_servers if s.admin_states - {Admin.READY}] if roles.balancer else []
-    if drained:
+    if drained and not find_failover(snapshot, name):
         names = join_names(drained)
         yield f"{name} starts with its own configuration and may send traffic to {names}: repeat the drain then."
 
 
 def _may_be_stopped(snapshot: Snapshot, roles: NodeToStart) -> bool:
     """A service that was last seen running may have stopped since: services are read rarely."""
-    return roles.is_stopped or is_down(snapshot, roles.node.name)
+    failover = find_failover(snapshot, roles.node.name)
+    return roles.is_stopped or is_down(snapshot, roles.node.name) or bool(failover and failover.is_withdrawn)
 
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
@@ -126,8 +132,8 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
 
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     node = before.node(plan.target)
-    if node and "balancer" in node.roles:
-        return None  # no action stops a load balancer
+    if node and not can_move_clients(before, node):
+        return None
     if node and node.service is ServiceState.RUNNING:
         return pool.find_state_reversal(plan, before)  # it was only put back into its pools
     return Reversal(action="stop", target=plan.target)

@@ -2,6 +2,8 @@
 
 from collections.abc import Mapping
 
+from console.change.balancers.checks import check_handover
+from console.change.balancers.handover import make_withdraw_steps
 from console.change.model.action import Action, Reversal, Value
 from console.change.model.plan import Plan, PlannedHold
 from console.change.nodes import service
@@ -17,11 +19,15 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     roles = service.find_roles(snapshot, target)
     stopped = roles.node.service is ServiceState.STOPPED
     held = any(hold.target == target and not hold.stopped for hold in snapshot.holds)  # for another reason, which stays
-    needs_hold = not stopped and not held
+    checks = () if stopped else check_stop(snapshot, roles, parameters)
+    steps = () if stopped else service.make_stop_steps(snapshot, roles, parameters)
+    if stopped and (own := roles.failover) and own.is_known and not own.is_withdrawn:  # a reboot would bring clients
+        checks, steps = check_handover(snapshot, own), make_withdraw_steps(snapshot, own)
+    needs_hold = bool(steps) and not held
     return Plan(
         title=f"Stop {target}",
-        checks=() if stopped else check_stop(snapshot, roles, parameters),
-        steps=() if stopped else service.make_stop_steps(snapshot, roles, parameters),
+        checks=checks,
+        steps=steps,
         impact=service.assess_downtime(snapshot, roles, parameters),
         fingerprint=service.make_fingerprint(snapshot, roles),
         notes=(

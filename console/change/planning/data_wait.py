@@ -70,6 +70,8 @@ def _has_unread_parts(plan: Plan, snapshot: Snapshot) -> bool:
             return True
         if node.has_size and node.size is None and node.size_age_s is None:
             return True
+    if snapshot.balancer(plan.target) and any(b.failover and is_unread(b.failover) for b in snapshot.balancers):
+        return True
     targets = (snapshot.app_servers, snapshot.spare_servers, snapshot.spare_members)
     if any(is_unread(part) for tier in targets for part in tier if part.name == plan.target):
         return True

@@ -1,10 +1,11 @@
 """All actions, as the command line, the console and runbooks list them."""
 
+from console.change.balancers import move_address
 from console.change.maintenance import delete_old_data, raise_compatibility, resize_oplog, resync, rotate_certificates
 from console.change.members import add_secondary, force_reconfigure, freeze, remove_member, set_priority, step_down
 from console.change.model.action import Action
 from console.change.model.plan import PlanError
-from console.change.nodes import resize, restart, start, stop
+from console.change.nodes import reload, resize, restart, start, stop
 from console.change.pools import add_server, drain, maint, ready, remove_server, set_weight
 from console.cluster.text import suggest_name
 
@@ -21,6 +22,8 @@ ACTIONS: tuple[Action, ...] = (
     set_priority.ACTION,
     freeze.FREEZE_ACTION,
     freeze.UNFREEZE_ACTION,
+    move_address.ACTION,
+    reload.ACTION,
     start.ACTION,
     restart.ACTION,
     stop.ACTION,

@@ -70,17 +70,19 @@ def make_steps(
             lines.append(LineEdit(entry, before, after))
     if not lines:
         return ()
+    return (make_write_step(f"update {lines[0].location.server} in the load balancers' configuration", lines),)
+
+
+def make_write_step(description: str, lines: Iterable[LineEdit]) -> Step:
     op = WriteConfigLines(tuple(lines))
-    new_lines = tuple((line.location, line.after) for line in lines)
-    return (
-        Step(
-            description=f"update {lines[0].location.server} in the load balancers' configuration",
-            op=op,
-            proof=HasConfigLines(new_lines),
-            undo=op.inverse,
-            undo_proof=ConfigLinesReverted(new_lines),
-            timeout_s=WRITE_TIMEOUT_S,
-        ),
+    new_lines = tuple((line.location, line.after) for line in op.lines)
+    return Step(
+        description=description,
+        op=op,
+        proof=HasConfigLines(new_lines),
+        undo=op.inverse,
+        undo_proof=ConfigLinesReverted(new_lines),
+        timeout_s=WRITE_TIMEOUT_S,
     )
 
 

@@ -14,6 +14,7 @@ from console.change.runbook.format import Runbook, StageTable, fill_placeholders
 from console.change.runbook.operator import Task, expand_tasks
 from console.change.runbook.progress import Progress
 from console.change.runbook.selectors import SELECTORS, select_nodes
+from console.change.runbook.stage_keys import list_stages
 from console.change.runbook.target import check_condition
 from console.cluster.analysis.redundancy import Quorum, Redundancy
 from console.cluster.analysis.whatif import Grade, Impact
@@ -82,6 +83,8 @@ def _find_error(task: Task, snapshot: Snapshot, planner: Planner) -> tuple[str, 
         except PlanError as error:
             if error.parameter:
                 return f"with.{error.parameter}", error.problem
+            if snapshot.balancer(target) and target not in find_action(task.stage.action).list_targets(snapshot):
+                return "on", error.problem  # no earlier stage changes that
             known = _list_names(snapshot, find_action(task.stage.action).tier)
             for field, name in (("on", target), *((f"with.{name}", str(value)) for name, value in parameters.items())):
                 if name not in known and name == error.unknown_name:
@@ -136,7 +139,7 @@ def _predict_stages(
     runbook: Runbook, values: Mapping[str, Value], snapshot: Snapshot, planner: Planner, progress: Progress | None
 ) -> Iterator[DryRunStage]:
     reached, current, done = True, snapshot, list[Plan]()
-    for number, stage in enumerate(runbook.table.stages, 1):
+    for number, stage in list_stages(runbook, values):
         tasks = list(_list_tasks(str(number), stage, values, current, progress))
         if not tasks:
             yield DryRunStage(key=str(number), title=stage.name, status="left out", message="no targets")

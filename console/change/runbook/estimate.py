@@ -16,7 +16,7 @@ from console.change.runbook.progress import (
     list_runbook_runs,
 )
 from console.change.runbook.selectors import SELECTORS, select_nodes
-from console.change.runbook.stage_keys import StagePosition, find_position, get_selector, list_positions
+from console.change.runbook.stage_keys import StagePosition, find_position, get_selector, list_positions, list_stages
 from console.cluster.base.duration import format_span
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
@@ -122,7 +122,10 @@ def estimate_duration(
                 only = fill_placeholders(stage.only, values)
                 counts[stage.each + stage.only] = len(select_nodes(snapshot, stage.each, only))
     actions = _read_action_durations(trusted)
-    return Estimate(tuple(_estimate_stage(position, earlier, actions, counts) for position in list_positions(runbook)))
+    defaults = {parameter.name: parameter.default or "" for parameter in runbook.table.parameters}
+    stages = [stage for _, stage in list_stages(runbook, {**defaults, **(values or {})})]
+    positions = (position for position in list_positions(runbook) if (position.group or position.stage) in stages)
+    return Estimate(tuple(_estimate_stage(position, earlier, actions, counts) for position in positions))
 
 
 def _estimate_stage(

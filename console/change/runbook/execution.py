@@ -52,6 +52,7 @@ from console.change.runbook.progress import (
 from console.change.runbook.rollback import find_lost_effect, list_newest_changes, list_rollbacks
 from console.change.runbook.selectors import list_unavailable
 from console.change.runbook.stage import StageRunner
+from console.change.runbook.stage_keys import list_stages
 from console.change.team.sharing import TakenOver
 
 
@@ -165,7 +166,7 @@ class RunbookRun:
         async for event in self._recheck_changes():
             yield event
         try:
-            for number, stage in enumerate(self.progress.runbook.table.stages, 1):
+            for number, stage in list_stages(self.progress.runbook, self.progress.values):
                 async for task in self._list_tasks(str(number), stage):
                     async for event in self._run_stage(task):
                         yield event

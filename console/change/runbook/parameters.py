@@ -7,7 +7,7 @@ import msgspec
 
 from console.change.model.action import EXPECTED_INPUT, Value
 from console.change.runbook.error import RunbookError
-from console.change.runbook.selectors import NODE_LIST_TYPES, NODE_TYPES, split_names
+from console.change.runbook.selectors import ALL_NODES, NO_NODES, NODE_LIST_TYPES, NODE_TYPES, split_names
 from console.cluster.base.bytesize import ByteSize
 from console.cluster.base.duration import Duration
 from console.cluster.snapshot import Snapshot
@@ -61,6 +61,7 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         "app servers",
         "members",
         "nodes",
+        "balancers",
     ] = "text"
     says: str = ""
     default: str | int | float | None = None
@@ -95,6 +96,8 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
         known = self.list_nodes(snapshot)
         named = split_names(str(raw)) if self.type in NODE_LIST_TYPES else (raw,) if self.type in NODE_TYPES else ()
         kind = f"available {self.type.removesuffix('s')}" if self.type in NODE_LIST_TYPES else self.type
+        if self.type in NODE_LIST_TYPES and raw in (ALL_NODES, NO_NODES):
+            return
         for name in named:
             if name not in known:
                 hint, names = suggest_name(str(name), known), ", ".join(known) or "none"
@@ -102,7 +105,7 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
     def suggest_node(self, snapshot: Snapshot) -> Value | None:
         """The first possible node; None if there is none, or if the value can be left out."""
-        return None if self.default == "" else next(iter(self.list_nodes(snapshot)), None)
+        return None if self.default in ("", NO_NODES) else next(iter(self.list_nodes(snapshot)), None)
 
     def list_nodes(self, snapshot: Snapshot) -> tuple[str, ...]:
         """Possible nodes; empty for other types."""

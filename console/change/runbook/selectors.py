@@ -4,6 +4,9 @@ from collections.abc import Callable, Mapping
 
 from console.cluster.snapshot import MemberState, Snapshot
 
+ALL_NODES, NO_NODES = "all", "none"
+"""Values of a parameter for several nodes."""
+
 
 def _list_primary(snapshot: Snapshot) -> tuple[str, ...]:
     primary = snapshot.replica_set.primary
@@ -27,6 +30,12 @@ def _list_spare_members(snapshot: Snapshot) -> tuple[str, ...]:
     return tuple(member.name for member in snapshot.spare_members)
 
 
+def _list_balancers(snapshot: Snapshot) -> tuple[str, ...]:
+    """The holders of virtual addresses last, so that the addresses move least often."""
+    ordered = sorted(snapshot.balancers, key=lambda b: bool(b.failover and b.failover.held_addresses))
+    return tuple(balancer.name for balancer in ordered)
+
+
 Selector = Callable[[Snapshot], tuple[str, ...]]
 
 SELECTORS: Mapping[str, Selector] = {
@@ -36,6 +45,7 @@ SELECTORS: Mapping[str, Selector] = {
     "each app server": _list_servers,
     "each spare app server": _list_spare_servers,
     "each spare member": _list_spare_members,
+    "each balancer": _list_balancers,
 }
 """Secondaries first, the Primary last."""
 
@@ -52,6 +62,7 @@ NODE_TYPES: Mapping[str, Selector] = {
 NODE_LIST_TYPES: Mapping[str, Selector] = {
     "app servers": _list_servers,
     "members": SELECTORS["each member"],
+    "balancers": NODE_TYPES["balancer"],
     "nodes": lambda snapshot: (*_list_servers(snapshot), *SELECTORS["each member"](snapshot)),
 }
 """Possible nodes by type of parameter, for several names separated by commas."""
@@ -64,11 +75,11 @@ def split_names(text: str) -> tuple[str, ...]:
 
 def select_nodes(snapshot: Snapshot, selector: str, only: str) -> tuple[str, ...]:
     """The nodes of a selector, limited to the names in `only` if it has any."""
-    named = split_names(only)
+    named = () if only == ALL_NODES and not snapshot.node(only) else split_names(only)
     return tuple(name for name in SELECTORS[selector](snapshot) if not named or name in named)
 
 
 def list_unavailable(snapshot: Snapshot, only: str) -> tuple[str, ...]:
     """The names in `only` that no selector finds now, for example of a member that is down."""
-    available = NODE_LIST_TYPES["nodes"](snapshot)
+    available = (*NODE_LIST_TYPES["nodes"](snapshot), *_list_balancers(snapshot), ALL_NODES)
     return tuple(name for name in split_names(only) if name not in available)

@@ -1,9 +1,11 @@
 """Finds stages by their keys in the journal: `2`, or `3/app1/1` for the first one within an `each`."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from console.change.runbook.format import Runbook, StageTable
+from console.change.model.action import Value
+from console.change.runbook.format import Runbook, StageTable, fill_placeholders
+from console.change.runbook.selectors import NO_NODES
 from console.cluster.text import parse_digits
 
 
@@ -15,6 +17,12 @@ class StagePosition(NamedTuple):
     group: StageTable | None
     """The `each` that contains it."""
     stage: StageTable
+
+
+def list_stages(runbook: Runbook, values: Mapping[str, Value]) -> list[tuple[int, StageTable]]:
+    """The stages of a run with their numbers; one that is only for `none` is no part of it."""
+    numbered = enumerate(runbook.table.stages, 1)
+    return [(number, stage) for number, stage in numbered if fill_placeholders(stage.only, values) != NO_NODES]
 
 
 def list_positions(runbook: Runbook) -> Iterator[StagePosition]:

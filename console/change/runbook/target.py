@@ -37,7 +37,7 @@ def describe_target(snapshot: Snapshot, task: Task, progress: Progress) -> tuple
 def _list_facts(snapshot: Snapshot, task: Task, progress: Progress) -> Iterator[str]:
     target, since = task.target, progress.changed_at.get(task.target)
     cluster = capture_state(snapshot)
-    state = cluster["members"].get(target) or cluster["servers"].get(target)
+    state = cluster["members"].get(target) or cluster["servers"].get(target) or cluster["balancers"].get(target)
     if since and state and state not in HEALTHY_STATES:
         absence_s = max(0.0, (snapshot.at - since).total_seconds())
         yield f"{target} has been out of service for {format_span(absence_s)}, since {format_time(since, 'minutes')}"

@@ -55,7 +55,14 @@ def roles(use: str | None, unix_group: str, as_json: bool) -> None:
 async def _list_permissions(file: ClusterFile, uses: Sequence[Use], unix_group: str) -> dict[Use, list[Permission]]:
     """The permissions of all plugins of a cluster for each use."""
     plugins = PluginInstances.from_file(file)
-    groups = (plugins.balancers, plugins.services, plugins.sizes, plugins.installations, plugins.journal_copies)
+    groups = (
+        plugins.balancers,
+        plugins.services,
+        plugins.sizes,
+        plugins.failovers,
+        plugins.installations,
+        plugins.journal_copies,
+    )
     ports: list[object] = [plugins.replica_set, *(port for group in groups for port in group.values())]
     providers = [port for port in ports if isinstance(port, TellsPermissions)]
     try:

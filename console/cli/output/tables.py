@@ -70,9 +70,11 @@ def print_tier(snapshot: Snapshot, tier: str, pattern: str = "") -> None:
     show_weight = bool(find_unusual_weights(snapshot))
     servers = (_format_server(server, show_weight) for server in snapshot.app_servers)
     members = map(_format_member, snapshot.replica_set.members)
+    failover = ["virtual address"] if any(balancer.failover for balancer in snapshot.balancers) else []
+    balancers = (_format_balancer(balancer, bool(failover)) for balancer in snapshot.balancers)
     tables = {
         "app": ("application server", ["health", "pools", "sessions", "ms", "seen"], servers),
-        "balancer": ("balancer", ["health", "version", "up for", "seen"], map(_format_balancer, snapshot.balancers)),
+        "balancer": ("balancer", ["health", *failover, "version", "up for", "seen"], balancers),
         "replica_set": ("member", ["state", "health", "votes", "lag", "version", "seen"], members),
         "node": ("node", ["health", "roles", "domain", "load", "service", "seen"], map(_format_node, snapshot.nodes)),
     }
@@ -129,8 +131,9 @@ def _format_entries(entries: list[PoolMember]) -> str:
     return states.pop() if len(states) == 1 else " ".join(f"{entry.backend}={entry.state}" for entry in entries)
 
 
-def _format_balancer(balancer: Balancer) -> list[Text]:
-    return _list_cells(balancer, balancer.version, format_number(balancer.uptime_s, "{} s", ""))
+def _format_balancer(balancer: Balancer, show_failover: bool) -> list[Text]:
+    failover = [balancer.failover.describe() if balancer.failover else ""] if show_failover else []
+    return _list_cells(balancer, *failover, balancer.version, format_number(balancer.uptime_s, "{} s", ""))
 
 
 def _format_member(member: Member) -> list[Text]:

@@ -75,7 +75,8 @@ class Redundancy(Quorum, kw_only=True, tag="Standing"):
 
 def measure_tolerance(snapshot: Snapshot) -> FaultTolerance:
     """How many load balancers, servers and members may be lost, one at a time; 0 if unknown."""
-    balancers = sum(balancer.health is Health.UP and balancer.accepts_clients for balancer in snapshot.balancers)
+    up = (balancer for balancer in snapshot.balancers if balancer.health is Health.UP and balancer.accepts_clients)
+    balancers = sum(b.failover is None or all(map(b.failover.can_hold, b.failover.addresses)) for b in up)
     return FaultTolerance(
         balancers=max(0, balancers - 1),
         app_servers=max(0, count_serving(snapshot) - 1),

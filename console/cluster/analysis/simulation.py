@@ -66,6 +66,9 @@ def with_node_stopped(snapshot: Snapshot, name: str) -> Snapshot:
     """The service of that node is stopped, and the other members have held an election."""
     nodes = (replace(n, service=ServiceState.STOPPED) if n.name == name else n for n in snapshot.nodes)
     servers = (replace(s, health=Health.DOWN) if s.name == name else s for s in snapshot.app_servers)
+    if snapshot.balancer(name):
+        balancers = tuple(replace(b, health=Health.DOWN) if b.name == name else b for b in snapshot.balancers)
+        snapshot, servers = replace(snapshot, balancers=balancers), (_with_balancer_down(s, name) for s in servers)
     return with_member_down(replace(snapshot, nodes=tuple(nodes), app_servers=tuple(servers)), name)
 
 
@@ -129,6 +132,10 @@ def _make_healthy(server: AppServer) -> AppServer:
 def _with_balancer_up(server: AppServer, balancer: str) -> AppServer:
     """Its pool entries count again on a load balancer that answers."""
     return replace(server, entries=tuple(replace(p, known=p.known or p.balancer == balancer) for p in server.entries))
+
+
+def _with_balancer_down(server: AppServer, balancer: str) -> AppServer:
+    return replace(server, entries=tuple(replace(p, known=p.known and p.balancer != balancer) for p in server.entries))
 
 
 def _make_caught_up(member: Member, replica_set: ReplicaSet) -> Member:

@@ -44,6 +44,8 @@ class Impact(Immutable, kw_only=True):
     """What else was considered, one sentence each: the peak, failure domains, the oplog."""
     is_final: bool = False
     """It has its grade because it cannot be reversed, and not because less stays in service."""
+    is_brief: bool = False
+    """It ends with the plan, although the target is not restarted."""
 
 
 def assess_impact(before: Snapshot, after: Snapshot, tier: str = "", absence_s: float = 0.0) -> Impact:

@@ -37,6 +37,7 @@ def _choose_step(finding: Finding, snapshot: Snapshot) -> NextStep:
 def find_subject_row(subject: str, snapshot: Snapshot) -> tuple[str, str] | None:
     """Tier and name of the row that shows most about a subject; None for the cluster itself."""
     name = subject.partition("/")[0]  # the subject of a backend is `lb1/app`
+    name = next((b.name for b in snapshot.balancers if b.failover and name in b.failover.addresses), name)
     tiers = (
         ("app", snapshot.app_servers),
         ("balancer", snapshot.balancers),

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 
+from console.cluster.analysis.virtual_addresses import is_withdrawn
 from console.cluster.diagnoses.finding import Rank, Scope, critical, diagnosis, info, warning
 from console.cluster.snapshot import Admin, Finding, Health, PoolMember, Snapshot
 from console.cluster.text import format_grouped_by_value, join_names
@@ -19,7 +20,7 @@ MANUAL_SECTION = "Application servers and pools"
 def detect_lost_drain(snapshot: Snapshot) -> Iterator[Finding]:
     """It was in maintenance (critical) or drained, and a reload made it ready."""
     for server in snapshot.app_servers:
-        lost = [entry for entry in server.known_entries if entry.lost]
+        lost = [entry for entry in server.known_entries if entry.lost and not is_withdrawn(snapshot, entry.balancer)]
         if lost:
             was_maint = any(entry.lost is Admin.MAINT for entry in lost)
             admin = Admin.MAINT if was_maint else Admin.DRAIN

@@ -83,6 +83,7 @@ def _diff_all(before: Snapshot, after: Snapshot) -> Iterable[Change]:
         *_diff_entries(before, after),
         *_diff_health("balancer", before.balancers, after.balancers),
         *_diff_reloads(before, after),
+        *_diff_addresses(before, after),
         *_diff_health("replica_set", before.replica_set.members, after.replica_set.members),
         *_diff_member_states(before, after),
         *_diff_replica_set(before.replica_set, after.replica_set),
@@ -144,6 +145,13 @@ def _diff_reloads(before: Snapshot, after: Snapshot) -> Iterator[Change]:
         if was and balancer.reloads > was.reloads:
             message = f"{balancer.name} was reloaded or restarted: states that were set at run time are lost"
             yield _make_change("reload", "balancer", balancer.name, was.reloads, balancer.reloads, message)
+
+
+def _diff_addresses(before: Snapshot, after: Snapshot) -> Iterator[Change]:
+    for new in filter(None, (balancer.failover for balancer in after.balancers)):
+        if (was := before.balancer(new.node)) and (old := was.failover) and old.is_known:
+            for address in sorted({*new.held_addresses} - {*old.held_addresses}):
+                yield _make_change("address", "balancer", new.node, None, address, f"{new.node} took over {address}")
 
 
 def _diff_member_states(before: Snapshot, after: Snapshot) -> Iterator[Change]:

@@ -116,7 +116,7 @@ def _get_direction(change: "Change") -> str:
     if change.kind == "state":
         served, serves = change.before in SERVING_STATES, change.after in SERVING_STATES
         return "" if served == serves else "in" if serves else "out"
-    if change.kind in ("term", "config", "weight", "lease", "reload"):
+    if change.kind in ("term", "config", "weight", "lease", "reload", "address"):
         return ""
     if change.kind == "tolerates":
         return "out" if int(change.after or 0) < int(change.before or 0) else "in"

@@ -2,7 +2,8 @@
 
 Kinds are fixed words. Of any row: `added`, `removed`, `health` (up, down, unknown). Of a server's entry in a pool,
 whose subject is `balancer/backend/server`: `admin` (ready, drain, maint), `check` (up, down, unknown) and `weight`.
-Of a balancer: `reload`. Of a member: `state`. Of the set: `primary`, `term`, `config`. Of another console's run:
+Of a balancer: `reload`, and `address` (after: the virtual address that it has taken).
+Of a member: `state`. Of the set: `primary`, `term`, `config`. Of another console's run:
 `lease` (before and after: what it does). Of a server: `hold` (before and after: drain or maint). Of the cluster:
 `tolerates` (its subject is `app_servers` or `members`) and `finding` (before or after is its code).
 """

@@ -31,6 +31,8 @@ PROBLEM_TYPES = {
     "member-unknown": _ProblemType(Level.NODE, "replica_set", "{} did not answer"),
     "member-unreachable": _ProblemType(Level.NODE, "replica_set", "{} did not answer this console"),
     "balancer-down": _ProblemType(Level.NODE, "balancer", "{} failed"),
+    "address-without-holder": _ProblemType(Level.NODE, "balancer", "no host had the address {}"),
+    "address-with-two-holders": _ProblemType(Level.NODE, "balancer", "several hosts had the address {}"),
     "frontend-closed": _ProblemType(Level.NODE, "balancer", "{} refused clients"),
     "frontend-full": _ProblemType(Level.NODE, "balancer", "{} ran out of connections"),
     "frontend-certificate-expired": _ProblemType(Level.NODE, "balancer", "the certificate of {} expired"),

@@ -12,6 +12,7 @@ from console.cluster.history.samples import History, Sample
 from console.cluster.identity import NodeIndex, ResolvedHosts, match_entries
 from console.cluster.layout import Layout
 from console.cluster.merging.elections import ElectionCounter, HandoverTimer
+from console.cluster.merging.failover import with_change_age, with_failover
 from console.cluster.merging.members import explain_stopped_members, merge_replica_set, merge_spare_members
 from console.cluster.merging.nodes import NodeMerger, with_data_disks
 from console.cluster.merging.pool_reads import PoolReadMerger
@@ -31,6 +32,7 @@ from console.cluster.service.failure_periods import FailurePeriods
 from console.cluster.service.requests import judge_requests
 from console.cluster.service.writes import judge_writes
 from console.cluster.snapshot import Answer, ConsoleState, Health, Hold, Probe, Service, Snapshot
+from console.cluster.snapshot.failover import Failover
 from console.cluster.snapshot.inspection import Inspection
 from console.cluster.snapshot.installation import Installation
 from console.cluster.snapshot.past import SetHistory
@@ -101,6 +103,8 @@ class ObservationStore:
             view = sanitize(view)
         if isinstance(view, Probe):
             self._request_failures.add_probe(view, at_s)
+        if before and isinstance(before.view, Failover) and isinstance(view, Failover):
+            view = with_change_age(view, before.view, at_s - before.at_s)
         if isinstance(view, HealthView):
             view = self._stability.judge(view, at_s)
         if isinstance(view, MemberView):
@@ -178,13 +182,14 @@ class ObservationStore:
         unused = {server.name for server in servers if not server.entries} & {n.name for n in layout.nodes if n.spare}
         hosts = self._nodes.merge(layout, get_all(HostView), get_all(ServiceView), get_all(SizeView), now_s)
         hosts = with_data_disks(hosts, replica_set.members)
+        balancers = merge_balancers(layout, reads, self._reloads, now_s)
         problems = {**roster.identity_problems, **matched.identity_problems}
         snapshot = Snapshot(
             cluster=layout.cluster,
             environment=layout.environment,
             at=at,
             app_servers=tuple(server for server in servers if server.name not in unused),
-            balancers=merge_balancers(layout, reads, self._reloads, now_s),
+            balancers=with_failover(balancers, layout, get_all(Failover), now_s),
             replica_set=replace(
                 replica_set,
                 members=explain_stopped_members(replica_set.members, hosts),

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator
 from msgspec.structs import replace
 
 from console.cluster.analysis.serving import count_by_backend, group_by_backend, group_by_state
+from console.cluster.analysis.virtual_addresses import is_withdrawn, list_lost_addresses, list_virtual_addresses
 from console.cluster.base.freshness import NOT_READ_YET, is_unread
 from console.cluster.service.meter import MIN_REQUESTS
 from console.cluster.service.visibility import is_console_cut_off, is_console_impaired
@@ -28,7 +29,12 @@ MIN_CLIENT_REQUESTS_PER_S = 2.0
 
 def judge_requests(snapshot: Snapshot) -> Answer:
     """The worst that any evidence shows: a failure in one kind is not cancelled by success in another."""
-    failures = [*_judge_states(snapshot), *_judge_counters(snapshot), *_judge_probes(snapshot)]
+    failures = [
+        *_judge_states(snapshot),
+        *_judge_addresses(snapshot),
+        *_judge_counters(snapshot),
+        *_judge_probes(snapshot),
+    ]
     answer = max(failures, key=lambda failure: failure.result is Result.NO) if failures else _find_success(snapshot)
     return replace(answer, pending=_is_pending(snapshot))
 
@@ -73,6 +79,14 @@ def _judge_states(snapshot: Snapshot) -> Iterator[Answer]:
         yield _make_answer(Result.NO if everywhere else Result.PARTLY, evidence, balancers)
 
 
+def _judge_addresses(snapshot: Snapshot) -> Iterator[Answer]:
+    addresses, down = list_virtual_addresses(snapshot), {b.name for b in snapshot.balancers if b.health is Health.DOWN}
+    dead = [shared for shared in addresses if shared.holders and down.issuperset(shared.holders)]
+    if failing := [shared.address for shared in (*list_lost_addresses(snapshot), *dead)]:
+        result = Result.NO if len(failing) == len(addresses) else Result.PARTLY
+        yield _make_answer(result, f"no running load balancer has {join_names(failing)}", snapshot.balancers)
+
+
 def _has_no_server(snapshot: Snapshot, balancer: str, backend: str) -> bool:
     """No server gets requests, or only ones that fail their own health check and answer nobody."""
     return not any(
@@ -113,6 +127,7 @@ def _find_success(snapshot: Snapshot) -> Answer:
     """Yes with the strongest evidence, or why there is none."""
     probed = {probe.balancer for probe in snapshot.probes if probe.result is Result.YES}
     unseen = {b.name for b in snapshot.balancers if b.health is not Health.UP or not b.accepts_clients} - probed
+    unseen = {name for name in unseen if not is_withdrawn(snapshot, name)}
     if unseen and "" not in probed:
         unread = any(map(is_unread, snapshot.balancers))
         return Answer(evidence=NOT_READ_YET if unread else f"what the clients of {join_names(unseen)} get is unknown")
@@ -162,7 +177,8 @@ def list_failing_probes(snapshot: Snapshot) -> list[Probe]:
 def list_failing_addresses(snapshot: Snapshot) -> list[Probe]:
     """The failing probes that clients depend on: with a working address of the site, not those of load balancers."""
     site_answers = any(not probe.balancer and probe.result is Result.YES for probe in snapshot.probes)
-    return [probe for probe in list_failing_probes(snapshot) if not (probe.balancer and site_answers)]
+    failing = (probe for probe in list_failing_probes(snapshot) if not is_withdrawn(snapshot, probe.balancer))
+    return [probe for probe in failing if not (probe.balancer and site_answers)]
 
 
 def has_failing_address(balancer: str, snapshot: Snapshot) -> bool:

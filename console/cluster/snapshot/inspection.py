@@ -9,6 +9,8 @@ from console.cluster.base.immutable import Immutable, Uncompared
 class Topic(StrEnum):
     """What an inspection reads."""
 
+    RELOAD = "reload"
+    """Only whether a load balancer can load its configuration."""
     DATA = "data directory"
     OPLOG = "oplog"
     CERTIFICATE = "certificate"

@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping
 from msgspec import field
 
 from console.cluster.base.immutable import Immutable, Uncompared
+from console.cluster.snapshot.failover import Failover
 from console.cluster.snapshot.states import Admin, Health
 from console.cluster.snapshot.traffic import BalancerFacts, Fault, Traffic
 
@@ -227,6 +228,8 @@ class Balancer(Immutable, kw_only=True):
     pools: tuple[Backend, ...] = ()
     """The same backends, and how servers join them."""
     facts: BalancerFacts = BalancerFacts()
+    failover: Failover | None = None
+    """None: the cluster file gives it no virtual address."""
     age_s: Uncompared[float | None] = None
 
     @property

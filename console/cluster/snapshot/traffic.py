@@ -71,6 +71,8 @@ class BalancerFacts(Immutable, kw_only=True):
     """If a plugin reports none, they are the sums of their servers."""
     pending: bool = False
     """Set by the console: the next reads may show a fault of a frontend, backend or server."""
+    worker_id: Uncompared[int | None] = None
+    """A number that each reload changes; only needed if the process ID stays."""
 
     @property
     def has_response_counters(self) -> bool:

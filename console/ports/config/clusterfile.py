@@ -152,6 +152,7 @@ class ClusterFile:
             _require_unique("$.nodes", [node.name for node in table.nodes])
             _require_unique("$.balancers", [str(balancer.get("name", "")) for balancer in table.balancers])
             _check_probes(table)
+            _check_failover(table)
             _require_unique("$.journal", [get_copy_name(copy) for copy in table.journal], required_key="plugin")
         except (ClusterFileError, InvalidValueError) as error:
             raise ClusterFileError(f"{path}: {error}") from None
@@ -167,6 +168,7 @@ class ClusterFile:
     def layout(self) -> Layout:
         """The configured nodes and load balancers, in text that is safe to show."""
         duplicates = self.table.duplicate_servers
+        failovers = {node.name: str(node.failover.get("plugin")) for node in self.table.nodes if node.failover}
         layout = Layout(
             cluster=self.table.name,
             environment=self.table.environment,
@@ -190,7 +192,12 @@ class ClusterFile:
                 for node in self.table.nodes
             ),
             balancers=tuple(
-                BalancerLine(name=str(b.get("name", "")), plugin=str(b.get("plugin", ""))) for b in self.table.balancers
+                BalancerLine(
+                    name=str(b.get("name", "")),
+                    plugin=str(b.get("plugin", "")),
+                    failover=failovers.get(str(b.get("name")), ""),
+                )
+                for b in self.table.balancers
             ),
             stale_after_s=self.table.watch.stale_after_s,
         )
@@ -270,6 +277,14 @@ def _check_probes(table: ClusterTable) -> None:
             known = ", ".join(balancers) or "none"
             raise ClusterFileError(f"$.probes[{index}].balancer: no load balancer '{balancer}'; there are: {known}")
     _require_unique("$.probes", [get_probe_name(probe) for probe in table.probes], required_key="url")
+
+
+def _check_failover(table: ClusterTable) -> None:
+    balancers = [balancer["name"] for balancer in table.balancers]
+    for index, node in enumerate(table.nodes):
+        if node.failover and (node.name not in balancers or "balancer" not in node.roles):
+            problem = f"{node.name} needs the role balancer, and a [[balancers]] table with the same name"
+            raise ClusterFileError(f"{table.roles.locate_setting(node, index, 'failover')}: {problem}")
 
 
 def _require_unique(key_path: str, names: list[str], required_key: str = "name") -> None:

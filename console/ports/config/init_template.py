@@ -96,6 +96,8 @@ class InitTemplate:
                 settings[name]["port"] = machine.server.port
         for name, found in self.inventories.items():
             settings[name].update(found.settings)
+            if found.failover and (addresses := list(found.virtual_addresses) or self.virtual_addresses):
+                settings[name]["failover"] = {**found.failover, "addresses": addresses}
         return settings
 
     @property

@@ -18,7 +18,7 @@ from console.ports.connections.row import (
 )
 from console.ports.inspection.hosts import HostList, find_missing_rights, list_hosts, measure_round_trip_ms
 from console.ports.instances import PluginInstances
-from console.ports.protocols import Route, Shell, ShellError, Shells, TrustsHosts
+from console.ports.protocols import FailoverPort, Route, Shell, ShellError, Shells, TrustsHosts
 from console.ports.system.resolver import open_connection
 
 MAX_CLOCK_SKEW_S = 3.0
@@ -50,6 +50,8 @@ async def _test_host(
     checks["login"] = partial(_check_login, shell)
     checks["clock"] = partial(_check_clock, shell)
     checks["rights"] = partial(_check_rights, plugins, hosts.nodes.get(host, ()))
+    for node in plugins.failovers.keys() & hosts.nodes.get(host, ()):
+        checks["failover"] = partial(_check_failover, plugins.failovers[node])
     await runner.run_until_failure(name, checks)
 
 
@@ -141,3 +143,12 @@ async def _check_rights(plugins: PluginInstances, nodes: tuple[str, ...]) -> str
     if missing := await find_missing_rights(plugins, nodes):
         raise CheckFailed("; ".join(missing), "Add exactly these lines to sudoers there, with visudo")
     return "the user can run every command that plans need"
+
+
+async def _check_failover(port: FailoverPort) -> str:
+    view = await port.look(thorough=True)
+    if view.reason:
+        raise CheckFailed(view.reason, "Check `failover` in the cluster file, and the rules of `config roles`")
+    if unknown := [address for address in view.addresses if view.is_running and not view.find_router(address)]:
+        raise CheckFailed(f"{unknown[0]} is no virtual address there", "Correct `addresses` in `failover`")
+    return view.describe()

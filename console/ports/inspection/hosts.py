@@ -90,7 +90,8 @@ async def find_missing_rights(plugins: PluginInstances, nodes: tuple[str, ...]) 
     """The missing rights for the service and the size of these nodes, as their plugins report them."""
     services = await asyncio.gather(*(plugins.services[node].look() for node in nodes if node in plugins.services))
     sizes = await asyncio.gather(*(plugins.sizes[node].look() for node in nodes if node in plugins.sizes))
-    problems = (*(view.forbidden for view in services), *(view.forbidden for view in sizes))
+    hosts = await asyncio.gather(*(plugins.failovers[node].look() for node in nodes if node in plugins.failovers))
+    problems = [view.forbidden for views in (services, sizes, hosts) for view in views]
     return tuple(dict.fromkeys(problem for problem in problems if problem))
 
 

@@ -139,3 +139,11 @@ class Persists(Protocol):
 
     def write_lines_command(self, changes: Sequence[LineChange]) -> str:
         """Return what `write_lines` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
+
+
+@runtime_checkable
+class ChecksConfiguration(Protocol):
+    """A load balancer that can test its configuration files."""
+
+    async def check_configuration(self) -> None:
+        """Test the files that a reload would load, as they are now. Raises Refused with the first error."""

@@ -1,9 +1,11 @@
-"""One node's service and size: reading and changing them."""
+"""One node's service, size and virtual addresses: reading and changing them."""
 
 from typing import Literal, Protocol, runtime_checkable
 
 from console.cluster.snapshot import Size
+from console.cluster.snapshot.failover import Failover
 from console.cluster.views import ServiceView, SizeView
+from console.ports.protocols.declaration import capability
 
 Verb = Literal["start", "stop"]
 """What is done to a service."""
@@ -43,3 +45,32 @@ class Closes(Protocol):
 
     async def close(self) -> None:
         """Close all connections and stop all background tasks."""
+
+
+@runtime_checkable
+class FailoverPort(Protocol):
+    """The program that gives virtual addresses to the host of one load balancer."""
+
+    async def look(self, *, thorough: bool = False) -> Failover:
+        """Return its state, without any secret. Unless `thorough`, the routers may be a minute old. Never raises."""
+
+    async def turn(self, verb: Verb) -> None:
+        """Start or stop the program, also for later boots; idempotent. Raises Refused or Unclear."""
+
+    def command(self, verb: Verb) -> str:
+        """Return what `turn` would send, for the plan and the journal."""
+
+
+@capability("reload", "service")
+@runtime_checkable
+class ReloadsService(Protocol):
+    """A service that can load its configuration without closing connections."""
+
+    async def check_reload(self) -> None:
+        """Test whether the user may reload it, without doing so. Raises Refused with the fix."""
+
+    async def reload(self) -> None:
+        """Ask the service to load its configuration. Raises Refused or Unclear."""
+
+    def reload_command(self) -> str:
+        """Return what `reload` would send, for the plan and the journal. Raises Refused if it cannot be sent."""

@@ -19,7 +19,9 @@ class Inspector:
     """Reads inspections, and passes each to `publish` with the time at which its read began."""
 
     def __init__(
-        self, get_plugin: Callable[[], object], publish: Callable[[Inspection, float], Awaitable[object]]
+        self,
+        get_plugin: Callable[[InspectionRequest], object],
+        publish: Callable[[Inspection, float], Awaitable[object]],
     ) -> None:
         self._get_plugin = get_plugin
         self._publish = publish
@@ -45,7 +47,7 @@ class Inspector:
 
     async def read(self, request: InspectionRequest) -> None:
         """Read now; a failure is published as the problem of the inspection."""
-        plugin, began_s = self._get_plugin(), time.monotonic()
+        plugin, began_s = self._get_plugin(request), time.monotonic()
         try:
             if not isinstance(plugin, InspectsMembers):
                 raise Refused(UNSUPPORTED_REASON)

@@ -12,13 +12,15 @@ from console.cluster.merging.observation_store import ObservationStore
 from console.cluster.merging.pools import get_entry_key
 from console.cluster.observed import get_source_key, is_unanswered
 from console.cluster.snapshot import Health, Hold, Severity, Snapshot
-from console.cluster.snapshot.inspection import InspectionRequest
+from console.cluster.snapshot.inspection import InspectionRequest, Topic
 from console.cluster.views import BalancerView, View
+from console.ports.balancer_reload import BalancerReload
 from console.ports.config.clusterfile import WatchTable
 from console.ports.instances import PluginInstances
 from console.ports.protocols import ReplicaSetPort
 from console.ports.watch.attention import ActivityTracker, BalancerChecks
 from console.ports.watch.dns import list_hosts_to_resolve, resolve_hosts
+from console.ports.watch.failover import FailoverSources
 from console.ports.watch.history import HistoryReader
 from console.ports.watch.inspector import Inspector
 from console.ports.watch.pace import strip_measurements
@@ -58,6 +60,7 @@ class Poller:
         """With `read_only`, nothing will be changed, so what only a change needs is not read."""
         self._store = store
         self._reads_once = read_only
+        self._activity = ActivityTracker()
         self._set_sources(plugins, intervals)
         self._requests_fail = False
         self._stalls = StallDetector()
@@ -73,10 +76,11 @@ class Poller:
         """When each member last sent a view without a request, by its address."""
         self._members_read_s = float("-inf")
         """When the latest complete read of all members began."""
-        self._activity = ActivityTracker()
         self._activated = asyncio.Event()
         self._checks = BalancerChecks()
-        self.inspector = Inspector(lambda: self._replica_set, self._put)
+        self.inspector = Inspector(
+            lambda request: self._reload if request.topic is Topic.RELOAD else self._replica_set, self._put
+        )
 
     async def __aenter__(self) -> "Poller":
         self._start_tasks()
@@ -102,7 +106,9 @@ class Poller:
         self._replica_set = plugins.replica_set
         self._sources = make_sources(plugins, self._store.layout, intervals, read_only=self._reads_once)
         self._probes = [make_probe_source(prober, intervals.probes_s, self._has_counters) for prober in plugins.probers]
-        self._sources += self._probes
+        self._failover = FailoverSources(plugins.failovers, intervals.balancers_s, self._activity)
+        self._reload = BalancerReload(plugins)
+        self._sources += [*self._probes, *self._failover.sources]
         spread_reads(self._sources, self._probes)
         self._set_history = HistoryReader(plugins.replica_set, self._store.put_set_history)
 
@@ -185,7 +191,7 @@ class Poller:
         # Files change rarely, and runbooks refresh twice a second.
         due = [s for s in due if not s.installation or s.installation in nodes or s.last_read_s < 0]
         sources = self._sources
-        snapshot = await self._read(due)
+        snapshot = await self._read([*due, *self._failover.request_for(nodes)])
         return snapshot if sources is self._sources else await self.refresh(background=background, nodes=nodes)
 
     async def read_installations(self) -> None:
@@ -247,6 +253,8 @@ class Poller:
         """How often a source is read at present."""
         activity, pace = self._activity, source.pace
         changed = activity.is_changing_node(source.node or source.server)
+        if source in self._failover.sources and self._failover.is_changing:
+            return CHANGED_NODE_INTERVAL_S
         if source.node:
             fast_s = CHANGED_NODE_INTERVAL_S if changed else pace.min_interval_s
             return min(pace.min_interval_s, fast_s) if changed or activity.is_planning(source.node) else pace.interval_s
@@ -292,7 +300,7 @@ class Poller:
         """Read the services of nodes that have just failed or returned: they may have been stopped or started."""
         changed = {name for name, state in now.items() if state is not before.get(name, Health.UP)}
         for source in self._sources if changed else ():
-            if source.node in changed:
+            if source.node in changed or source in self._failover.sources:
                 source.request_read()
 
     async def _wait_for_reads(self, start_s: float, due: list[Source]) -> None:

@@ -101,6 +101,15 @@ class CommandRunner:
         self._sudo_cache[key] = (time.monotonic(), refusal)
         return refusal
 
+    async def require_sudo(self, argv: Sequence[str]) -> None:
+        """Raises Refused with the fix unless this command is allowed."""
+        try:
+            refusal = await self.check_sudo([argv])
+        except ReadError as problem:
+            refusal = str(problem)
+        if refusal:
+            raise Refused(refusal)
+
     async def list_permissions(self, commands: Sequence[SudoCommand]) -> tuple[Permission, ...]:
         """The lines for sudoers that allow these commands; none if they run without sudo."""
         return await sudo.list_sudo_permissions(self._run_or_raise, self.host, commands) if self._sudo else ()

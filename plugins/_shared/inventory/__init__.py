@@ -7,7 +7,7 @@ from typing import Any
 from console import api
 
 from . import mongod, passwork
-from .addresses import find_virtual_addresses, has_address
+from .addresses import find_failover, find_virtual_addresses, has_address
 from .services import Service, find_listener, list_containers, list_units, read_output
 
 WEB_PROGRAMS = (r"php[\d.-]*(php-)?fpm[\d.]*|php", r"nginx|apache2|httpd|apachectl")
@@ -37,6 +37,7 @@ class InventoryReader:
             services=tuple(service.name for service in services),
             size=await _read_size(shell, services[0].limits if services else api.Size()),
             virtual_addresses=await find_virtual_addresses(shell, units, node.address) if program else (),
+            failover=find_failover(units) if program else {},
             application="passwork" if application else "",
             application_settings=application,
             notes=tuple(notes),

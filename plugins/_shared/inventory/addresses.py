@@ -23,6 +23,12 @@ async def has_address(shell: api.Shell, address: str) -> bool:
     return any(ip in own or ip.startswith("127.") for ip in (address, *resolved))
 
 
+def find_failover(units: Sequence[Service]) -> dict[str, str]:
+    """The plugin and its unit, if exactly one runs keepalived."""
+    names = [unit.name for unit in units if unit.program == "keepalived"]
+    return {"plugin": "keepalived", "unit": names[0]} if len(names) == 1 else {}
+
+
 async def find_virtual_addresses(shell: api.Shell, units: Sequence[Service], own_address: str) -> tuple[str, ...]:
     """From keepalived's configuration; if only root can read that, the additional addresses that the host has now."""
     if not any(unit.matches("keepalived") for unit in units):

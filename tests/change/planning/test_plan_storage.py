@@ -77,7 +77,7 @@ def test_every_proof_comes_back_as_it_was(name: str) -> None:
 async def test_every_action_comes_back_with_the_hash_that_was_confirmed(
     tmp_path: Path, action: str, example: Example
 ) -> None:
-    async with memory_session(tmp_path) as (session, _):
+    async with memory_session(tmp_path, failover=example.failover) as (session, _):
         plan = await example.prepare(session, action)
     assert through_the_journal(plan) == plan
     assert through_the_journal(plan).hash == plan.hash

@@ -42,7 +42,7 @@ def compared(snapshot: Snapshot) -> dict[str, Any]:
 
 @parametrize_examples()
 async def test_what_is_foreseen_is_what_comes(tmp_path: Path, action: str, example: Example) -> None:
-    async with memory_session(tmp_path) as (session, _):
+    async with memory_session(tmp_path, failover=example.failover) as (session, _):
         plan = await example.prepare(session, action)
         expected = compared(predict_snapshot(session.snapshot, plan))
         after = compared(await complete(session, plan))

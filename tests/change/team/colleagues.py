@@ -27,10 +27,14 @@ NO_CONFIG = Path("/nonexistent")
 
 
 @asynccontextmanager
-async def open_console(folder: Path, user: str, edit_file: Callable[[str], str] = str) -> AsyncIterator[Session]:
+async def open_console(
+    folder: Path, user: str, edit_file: Callable[[str], str] = str, *, failover: bool = False
+) -> AsyncIterator[Session]:
     """A console with the journal of this user, whose name all new records get."""
     file = ClusterFile.decode(
-        edit_file(cluster_file(CLUSTER)), Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),))
+        edit_file(cluster_file(CLUSTER, failover=failover)),
+        Path("shop.toml"),
+        PluginLoader((find_bundled_dir("plugins"),)),
     )
     with patch.dict(identify_writer(), {"user.name": user}):
         async with Session.open(file, folder / user) as session:

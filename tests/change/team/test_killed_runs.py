@@ -53,7 +53,7 @@ async def test_rolling_patch_has_no_step_twice_and_none_left_out(
 
 @parametrize_examples()
 async def test_each_action_is_planned_again_and_finished(tmp_path: Path, action: str, example: Example) -> None:
-    async with open_console(tmp_path, "ann") as ann:
+    async with open_console(tmp_path, "ann", failover=example.failover) as ann:
         plan = await example.prepare(ann, action)
         if ann.snapshot.replica_set.primary is None:
             pytest.skip("nothing is shared without a Primary")
@@ -61,7 +61,7 @@ async def test_each_action_is_planned_again_and_finished(tmp_path: Path, action:
             await complete(ann, plan)
     commands = world(CLUSTER).commands
     state = [kill for kill in kills if kill.kind == "step.result"][-1].restore()
-    async with open_console(tmp_path, "bob") as bob:
+    async with open_console(tmp_path, "bob", failover=example.failover) as bob:
         id = await take_over(bob)
         run = bob.resume(id, confirm(bob, id))
         assert await asyncio.wait_for(run.wait(), 60) is Outcome.DONE, run.events[-1].message

@@ -18,6 +18,7 @@ MAX_BALANCER_COLUMNS = 4
 MIN_SERVERS_FOR_GRID = 200
 """From this number of application servers on, only those that differ have rows; all are shown as one character."""
 NO_VALUE = Cell("-", MUTED)
+FAILOVER_STYLES = {"holder": "bold", "stopped": WARN, "fault": WARN, "unknown": UNKNOWN}
 LOADING_TEXT = "loading…"
 BAR_WIDTH = 6
 METER_WIDTH = BAR_WIDTH + 6
@@ -67,21 +68,25 @@ def make_balancer_table(snapshot: Snapshot) -> TableData:
     balancers = snapshot.balancers
     up = sum(balancer.health is Health.UP for balancer in balancers)
     show_age = any(map(_is_stale, balancers))
+    show_failover = any(balancer.failover for balancer in balancers)
     columns = (
         Column("name", 3, 10),
         Column("health", 9),
+        *([Column("address", 7, priority=7)] if show_failover else []),
         Column("version", 3, 8, priority=4),
         Column("up for", align_right=True, priority=3),
         *_make_age_column(show_age),
     )
     summary = format_ratio(up, len(balancers), "up", any(b.health is Health.UNKNOWN for b in balancers))
-    rows = tuple(Row(b.name, (*_make_balancer_cells(b), *_format_age(b, show_age))) for b in balancers)
+    rows = tuple(Row(b.name, (*_make_balancer_cells(b, show_failover), *_format_age(b, show_age))) for b in balancers)
     return TableData("BALANCERS", summary, columns, rows, "no balancers configured")
 
 
-def _make_balancer_cells(balancer: Balancer) -> Iterable[Cell]:
+def _make_balancer_cells(balancer: Balancer, show_failover: bool) -> Iterable[Cell]:
     uptime = format_duration(balancer.uptime_s if balancer.health is Health.UP else None)
-    return Cell(balancer.name), format_balancer_state(balancer), Cell(balancer.version or "-"), Cell(uptime)
+    role = balancer.failover.role if balancer.failover else "-"
+    failover = [Cell(role, FAILOVER_STYLES.get(role, MUTED))] if show_failover else []
+    return Cell(balancer.name), format_balancer_state(balancer), *failover, Cell(balancer.version or "-"), Cell(uptime)
 
 
 def format_balancer_state(balancer: Balancer) -> Cell:

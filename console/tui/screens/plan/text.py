@@ -46,14 +46,14 @@ def describe_impact(plan: Plan) -> str:
         return f"This {plan.confirmation_reason}." if plan.held_by else ""
     if plan.impact.is_final:
         return "This change cannot be reversed."
-    if plan.effect.is_temporary:
+    if plan.effect.is_temporary or plan.impact.is_brief:
         return f"While this runs, the cluster is {grade}."
     return f"This change leaves the cluster {grade}."
 
 
 def draw_plan(plan: Plan, width: int) -> list[Content]:
     """Impact, notes, checks and steps."""
-    phase = "during" if plan.effect.is_temporary else "after"
+    phase = "during" if plan.effect.is_temporary or plan.impact.is_brief else "after"
     result, *numbers = draw_impact(plan.impact, present_result(plan), width, phase)
     return [result, *draw_rows(present_notes(plan), width), *numbers, *draw_sections(present_plan(plan), width)]
 

@@ -6,6 +6,7 @@ from textual.content import Content
 
 from console.change.runbook.format import StageTable
 from console.change.runbook.progress import Progress
+from console.change.runbook.stage_keys import list_stages
 from console.cluster.base.immutable import Immutable
 from console.cluster.text import clean
 from console.tui.widgets.styled_text import BOLD, CHANGING, DOWN, INACTIVE, MUTED, UP, Cell, line
@@ -47,7 +48,7 @@ def draw_progress(progress: Progress, active: ActiveStage | None, width: int) ->
 
 
 def _list_rows(progress: Progress, active: ActiveStage | None) -> Iterator[tuple[str, Cell, bool]]:
-    for number, stage in enumerate(progress.runbook.table.stages, 1):
+    for number, stage in list_stages(progress.runbook, progress.values):
         key = str(number)
         if not stage.each:
             yield f"{key:<{NUMBER_WIDTH}}{stage.name}", _get_status(key, progress, active), _is_active(key, active)

@@ -128,6 +128,7 @@ class Site:
             done
             rm -rf /etc/watchkeeper /etc/sudoers.d/* /etc/systemd/system.control
             nft flush ruleset
+            {"chmod 644 /etc/keepalived/*.conf; systemctl enable keepalived" if host.role == "balancer" else ""}
             systemctl daemon-reload
             systemctl reset-failed
             systemctl {"restart" if host.role == "balancer" else "start"} ssh {" ".join(files.UNITS[host.role])}

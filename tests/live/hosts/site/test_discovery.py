@@ -27,6 +27,7 @@ async def test_a_discovered_file_serves_a_group_and_gets_a_new_member(site: Site
     member = table["roles"]["member"]
     assert (member["data_path"], member["log_path"]) == ("/var/lib/mongodb", LOG_PATH)
     assert table["roles"]["app"]["service"]["unit"] == ["php8.3-fpm.service", "nginx.service"]
+    assert table["roles"]["balancer"]["failover"]["addresses"] == [site.virtual_address]
     assert table["probes"] == [{"url": f"http://{site.virtual_address}:80/"}]
     assert (table["application"]["directory"], table["shell"]["tunnel"]) == ("/var/www", True)
     assert [set(node) for node in table["nodes"]] == [{"name", "address", "roles", "domain"}] * 7

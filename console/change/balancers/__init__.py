@@ -1,0 +1,1 @@
+"""Maintenance of load balancers: their virtual addresses, their reloads, and the state of their pools."""

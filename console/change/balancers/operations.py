@@ -1,0 +1,170 @@
+"""Changes of one load balancer as a whole."""
+
+import asyncio
+import time
+from functools import reduce
+
+from msgspec.structs import replace
+
+from console.change.balancers.pool_state import ClosedEntry, explain_unready, list_changes, make_view
+from console.change.model.operation import Operation
+from console.change.model.proof import Proof
+from console.cluster.analysis.virtual_addresses import find_failover, list_virtual_addresses
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import AppServer, Health, ServiceState, Snapshot
+from console.cluster.snapshot.failover import Failover
+from console.cluster.text import join_names
+from console.cluster.views import BalancerView
+from console.ports.balancer_reload import BalancerReload
+from console.ports.capabilities import mark_unsupported_backends
+from console.ports.instances import PluginInstances
+from console.ports.protocols import Refused, Unclear, Verb
+
+WAIT_TIMEOUT_S = 10.0
+"""For a new process to answer, and for its first health checks."""
+POLL_INTERVAL_S = 0.1
+
+
+class RestorePools(Immutable, Operation, tag="RestorePools"):
+    """Give a load balancer the states, weights and servers that another one has at that moment.
+
+    They are not stored in the plan, because operators may change them before an interrupted run is resumed.
+    """
+
+    causes_election = False
+    balancer: str
+    source: str
+    closed: tuple[ClosedEntry, ...]
+    """What stays out of service if there is no source, or if it cannot be read."""
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        target, source = await self.read_views(plugins)
+        if target.health is not Health.UP:
+            raise Refused(f"cannot read the pools of {self.balancer}: {target.reason}")
+        for change in list_changes(target, source, self.closed):
+            await change.apply(plugins)
+
+    async def read_views(self, plugins: PluginInstances) -> tuple[BalancerView, BalancerView | None]:
+        return await _read(plugins, self.balancer), await _read(plugins, self.source) if self.source else None
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        closed = join_names(map(str, self.closed))
+        if not self.source:
+            return f"{self.balancer}: keep {closed}"
+        return f"{self.balancer}: set states, weights and servers as on {self.source}" + f" ({closed})" * bool(
+            self.closed
+        )
+
+    def predict(self, snapshot: Snapshot) -> Snapshot:
+        target, source = make_view(snapshot, self.balancer), snapshot.balancer(self.source)
+        if target.servers or source is None:
+            changes = list_changes(target, make_view(snapshot, self.source), self.closed)
+            return reduce(lambda before, change: change.predict(before), changes, snapshot)
+
+        def copy_entries(server: AppServer) -> AppServer:  # this console has never read its pools
+            copies = (
+                replace(entry, balancer=self.balancer) for entry in server.entries if entry.balancer == self.source
+            )
+            return replace(server, entries=(*server.entries, *copies))
+
+        balancers = (replace(b, pools=source.pools) if b.name == self.balancer else b for b in snapshot.balancers)
+        return replace(snapshot, balancers=tuple(balancers), app_servers=tuple(map(copy_entries, snapshot.app_servers)))
+
+    def make_lasting_proof(self, proof: Proof) -> None:
+        return None
+
+
+class ControlFailover(Immutable, Operation, tag="ControlFailover"):
+    """Let a host give up its virtual addresses and take none, also after a reboot; or end that."""
+
+    causes_election = False
+    node: str
+    verb: Verb
+    preparation: RestorePools | None = None
+    """For a rollback, which has no precondition: it is refused unless the load balancer can serve after this."""
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        if self.preparation:
+            await self.preparation.apply(plugins)
+            deadline_s = time.monotonic() + WAIT_TIMEOUT_S
+            while problem := explain_unready(*await self.preparation.read_views(plugins)):
+                if time.monotonic() > deadline_s:
+                    raise Refused(f"{self.node} must not get clients: {problem}")
+                await asyncio.sleep(POLL_INTERVAL_S)
+        await plugins.get_failover(self.node).turn(self.verb)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        command = f"{self.node}: {plugins.get_failover(self.node).command(self.verb)}"
+        return f"{self.preparation.format_command(plugins)}\n{command}" if self.preparation else command
+
+    def predict(self, snapshot: Snapshot) -> Snapshot:
+        own, starts = find_failover(snapshot, self.node), self.verb == "start"
+        if own is None:
+            return snapshot
+        peers = (host for shared in list_virtual_addresses(snapshot, self.node) for host in shared.hosts)
+        routers = own.routers or next((host.routers for host in peers if host.routers), ())
+        state = ServiceState.RUNNING if starts else ServiceState.STOPPED
+        snapshot = _with_host(snapshot, replace(own, state=state, reason="", starts_at_boot=starts, routers=routers))
+        for address in own.addresses:
+            snapshot = _predict_election(snapshot, address)
+        return snapshot
+
+    def make_lasting_proof(self, proof: Proof) -> None:
+        return None
+
+
+class ReloadBalancer(Immutable, Operation, tag="ReloadBalancer"):
+    """Test the configuration, load it, and take servers out of service again without any delay."""
+
+    causes_election = False
+    balancer: str
+    closed: tuple[ClosedEntry, ...]
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        reload, name = BalancerReload(plugins), self.balancer
+        await reload.check_configuration(name)
+        old_worker = identify_worker(await _read(plugins, name))
+        await reload.get_service(name).reload()
+        deadline_s = time.monotonic() + WAIT_TIMEOUT_S
+        while identify_worker(await _read(plugins, name)) in (None, old_worker):
+            if time.monotonic() > deadline_s:
+                raise Unclear(f"{name} has no new process {WAIT_TIMEOUT_S:g} s after the reload: see `logs {name}`")
+            await asyncio.sleep(POLL_INTERVAL_S)
+        try:
+            await RestorePools(name, "", self.closed).apply(plugins)
+        except Refused as refusal:
+            raise Unclear(f"{name} was reloaded, but: {refusal}") from None
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return f"{self.balancer}: {BalancerReload(plugins).get_service(self.balancer).reload_command()}"
+
+    def predict(self, snapshot: Snapshot) -> Snapshot:
+        balancers = (replace(b, reloads=b.reloads + (b.name == self.balancer)) for b in snapshot.balancers)
+        return replace(snapshot, balancers=tuple(balancers))
+
+
+def identify_worker(view: BalancerView) -> int | None:
+    """A number that each reload changes; None if it is unknown."""
+    return (view.facts.worker_id or view.process_id) if view.health is Health.UP else None
+
+
+async def _read(plugins: PluginInstances, name: str) -> BalancerView:
+    port = plugins.get_balancer(name)
+    return mark_unsupported_backends(port, await port.look())
+
+
+def _predict_election(snapshot: Snapshot, address: str) -> Snapshot:
+    [shared] = (shared for shared in list_virtual_addresses(snapshot) if shared.address == address)
+    able = {host.node: router for host in shared.hosts if (router := host.find_router(address)) and router.is_eligible}
+    holders = [name for name in shared.holders if name in able]
+    rivals = [*holders, *(name for name, router in able.items() if router.preempts or not holders)]
+    winner = max(rivals, key=lambda name: able[name].priority, default="")
+    for host in shared.hosts:
+        held = (a for a in host.addresses if (host.node == winner if a == address else a in host.held_addresses))
+        snapshot = _with_host(snapshot, replace(host, held_addresses=tuple(held)))
+    return snapshot
+
+
+def _with_host(snapshot: Snapshot, host: Failover) -> Snapshot:
+    balancers = (replace(b, failover=host) if b.name == host.node else b for b in snapshot.balancers)
+    return replace(snapshot, balancers=tuple(balancers))

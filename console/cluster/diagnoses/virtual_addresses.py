@@ -1,0 +1,134 @@
+"""Findings on the virtual addresses of the load balancers."""
+
+from collections.abc import Iterator
+
+from console.cluster.analysis.virtual_addresses import VirtualAddress, list_lost_addresses, list_virtual_addresses
+from console.cluster.base.freshness import is_unread
+from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
+from console.cluster.snapshot import Finding, Health, ServiceState, Snapshot
+from console.cluster.snapshot.failover import VirtualRouter
+from console.cluster.text import format_grouped_by_value, inflect, join_names
+
+MANUAL_SECTION = "Load balancers"
+
+
+@diagnosis(
+    "address-without-holder",
+    critical=Rank.OUTAGE + 2,
+    step="check the load balancers and their network interfaces",
+    advice="`start BALANCER`; after a fault, repair what keepalived tracks",
+)
+def detect_missing_holder(snapshot: Snapshot) -> Iterator[Finding]:
+    """No host has a virtual address."""
+    for shared in list_lost_addresses(snapshot):
+        states = "; ".join(f"{host.title}: {host.role}" for host in shared.hosts)
+        stopped = [host.node for host in shared.hosts if not host.is_running]
+        name = min(stopped, key=lambda name: snapshot.find_stop(name) is not None, default="")
+        yield critical(
+            shared.address, f"No host has the virtual address {shared.address} ({states}).", name and f"start {name}"
+        )
+
+
+@diagnosis(
+    "address-with-two-holders",
+    critical=Rank.OUTAGE + 45,
+    step="check that the hosts can exchange VRRP packets",
+    advice="allow IP protocol 112 between the hosts, and compare their passwords; after a crash, `start BALANCER`",
+)
+def detect_several_holders(snapshot: Snapshot) -> Iterator[Finding]:
+    """Several hosts have the same virtual address."""
+    for shared in list_virtual_addresses(snapshot):
+        if len(shared.holders) > 1 and shared.is_settled:
+            text = f"{join_names(shared.holders)} have {shared.address} at the same time: connections can break."
+            if crashed := next((h for h in shared.hosts if h.node in shared.holders and not h.is_running), None):
+                yield critical(shared.address, f"{text} {crashed.title} has exited.", f"start {crashed.node}")
+            else:
+                yield critical(shared.address, text)
+
+
+@diagnosis("address-holder-down", critical=Rank.OUTAGE + 1, advice="`move-address BALANCER`, or `start BALANCER`")
+def detect_holder_down(snapshot: Snapshot) -> Iterator[Finding]:
+    """A host has a virtual address, but its load balancer is down."""
+    up = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
+    for balancer in snapshot.balancers:
+        name, held = balancer.name, balancer.failover.held_addresses if balancer.failover else ()
+        if held and balancer.health is Health.DOWN:
+            addresses = list_virtual_addresses(snapshot, name)
+            can_move = all(any(host.node in up for host in shared.list_candidates(name)) for shared in addresses)
+            text = f"{name} holds {join_names(held)}, but its load balancer is down."
+            yield critical(name, text, f"move-address {name}" if can_move else f"start {name}")
+
+
+@diagnosis(
+    "failover-unavailable",
+    warning=Rank.REDUNDANCY + 105,
+    step="check the interfaces and scripts that {subject} tracks",
+    advice="`start BALANCER`; after a fault, repair what keepalived tracks",
+)
+def detect_unavailable_failover(snapshot: Snapshot) -> Iterator[Finding]:
+    """A load balancer is up, but its host would not take a virtual address."""
+    for balancer in snapshot.balancers:
+        if (host := balancer.failover) is None or balancer.health is not Health.UP:
+            continue
+        faulty = [address for address in host.addresses if host.find_router(address) and not host.can_hold(address)]
+        if host.state is ServiceState.STOPPED:
+            text = f"{host.node} cannot take over {join_names(host.addresses)}: {host.program} is stopped."
+            yield warning(host.node, text, f"start {host.node}")
+        elif faulty:
+            yield warning(
+                host.node, f"{host.node} cannot take over {join_names(faulty)}: {host.program} reports a fault."
+            )
+
+
+@diagnosis(
+    "failover-misconfigured",
+    warning=Rank.RISK + 15,
+    step="correct the failover configuration of {subject}",
+    advice="see [a configuration that fails over](load-balancers.md#a-configuration-that-fails-over)",
+)
+def detect_wrong_configuration(snapshot: Snapshot) -> Iterator[Finding]:
+    """With the running configuration, a virtual address would not move after a failure."""
+    for shared in list_virtual_addresses(snapshot):
+        if problems := "; ".join(_list_configuration_problems(shared)):
+            yield warning(shared.address, f"{shared.address} cannot fail over reliably: {problems}.")
+
+
+@diagnosis(
+    "failover-unknown", warning=Rank.CONSOLE + 15, step="run `watchkeeper config test`", is_based_on_timeouts=True
+)
+def detect_unknown_failover(snapshot: Snapshot) -> Iterator[Finding]:
+    """A load balancer is up, but the state of its virtual addresses cannot be read."""
+    for balancer in snapshot.balancers:
+        if (host := balancer.failover) and host.reason and not is_unread(host) and balancer.health is Health.UP:
+            yield warning(host.node, f"The state of {host.title} is unknown: {host.reason}.")
+
+
+def _list_configuration_problems(shared: VirtualAddress) -> Iterator[str]:
+    running = [host for host in shared.hosts if host.is_running and not host.reason]
+    routers = {host.node: router for host in running if (router := host.find_router(shared.address))}
+    if len(shared.hosts) == 1:
+        yield f"only {shared.hosts[0].node} has it in the cluster file"
+    yield from (f"it is not in the configuration of {host.title}" for host in running if host.node not in routers)
+    yield from (f"{host.title} does not start at boot" for host in running if not host.starts_at_boot)
+    if len({router.router_id for router in routers.values()}) > 1:
+        yield f"the router IDs differ ({format_grouped_by_value({n: r.router_id for n, r in routers.items()})})"
+    names_by_cause: dict[str, list[str]] = {}
+    for name, router in routers.items():
+        if cause := _explain_missing_move(router, [routers[other] for other in routers if other != name]):
+            names_by_cause.setdefault(cause, []).append(name)
+    for cause, names in names_by_cause.items():
+        verb = inflect(len(names), "keeps", "keep")
+        yield f"{join_names(names)} {verb} it if the load balancer stops, because {cause}"
+
+
+def _explain_missing_move(router: VirtualRouter, others: list[VirtualRouter]) -> str:
+    """Why the address stays although all checks of its holder fail; empty if it moves, or if that is unknown."""
+    if not router.check_weights:
+        return "no check tracks it"
+    if 0 in router.check_weights or not others:
+        return ""
+    rivals = [other.priority + sum(w for w in other.check_weights if w > 0) for other in others if other.preempts]
+    if not rivals:
+        return "a check with a weight has no effect with nopreempt"
+    lowest = router.priority + sum(weight for weight in router.check_weights if weight < 0)
+    return f"its priority falls only to {lowest}, not below {max(rivals)}" if lowest >= max(rivals) else ""

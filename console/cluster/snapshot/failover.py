@@ -1,0 +1,85 @@
+"""The program that moves virtual addresses between the hosts of the load balancers."""
+
+from console.cluster.base.immutable import Immutable, Uncompared
+from console.cluster.snapshot.states import ServiceState
+
+
+class VirtualRouter(Immutable, kw_only=True):
+    """One host's part in the election for a group of virtual addresses."""
+
+    name: str
+    addresses: tuple[str, ...]
+    router_id: int
+    """Equal on all hosts that share the addresses."""
+    priority: int
+    is_eligible: bool = True
+    """It holds the addresses or would take them; False after a failed check."""
+    preempts: bool = True
+    """It takes the addresses from a running host with a lower priority."""
+    check_weights: tuple[int, ...] = ()
+    """One for each check: negative is added to the priority on failure, positive on success; 0 ends `is_eligible`."""
+    interval_s: float = 1.0
+    """The time between two announcements of the holder."""
+
+
+class Failover(Immutable, kw_only=True):
+    """The result of one read of one host's virtual addresses."""
+
+    node: str
+    state: ServiceState = ServiceState.UNKNOWN
+    reason: str = ""
+    """Why the state is unknown, or why a running program has no `routers`."""
+    starts_at_boot: bool = False
+    addresses: tuple[str, ...] = ()
+    """The virtual addresses that clients use."""
+    held_addresses: tuple[str, ...] = ()
+    """Those that the host has now."""
+    routers: tuple[VirtualRouter, ...] = ()
+    forbidden: str = ""
+    """Why the user may not start and stop the program; empty if it may."""
+    program: str = ""
+    """Set by the console, like the ages: the name of the plugin."""
+    age_s: Uncompared[float | None] = None
+    change_age_s: Uncompared[float | None] = None
+    """The age of the first read with these `held_addresses`; None if no read had others."""
+
+    @property
+    def is_known(self) -> bool:
+        return self.state is not ServiceState.UNKNOWN
+
+    @property
+    def is_running(self) -> bool:
+        return self.state is ServiceState.RUNNING
+
+    @property
+    def is_withdrawn(self) -> bool:
+        """The host has no address and takes none, not even after a reboot."""
+        return self.state is ServiceState.STOPPED and not self.starts_at_boot and not self.held_addresses
+
+    @property
+    def title(self) -> str:
+        return f"{self.program} on {self.node}"
+
+    def find_router(self, address: str) -> VirtualRouter | None:
+        """None also while the program does not run."""
+        return next((router for router in self.routers if self.is_running and address in router.addresses), None)
+
+    def can_hold(self, address: str) -> bool:
+        router = self.find_router(address)
+        return router is not None and router.is_eligible
+
+    @property
+    def role(self) -> str:
+        """One word for a table."""
+        if self.held_addresses:
+            return "holder"
+        if not self.is_running:
+            return str(self.state)
+        return "unknown" if self.reason else "standby" if all(map(self.can_hold, self.addresses)) else "fault"
+
+    def describe(self) -> str:
+        """`holds 10.0.0.9`, `standby`, or `unknown: REASON`."""
+        text = f"holds {', '.join(self.held_addresses)}" if self.held_addresses else self.role
+        if self.held_addresses and not self.is_running:
+            text += f", but is {self.state}"
+        return f"{text}: {self.reason}" if self.reason else text

@@ -1,0 +1,43 @@
+"""Reads the virtual addresses: a change of one load balancer depends on the hosts of all."""
+
+from collections.abc import Collection, Mapping
+from functools import partial
+
+from console.cluster.snapshot.failover import Failover
+from console.ports.protocols import FailoverPort
+from console.ports.watch.attention import ActivityTracker
+from console.ports.watch.pace import AdaptiveInterval
+from console.ports.watch.source import Source
+
+INTERVAL_FACTORS = 2.0, 5.0
+"""Times the interval of the load balancers, after a change and without one: each read is a command on the host."""
+
+
+class FailoverSources:
+    """One source for each host; they read thoroughly only while a change of one of them runs or is planned."""
+
+    def __init__(self, ports: Mapping[str, FailoverPort], interval_s: float, activity: ActivityTracker) -> None:
+        self._ports = ports
+        self._activity = activity
+        self._requested: set[str] = set()
+        intervals_s = [interval_s * factor for factor in INTERVAL_FACTORS]
+        self.sources = [
+            Source(partial(self._read, node), Failover(node=node), AdaptiveInterval(*intervals_s), background=True)
+            for node in ports
+        ]
+
+    @property
+    def is_changing(self) -> bool:
+        return any(map(self._activity.is_changing_node, self._ports))
+
+    def request_for(self, nodes: Collection[str]) -> list[Source]:
+        """The sources that plans for these nodes need; their next read is thorough."""
+        if self._ports.keys().isdisjoint(nodes):
+            return []
+        self._requested = set(self._ports)
+        return self.sources
+
+    async def _read(self, node: str) -> Failover:
+        thorough = node in self._requested or self.is_changing or any(map(self._activity.is_planning, self._ports))
+        self._requested.discard(node)
+        return await self._ports[node].look(thorough=thorough)

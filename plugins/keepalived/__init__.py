@@ -1,0 +1,136 @@
+"""keepalived under systemd: who holds the virtual addresses, and whether they can move."""
+
+import re
+import shlex
+import time
+
+from msgspec.structs import replace
+
+from console import api
+from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.sudo import SudoCommand
+from plugins.systemd import SERVICE_STATES
+from plugins.systemd.units import STOP_TIMEOUT_S, UnitSettings
+
+from .data_file import LINE_FILTER, parse_addresses, parse_routers
+
+CACHE_TTL_S, FAULT_CACHE_TTL_S = 60.0, 10.0
+"""How long the routers and the answers of sudo are reused: each read of them adds lines to the host's log."""
+STATE_SCRIPT = (
+    'systemctl show "$1" --property=LoadState,ActiveState,UnitFileState,MainPID,ExecStart,BindsTo && '
+    'PATH="$PATH:/usr/sbin:/sbin" ip -o address show'
+)
+DUMP_SCRIPT = """
+identify() {{ stat -c '%i %y' {path} 2>/dev/null; }}
+before=$(identify)
+{signal} || exit
+for _ in $(seq 40); do
+    current=$(identify)
+    sleep 0.05
+    [ "$current" != "$before" ] && [ -s {path} ] && [ "$current" = "$(identify)" ] && exec {read}
+done
+echo keepalived did not write {path}': set `data_file`, and do not use PrivateTmp' >&2
+exit 1
+"""
+
+
+class Keepalived:
+    """The keepalived of one load balancer's host."""
+
+    class Settings(UnitSettings, kw_only=True, forbid_unknown_fields=True):
+        """The `failover` table of a node."""
+
+        addresses: list[str]
+        """The virtual addresses that clients use."""
+        unit: str = "keepalived.service"
+        data_file: str = "/tmp/keepalived.data"
+        deadline_s: float = 10.0
+
+    def __init__(self, settings: Settings, context: api.Context) -> None:
+        self._addresses = parse_addresses(settings.addresses)
+        if not self._addresses or len(set(self._addresses)) != len(settings.addresses):
+            raise ValueError(
+                f'addresses: expected different IP addresses, such as ["10.0.0.9"], got {settings.addresses}'
+            )
+        if not re.fullmatch(r"/[\w./@+-]+", settings.data_file):
+            raise ValueError(f"data_file: expected an absolute path without spaces, got {settings.data_file!r}")
+        self._settings = settings
+        self._commands = CommandRunner(context, settings.deadline_s, sudo=settings.sudo)
+        self._changes = CommandRunner(context, STOP_TIMEOUT_S, sudo=settings.sudo)
+        self._read_argvs = (
+            ("systemctl", "kill", "--kill-who=main", "--signal=SIGUSR1", settings.unit),
+            ("grep", "-aE", LINE_FILTER, settings.data_file),
+        )
+        self._change_argvs = {
+            "stop": ("systemctl", "disable", "--now", settings.unit),
+            "start": ("systemctl", "enable", "--now", settings.unit),
+        }
+        self._cached: tuple[object, float, api.Failover] | None = None
+        """The state of unit and addresses, until when the view is valid for it, and the view."""
+        self._allowed_until_s = 0.0
+
+    async def look(self, *, thorough: bool = False) -> api.Failover:
+        view = api.Failover(node=self._commands.node, addresses=self._addresses)
+        try:
+            output = await self._commands.read(["sh", "-c", STATE_SCRIPT, "sh", self._settings.unit])
+            properties = dict(re.findall(r"^(\w+)=(.*)", output, re.MULTILINE))
+            present = parse_addresses(re.findall(r" inet6? (\S+)", output))
+            view = replace(
+                view,
+                state=self._parse_state(properties),
+                starts_at_boot=properties.get("UnitFileState") == "enabled",
+                held_addresses=tuple(address for address in self._addresses if address in present),
+            )
+            key = (view, properties.get("MainPID"))
+            if thorough or not self._cached or self._cached[0] != key or time.monotonic() > self._cached[1]:
+                view = await self._add_details(view, properties)
+                is_faulty = not all(router.is_eligible for router in view.routers)
+                self._cached = key, time.monotonic() + (FAULT_CACHE_TTL_S if is_faulty else CACHE_TTL_S), view
+        except ReadError as problem:
+            self._cached = None
+            return replace(view, reason=str(problem))
+        return self._cached[2]
+
+    async def turn(self, verb: api.Verb) -> None:
+        await self._changes.run_change(self._change_argvs[verb])
+
+    def command(self, verb: api.Verb) -> str:
+        return self._changes.format(self._change_argvs[verb])
+
+    async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
+        argvs = [*self._read_argvs, *(() if use is api.Use.READ_ONLY else self._change_argvs.values())]
+        return await self._commands.list_permissions([SudoCommand(argv) for argv in argvs])
+
+    def _parse_state(self, properties: dict[str, str]) -> api.ServiceState:
+        """Raises ReadError if it is unknown."""
+        unit, state = self._settings.unit, properties.get("ActiveState", "unknown")
+        if properties.get("LoadState") != "loaded":
+            raise ReadError(f"unit {unit} is {properties.get('LoadState', 'unknown')}: check `unit` in `failover`")
+        if not re.match(r"{ path=\S*keepalived ", properties.get("ExecStart", "")):  # SIGUSR1 ends most other programs
+            raise ReadError(f"unit {unit} does not run keepalived directly: check `unit` in `failover`")
+        if state not in SERVICE_STATES:
+            raise ReadError(f"unit {unit} is {state}")
+        return SERVICE_STATES[state]
+
+    async def _add_details(self, view: api.Failover, properties: dict[str, str]) -> api.Failover:
+        """Asks sudo first, because it reports a refused command to root. Raises ReadError."""
+        if time.monotonic() > self._allowed_until_s:
+            view = replace(view, forbidden=await self._commands.check_sudo(list(self._change_argvs.values())))
+            if await self._commands.check_sudo(self._read_argvs):
+                reason = "sudo does not allow reading it; `watchkeeper config roles` prints the rules"
+                return replace(view, reason=reason if view.is_running else "", forbidden=view.forbidden or reason)
+            self._allowed_until_s = 0.0 if view.forbidden else time.monotonic() + CACHE_TTL_S
+        if not view.is_running:
+            return view
+        signal, read = map(self._commands.format, self._read_argvs)
+        script = DUMP_SCRIPT.format(signal=signal, read=read, path=shlex.quote(self._settings.data_file))
+        try:
+            routers = parse_routers(await self._commands.read(["sh", "-c", script]))
+        except ValueError as problem:
+            raise ReadError(f"cannot read {self._settings.data_file}: {problem}") from None
+        if ".service" in properties.get("BindsTo", ""):  # systemd stops it together with that service
+            routers = tuple(replace(router, check_weights=(*router.check_weights, 0)) for router in routers)
+        return replace(view, routers=routers)
+
+
+PROVIDES = {"failover": Keepalived}

@@ -1,0 +1,63 @@
+"""The file that keepalived writes on SIGUSR1: its state, and the configuration that it runs with."""
+
+import re
+from contextlib import suppress
+from ipaddress import ip_interface
+
+from console import api
+
+LINE_FILTER = (
+    "^(-+<| VRRP (Instance|Sync Group)"
+    "| {3}(State|Sync group|Priority|Advert interval|Preempt|Virtual|Tracked)| {5}.+ (dev|weight)) ."
+)
+"""The only lines that leave the host. Others contain the VRRP password, and the arguments of scripts."""
+LAST_SECTION = "< Interfaces >"
+MAX_WEIGHT = 253
+ELIGIBLE_STATES = ("MASTER", "BACKUP")
+
+
+def parse_routers(text: str) -> tuple[api.VirtualRouter, ...]:
+    """The VRRP instances in the filtered file. Raises ValueError."""
+    if LAST_SECTION not in text:
+        raise ValueError("it is incomplete")
+    groups = dict(re.findall(r"^ VRRP Sync Group = (.+), .*\n((?:  .*\n)*)", text, re.MULTILINE))
+    instances = re.findall(r"^ VRRP Instance = (.+)\n((?:  .*\n)*)", text, re.MULTILINE)
+    return tuple(_parse_router(name, lines, groups) for name, lines in instances)
+
+
+def parse_addresses(words: list[str]) -> tuple[str, ...]:
+    """The IP addresses among these words, without their prefix lengths."""
+    addresses = []
+    for word in words:
+        with suppress(ValueError):
+            addresses.append(str(ip_interface(word).ip))
+    return tuple(addresses)
+
+
+def _parse_router(name: str, lines: str, groups: dict[str, str]) -> api.VirtualRouter:
+    values = dict(re.findall(r"^   (\S.*?) = (.+)", lines, re.MULTILINE))
+    with_group = lines + groups.get(values.get("Sync group", ""), "")
+    # The weight of a file is multiplied by its content, which can be any number.
+    file_weights = [weight and -MAX_WEIGHT for weight in _list_weights(with_group, "files")]
+    try:
+        interval, _, unit = values["Advert interval"].partition(" ")
+        return api.VirtualRouter(
+            name=name,
+            addresses=parse_addresses(re.findall(r"^ +(\S+)", _join_items(lines, "Virtual IP"), re.MULTILINE)),
+            router_id=int(values["Virtual Router ID"]),
+            priority=int(values["Priority"]),
+            is_eligible=values["State"] in ELIGIBLE_STATES,
+            preempts=values.get("Preempt") != "disabled",
+            check_weights=tuple(_list_weights(with_group, "(?:scripts|processes)") or file_weights),
+            interval_s=int(interval[:6]) / (1000 if unit == "milli-sec" else 1),
+        )
+    except KeyError as missing:
+        raise ValueError(f"the instance {name} has no line {missing}") from None
+
+
+def _join_items(lines: str, heading: str) -> str:
+    return "".join(re.findall(rf"^   {heading}.*\n((?:     .*\n)*)", lines, re.MULTILINE))
+
+
+def _list_weights(lines: str, kind: str) -> list[int]:
+    return [int(weight) for weight in re.findall(r" weight (-?\d{1,3})", _join_items(lines, f"Tracked {kind}"))]

@@ -1,0 +1,31 @@
+"""A simulated virtual address."""
+
+from console import api
+
+from .election import ADDRESS
+from .world import MemoryPort
+
+
+class MemoryFailover(MemoryPort):
+    """One host's part in the election."""
+
+    async def look(self, *, thorough: bool = False) -> api.Failover:
+        election = self.world.address
+        runs = self.name not in election.stopped
+        return api.Failover(
+            node=self.name,
+            state=api.ServiceState.RUNNING if runs else api.ServiceState.STOPPED,
+            starts_at_boot=runs,
+            addresses=(ADDRESS,),
+            held_addresses=(ADDRESS,) if self.name in election.find_holders() else (),
+            routers=(election.routers[self.name],) if runs else (),
+        )
+
+    async def turn(self, verb: api.Verb) -> None:
+        election = self.world.address
+        self.world.commands.append(f"{self.name}: {self.command(verb)}")
+        (election.stopped.add if verb == "stop" else election.stopped.discard)(self.name)
+        election.find_holders()
+
+    def command(self, verb: api.Verb) -> str:
+        return f"{verb} failover"

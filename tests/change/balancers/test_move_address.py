@@ -1,0 +1,115 @@
+"""`move-address`, and the findings on virtual addresses."""
+
+import asyncio
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from console.change.model.plan import PlanError, describe_refusals
+from console.cluster.assessment.next_step import suggest_next_step
+from console.cluster.snapshot import Admin, Result
+from plugins.memory import World
+from tests.change.action_cases import ActionCase, Example
+from tests.change.balancers.pair import KILLED_IN_MEMORY, make_plan, open_pair, run_action
+from tests.change.memory_session import memory_session
+
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
+Fault = Callable[[World], object]
+
+
+def configure(*names: str, **fields: object) -> Fault:
+    return lambda world: world.address.configure(*names, **fields)
+
+
+def split(world: World) -> None:
+    world.address.is_split = True
+
+
+CASE = ActionCase(
+    (
+        Example("lb1", reverse="start lb1", failover=True),
+        Example("lb1", reverse="move-address lb2", failover=True, arrange=configure(preempts=False)),
+    ),
+    (),
+    KILLED_IN_MEMORY,
+)
+
+
+@pytest.mark.parametrize("action", ["move-address", "stop", "restart"])
+@pytest.mark.parametrize(
+    ("fault", "expected"),
+    [
+        (configure("lb2", is_eligible=False), "on lb2: fault"),
+        (lambda world: world.address.stopped.add("lb2"), "run `start lb2` first"),
+        (lambda world: world.kill("lb2"), "lb2 can serve the clients: no, down"),
+        (lambda world: world.balancers["lb1"].admin_states.update({("web", "app2"): Admin.MAINT}), "`maint app2`"),
+        (lambda world: (lb := world.balancers["lb2"]).weights.update(dict.fromkeys(lb.weights, 0)), "no server of app"),
+        (split, "lb1 and lb2 (expected: exactly one)"),
+    ],
+)
+async def test_the_other_host_is_checked(tmp_path: Path, action: str, fault: Fault, expected: str) -> None:
+    async with open_pair(tmp_path) as (session, world):
+        fault(world)
+        assert expected in describe_refusals((await make_plan(session, action, "lb1")).refusals)
+
+
+async def test_the_plan_announces_broken_requests(tmp_path: Path) -> None:
+    async with open_pair(tmp_path) as (session, _):
+        plan = await make_plan(session, "move-address", "lb1")
+        assert (plan.confirm_text, "requests in flight break" in plan.impact.summary) == ("lb1", True)
+        assert not (await make_plan(session, "move-address", "lb2")).steps
+
+
+@pytest.mark.parametrize(("target", "expected"), [("lb1", "add `failover`"), ("app1", "no load balancer 'app1'")])
+async def test_a_wrong_target_gives_no_plan(tmp_path: Path, target: str, expected: str) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        with pytest.raises(PlanError, match=expected):
+            session.make_plan("move-address", target)
+
+
+@pytest.mark.parametrize(
+    "fault", [lambda world: world.kill("lb1"), lambda world: world.address.stopped.update(world.balancers)]
+)
+async def test_the_next_step_ends_the_outage(tmp_path: Path, fault: Fault) -> None:
+    async with open_pair(tmp_path) as (session, world):
+        fault(world)
+        await asyncio.sleep(8)
+        snapshot = session.snapshot
+        assert snapshot.service.requests.result is Result.NO
+        assert snapshot.findings[0].code in ("address-holder-down", "address-without-holder")
+        step = suggest_next_step(snapshot.findings[0], snapshot)
+        await run_action(session, step.action, step.target)
+        assert world.is_up(*world.address.find_holders())
+        assert not session.snapshot.service.requests.failing
+
+
+@pytest.mark.parametrize(
+    ("fault", "expected"),
+    [
+        (configure(check_weights=(-51,)), ""),
+        (configure(check_weights=(51,)), ""),
+        (configure(preempts=False), ""),
+        (split, "lb1 and lb2 have 192.0.2.100 at the same time"),
+        (configure("lb2", is_eligible=False), "lb2 cannot take over"),
+        (configure(check_weights=()), "lb1 and lb2 keep it if the load balancer stops"),
+        (configure(check_weights=(-100,), preempts=False), "no effect with nopreempt"),
+        (configure(check_weights=(2,)), "falls only to 150, not below 102"),
+        (configure("lb2", router_id=52), "router IDs differ"),
+        (configure("lb2", addresses=("192.0.2.7",)), "not in the configuration of memory on lb2"),
+    ],
+)
+async def test_findings(tmp_path: Path, fault: Fault, expected: str) -> None:
+    async with open_pair(tmp_path) as (session, world):
+        fault(world)
+        await asyncio.sleep(8)
+        assert [expected in finding.message for finding in session.snapshot.findings] == [True] * bool(expected)
+
+
+async def test_reads_from_before_and_after_a_move_raise_no_alarm(tmp_path: Path) -> None:
+    async with open_pair(tmp_path) as (session, world):
+        for priority in (200, 100) * 2:
+            world.address.configure("lb2", priority=priority)
+            for _ in range(10):
+                await asyncio.sleep(0.5)
+                assert not session.snapshot.findings

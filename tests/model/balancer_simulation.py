@@ -1,0 +1,113 @@
+"""Applies a plan for a load balancer, and the rollback from each point, and checks what clients get in every state."""
+
+from msgspec.structs import replace
+
+from console.change.balancers.operations import ControlFailover, ReloadBalancer, RestorePools
+from console.change.model.operation import Operation, Wait
+from console.change.model.plan import Plan
+from console.change.model.proof import Proof
+from console.change.nodes.operations import ControlService, Resize
+from console.cluster.analysis.whatif import Grade
+from console.cluster.snapshot import ServiceState, Snapshot
+from console.cluster.snapshot.failover import Failover
+from console.cluster.snapshot.inspection import Inspection, InspectionRequest, Topic
+from plugins.memory.election import ADDRESS, ROUTER
+from tests.model.balancers import Site, hand_over, list_holders, to_pools
+from tests.model.operations import Violation, parse_number, require
+from tests.model.pictures import NOW_S, OLD_S, USUAL_CPUS, picture
+
+
+def make_snapshot(site: Site) -> Snapshot:
+    base, balancers, nodes, inspections = picture(to_pools(site)), [], [], []
+    for number, (host, balancer) in enumerate(zip(site.hosts, base.balancers, strict=True)):
+        name, node = balancer.name, base.nodes[0]
+        state = {"off": ServiceState.STOPPED, "unknown": ServiceState.UNKNOWN}.get(host.vrrp, ServiceState.RUNNING)
+        router = replace(ROUTER, priority=200 - number, is_eligible=host.vrrp != "fault", preempts=site.preempts)
+        failover = Failover(
+            node=name,
+            state=state,
+            starts_at_boot=state is ServiceState.RUNNING,
+            addresses=(ADDRESS,),
+            held_addresses=(ADDRESS,) * (host.vrrp == "holder"),
+            routers=(router,) * (state is ServiceState.RUNNING),
+            age_s=NOW_S,
+        )
+        service = ServiceState.RUNNING if host.up else ServiceState.STOPPED
+        size = replace(node.size, cpus=dict(site.cpus).get(name, USUAL_CPUS))
+        balancers.append(replace(balancer, failover=failover, process_id=host.process))
+        nodes.append(replace(node, name=name, roles=("balancer",), service=service, size=size))
+        inspections.append(
+            Inspection(request=InspectionRequest(Topic.RELOAD, name), problem="error" * (not host.valid))
+        )
+    return replace(base, balancers=tuple(balancers), nodes=tuple(nodes), inspections=tuple(inspections))
+
+
+class BalancerSimulation:
+    """Has the results of `Simulation`."""
+
+    stops_writes = False
+
+    def __init__(self, initial: Site, plan: Plan) -> None:
+        self.steps = self.rollback_steps = 0
+        self._initial, self._plan, self._target = initial, plan, parse_number(plan.target)
+        holders = list_holders(initial)
+        self._served = len(holders) == 1 and holders[0].up
+        self._closed = self._served and holders[0].closed
+
+    def find_violation(self) -> str:
+        site = self._initial
+        for number, step in enumerate(self._plan.steps, 1):
+            try:
+                self._prove(step.precondition, site)
+                before, site = site, self._apply(site, step.op)
+                self._prove(step.proof, site)
+                self.steps += 1
+                for failed in (before, site):
+                    self._roll_back(failed, number)
+            except Violation as violation:
+                return f"step {number} ({step.description}) or its rollback: {violation}"
+        return ""
+
+    def _prove(self, proof: Proof | None, site: Site) -> None:
+        if proof and self._served:  # the start of one host does not repair every outage
+            result = proof.evaluate(make_snapshot(site), OLD_S)
+            require(result.holds, f"its proof or precondition cannot hold: {result.message}")
+
+    def _roll_back(self, site: Site, last: int) -> None:
+        for step in reversed(self._plan.steps[:last]):
+            site = self._apply(site, step.undo or Wait())
+            self.rollback_steps += 1
+
+    def _apply(self, site: Site, operation: Operation) -> Site:
+        own = site.hosts[self._target]
+        match operation:
+            case ControlService(verb=verb) if own.up != (verb == "start"):
+                return self._change(site, up=not own.up, closed=False, process=own.process + 1)
+            case ControlFailover(verb="stop"):
+                return self._change(site, vrrp="off")
+            case ControlFailover(preparation=preparation) if own.vrrp == "off":
+                return self._change(self._apply(site, preparation or Wait()), vrrp="standby")
+            case RestorePools(source=source, closed=closed):
+                require(own.up, "a stopped load balancer is changed")
+                return self._change(
+                    site, closed=site.hosts[parse_number(source)].closed if source else own.closed or bool(closed)
+                )
+            case ReloadBalancer(closed=closed):
+                require(own.valid and bool(closed) == own.closed, "a broken file is loaded, or maintenance ends")
+                if self._plan.impact.grade is Grade.SAFE or not hand_over(self._initial, self._target):
+                    self._change(site, closed=False)  # this moment may only be announced if it cannot be avoided
+                return self._change(site, process=own.process + 1)
+            case Resize(node=node, size=size):
+                require(not own.up, f"{node} is resized while it runs")
+                return replace(site, cpus=((node, size.cpus),))
+        return site
+
+    def _change(self, site: Site, **changes: object) -> Site:
+        hosts = [replace(host, **changes) if number == self._target else host for number, host in enumerate(site.hosts)]
+        able = [number for number, host in enumerate(hosts) if host.vrrp in ("holder", "standby")]
+        winner = min(able, key=lambda number: site.preempts or hosts[number].vrrp != "holder", default=None)
+        for number in able:
+            hosts[number] = replace(hosts[number], vrrp="holder" if number == winner else "standby")
+        require(not self._served or (able and hosts[winner].up), "outage: no running load balancer has the address")
+        require(not self._closed or hosts[winner].closed, "a server in maintenance gets clients")
+        return replace(site, hosts=tuple(hosts))

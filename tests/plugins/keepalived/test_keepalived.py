@@ -1,0 +1,91 @@
+"""The plugin's scripts in a real shell, on a file that keepalived 2.2.7 has written; systemctl and ip are replaced."""
+
+import os
+from collections.abc import Sequence
+from pathlib import Path
+
+import pytest
+
+from console import api
+from plugins._shared.host.local import LocalShell
+from plugins.keepalived import Keepalived
+
+DATA = Path(__file__).with_name("keepalived.data").read_text()
+UNIT = "LoadState=loaded\nActiveState=active\nUnitFileState=enabled\nExecStart={ path=/usr/sbin/keepalived ; }\n"
+
+
+class Host(LocalShell):
+    """Keeps everything that leaves the host."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder, self.output = folder, ""
+        dump = "echo >>signals; cp source new; mv new data"
+        self.write("systemctl", f'#!/bin/sh\ncd {folder}; if [ "$1" = show ]; then cat unit; else {dump}; fi')
+        self.write("ip", "#!/bin/sh\necho '2: e0    inet 192.0.2.100/24 scope global secondary e0'")
+        for name, text in (("unit", UNIT), ("source", DATA), ("signals", "")):
+            self.write(name, text)
+
+    def write(self, name: str, text: str) -> None:
+        (self.folder / name).write_text(text)
+        (self.folder / name).chmod(0o700)
+
+    def on(self, host: str) -> "Host":
+        return self
+
+    async def run(self, argv: Sequence[str], **options: float) -> api.Completed:
+        result = await super().run(["env", f"PATH={self.folder}:{os.defpath}", *argv], **options)
+        self.output += result.stdout + result.stderr
+        return result
+
+    def make_plugin(self, **settings: object) -> Keepalived:
+        defaults = {"addresses": ["192.0.2.100/24", "2001:DB8::1"], "data_file": str(self.folder / "data")}
+        return Keepalived(Keepalived.Settings(**defaults | settings, sudo=False), api.Context(name="lb1", shells=self))
+
+
+async def test_the_routers_are_read(tmp_path: Path) -> None:
+    view = await Host(tmp_path).make_plugin().look()
+    assert (view.describe(), view.starts_at_boot) == ("holds 192.0.2.100", True)
+    front, grouped, _ = view.routers
+    assert front == api.VirtualRouter(
+        name="front", addresses=view.addresses, router_id=51, priority=150, preempts=False, check_weights=(-20, 0, 5)
+    )
+    assert (grouped.preempts, grouped.check_weights, grouped.interval_s) == (True, (0,), 0.5)
+
+
+@pytest.mark.parametrize("password", ["vrrp4711", "State x", "a dev b", "weight 1"])
+async def test_the_password_stays_on_the_host(tmp_path: Path, password: str) -> None:
+    host = Host(tmp_path)
+    host.write("source", DATA.replace("vrrp4711", password))
+    assert (await host.make_plugin().look()).routers
+    assert [text for text in (password, "Password", "secret") if text in host.output] == []
+
+
+async def test_only_a_thorough_read_sends_another_signal(tmp_path: Path) -> None:
+    plugin = (host := Host(tmp_path)).make_plugin()
+    await plugin.look()
+    host.write("source", DATA.replace("State = BACKUP", "State = FAULT"))
+    assert [(await plugin.look(thorough=flag)).can_hold("192.0.2.100") for flag in (False, True)] == [True, False]
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "expected"),
+    [
+        ("unit", UNIT.replace("keepalived", "haproxy"), "does not run keepalived"),
+        ("unit", "LoadState=not-found\n", "check `unit`"),
+        ("source", DATA[:1500], "incomplete"),
+        ("source", DATA.replace("Router ID", "Router"), "has no line 'Virtual Router ID'"),
+    ],
+    ids=["other program", "no unit", "cut", "other format"],
+)
+async def test_what_cannot_be_read_is_no_standby(tmp_path: Path, file: str, text: str, expected: str) -> None:
+    host = Host(tmp_path)
+    host.write(file, text)
+    view = await host.make_plugin().look()
+    assert (expected in view.reason, view.routers) == (True, ())
+    assert bool((tmp_path / "signals").read_text()) == (file == "source")
+
+
+@pytest.mark.parametrize("settings", [{"addresses": []}, {"addresses": ["www"]}, {"unit": "-x"}, {"data_file": "a b"}])
+def test_bad_settings_are_refused(tmp_path: Path, settings: dict[str, object]) -> None:
+    with pytest.raises(ValueError, match="expected"):
+        Host(tmp_path).make_plugin(**settings)
