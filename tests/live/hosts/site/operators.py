@@ -2,11 +2,11 @@
 
 import asyncio
 import compileall
-import hashlib
 import json
 import os
 import signal
 import sysconfig
+import uuid
 from asyncio.subprocess import PIPE, Process
 from dataclasses import dataclass, field
 from functools import cache
@@ -101,7 +101,7 @@ class Operator:
 @cache
 def _install(checkout: Path, shared: Path) -> str:
     """Copy a checkout and the libraries of this environment to the bastion; returns the folder of the command."""
-    name = hashlib.sha256(bytes(checkout)).hexdigest()[:8]
+    name = uuid.uuid4().hex[:8]  # another process may be running its own copy
     if not (shared / "libraries").exists():
         link_folder(Path(sysconfig.get_path("purelib")), shared / "libraries")
     for part in ("console", "plugins", "themes"):
