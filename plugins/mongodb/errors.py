@@ -67,7 +67,8 @@ def classify_connection_error(error: BaseException, timeout_s: float) -> tuple[H
         return Health.DOWN, Reason("connection closed", ReasonCode.CONNECTION_CLOSED)
     if _is_timeout(error) or "timed out" in text or "timeout" in text:
         return Health.UNKNOWN, describe_timeout(timeout_s)
-    return Health.UNKNOWN, f"cannot query the member: {get_error_message(error).split(', Timeout')[0]}"
+    problem = f"cannot query the member: {get_error_message(error).split(', Timeout')[0]}"
+    return Health.UNKNOWN, Reason(problem, ReasonCode.NO_ANSWER) if "[errno " in text else problem
 
 
 def _describe_tls_error(text: str) -> str:

@@ -131,7 +131,7 @@ def to_request_error(error: Exception, host: str) -> RequestError:
             case ConnectionError():
                 return RequestError(Reason("connection closed", ReasonCode.CONNECTION_CLOSED))
             case OSError() if cause.strerror:
-                return RequestError(f"cannot connect: {cause.strerror}", Health.UNKNOWN)
+                return RequestError(Reason(f"cannot connect: {cause.strerror}", ReasonCode.NO_ANSWER), Health.UNKNOWN)
     return RequestError(f"request failed: {type(error).__name__}", Health.UNKNOWN)
 
 

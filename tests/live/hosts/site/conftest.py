@@ -10,9 +10,9 @@ from tests.live.hosts.lab import Lab
 from tests.live.hosts.site.site import DIRECTORY_VARIABLE, Site, find_missing_requirement
 
 
-@pytest.fixture(scope="package")
+@pytest.fixture(scope="module")
 def site_hosts(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Lab]:
-    """Booted once for all tests of this folder, unless a site is running already."""
+    """Booted once for the tests of a file, unless a site is running already."""
     if requirement := find_missing_requirement():
         pytest.skip(requirement)
     if running := os.environ.get(DIRECTORY_VARIABLE):

@@ -10,7 +10,7 @@ import pytest
 from tests.live.hosts.layout import BASTION, HOSTS
 from tests.live.hosts.site.clusterfile import make_cluster_file
 from tests.live.hosts.site.files import LOG_PATH
-from tests.live.hosts.site.follower import follow_status
+from tests.live.hosts.site.follower import State, follow_status
 from tests.live.hosts.site.operators import CLUSTER_FILE
 from tests.live.hosts.site.site import Site
 
@@ -37,6 +37,11 @@ def drop_ssh_packets(site: Site) -> Iterator[None]:
 
 async def test_config_test_proposes_the_tunnel(site: Site) -> None:
     await site.prepare()
+    # Some firewalls reject packets instead of dropping them.
+    site.lab.run(BASTION.name, "nft", "add rule inet site output ip daddr { app1, db1 } accept")
+    for name in ("app1", "db1"):
+        rule = "ip saddr bastion tcp dport != 22 reject with icmp admin-prohibited"
+        site.lab.run(name, "nft", f"table ip site {{ chain input {{ type filter hook input priority 0; {rule}; }}; }}")
     site.alice.write(CLUSTER_FILE, make_cluster_file(site.layout, tunnel=False))
     output, _ = await asyncio.gather(site.alice.call("config", "test", "--json"), site.bob.succeed("config", "test"))
     row = json.loads(output.stdout.splitlines()[-1])
@@ -56,6 +61,17 @@ async def test_nothing_is_down_while_the_tunnel_is_lost(site: Site) -> None:
         site.lab.run("app2", "systemctl", "stop", "nginx")
         site.lab.run("db3", "systemctl", "kill", "--signal=KILL", "mongod")
         await follower.wait_for(lambda state: state.down == ["app2", "db3"])
+
+
+async def test_silent_hosts_do_not_hide_the_others(site: Site) -> None:
+    await site.prepare()
+    secondary = next(name for name, state in site.database.read_states().items() if state == "SECONDARY")
+    with site.lab.blackhole("app1", 22), site.lab.blackhole(secondary, 22):
+        status = await site.alice.read_json("status")
+        await site.alice.run_action("maint", "app1")
+    state = State.from_status(status)
+    assert (state.verdict, state.down, state.unknown) == ("DEGRADED", [], ["app1", secondary])
+    assert [probe["result"] for probe in status["probes"]] == ["yes"]
 
 
 async def test_logs_finds_the_log_file_of_a_member(site: Site) -> None:
