@@ -111,7 +111,7 @@ class HAProxy(ServerCommands):
 
     async def check_configuration(self) -> None:
         await self._persistence.check()
-        self._config_due_s = float("-inf")  # it has probably been edited
+        self._config_due_s = float("-inf")
 
     async def find_old_workers(self, addresses: Sequence[str]) -> OldWorkers:
         try:

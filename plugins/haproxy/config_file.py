@@ -127,6 +127,7 @@ class ConfigPersistence:
         if self._file is None:
             raise Refused(f"cannot test haproxy.cfg: {self._refusal}")
         await self._file.check()
+        await self.read(CHECK_TIMEOUT_S)  # it has probably been edited
 
     async def list_permissions(self) -> tuple[Permission, ...]:
         """The lines for sudoers to write the file, if it is accessible."""

@@ -7,10 +7,13 @@ from ipaddress import ip_interface
 from console import api
 
 LINE_FILTER = (
-    "^(-+<| VRRP (Instance|Sync Group)"
-    "| {3}(State|Sync group|Priority|Advert interval|Preempt|Virtual|Tracked)| {5}.+ (dev|weight)) ."
+    "^((-+<| VRRP (Instance|Sync Group)"
+    "| {3}(State|Sync group|Priority|Advert interval|Preempt|Virtual|Tracked)| {5}.+ (dev|weight)) .)"
 )
-"""The only lines that leave the host. Others contain the VRRP password, and the arguments of scripts."""
+"""The only lines that leave the host. Others contain the VRRP password, and the arguments of scripts.
+
+sudo compares arguments joined by spaces; because of the outer parentheses, no part of this is a valid pattern.
+"""
 LAST_SECTION = "< Interfaces >"
 MAX_WEIGHT = 253
 ELIGIBLE_STATES = ("MASTER", "BACKUP")

@@ -37,7 +37,7 @@ def make_withdraw_steps(snapshot: Snapshot, own: Failover, *, loses_pools: bool 
         op=ControlFailover(name, "stop"),
         precondition=OthersCanServe(name),
         proof=HasFailover(name, runs=False),
-        undo_note=f"{name} did not serve clients before; `start {name}` puts it back",
+        undo_note=f"none, because {name} did not serve clients before; `start {name}` puts it back",
     )
     if not own.is_running or find_balancer(snapshot, name).health is not Health.UP:
         return (step,)
@@ -80,7 +80,7 @@ def make_return_steps(snapshot: Snapshot, own: Failover, restore: RestorePools |
         op=ControlFailover(name, "start"),
         precondition=steps[0].proof if steps else None,
         proof=HasFailover(name, runs=True),
-        undo_note="no other host would take its addresses",
+        undo_note="none, because no other host would take its addresses",
         timeout_s=RESTORE_TIMEOUT_S + election_s,
         stable_for_s=election_s,
         stops_rollback=True,
@@ -115,7 +115,8 @@ def assess_absence(snapshot: Snapshot, own: Failover) -> Impact:
 
 def list_notes(own: Failover) -> Iterator[str]:
     if own.held_addresses:
-        yield f"All open connections to {join_names(own.held_addresses)} break. New ones fail for up to about 1 s."
+        gap_s = max((1.0, *(router.interval_s for router in own.routers)))
+        yield f"All open connections to {join_names(own.held_addresses)} break. New ones fail for about {gap_s:g} s."
         if preempts(own):
             yield f"When {own.title} starts again, it takes the address back: connections break a second time."
     if own.is_running and not own.starts_at_boot:

@@ -75,7 +75,7 @@ def _protect_closed_servers(snapshot: Snapshot, plan: Plan, restore: RestorePool
             impact=handover.assess_absence(snapshot, own),
             fingerprint=handover.make_fingerprint(snapshot, name),
             notes=(
-                f"The address moves so that no request reaches {servers}. To avoid that, {fix}.",
+                f"The address moves so that no request reaches {servers}. To avoid the move, {fix}.",
                 *handover.list_notes(own),
             ),
         )

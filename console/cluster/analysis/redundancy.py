@@ -75,8 +75,7 @@ class Redundancy(Quorum, kw_only=True, tag="Standing"):
 
 def measure_tolerance(snapshot: Snapshot) -> FaultTolerance:
     """How many load balancers, servers and members may be lost, one at a time; 0 if unknown."""
-    up = (balancer for balancer in snapshot.balancers if balancer.health is Health.UP and balancer.accepts_clients)
-    balancers = sum(b.failover is None or all(map(b.failover.can_hold, b.failover.addresses)) for b in up)
+    balancers = sum(balancer.health is Health.UP and balancer.can_take_over for balancer in snapshot.balancers)
     return FaultTolerance(
         balancers=max(0, balancers - 1),
         app_servers=max(0, count_serving(snapshot) - 1),
@@ -115,7 +114,7 @@ def count_serving(snapshot: Snapshot, without: str = "") -> int:
     """Serving application servers, in the backend that has fewest; when the failure domain `without` is lost."""
     lost = {balancer.name for balancer in snapshot.balancers if without and balancer.domain == without}
     if without:  # a load balancer that takes no clients cannot replace a lost one
-        lost |= {balancer.name for balancer in snapshot.balancers if not balancer.accepts_clients}
+        lost |= {balancer.name for balancer in snapshot.balancers if not balancer.can_take_over}
     left = (count for (balancer, _), count in count_by_backend(snapshot, without).items() if balancer not in lost)
     return min(left, default=0)
 

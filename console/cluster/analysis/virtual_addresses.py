@@ -1,7 +1,7 @@
 """Which hosts hold each virtual address, and which could take it."""
 
 from console.cluster.base.immutable import Immutable
-from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot import Health, Snapshot
 from console.cluster.snapshot.failover import Failover
 
 HANDOVER_S = 1.0
@@ -55,6 +55,14 @@ def list_lost_addresses(snapshot: Snapshot) -> list[VirtualAddress]:
         return len(shared.hosts) > 1 or len(snapshot.balancers) == 1
 
     return [shared for shared in list_virtual_addresses(snapshot) if is_lost(shared)]
+
+
+def list_dead_holders(snapshot: Snapshot) -> list[Failover]:
+    """The holders whose load balancer is down. A planned stop can be seen earlier than the move before it."""
+    activity = snapshot.lease.activity if snapshot.lease else None
+    planned = activity.target if activity and activity.effect.stops_service else ""
+    down = (b.failover for b in snapshot.balancers if b.health is Health.DOWN and b.name != planned)
+    return [host for host in down if host and host.held_addresses]
 
 
 def is_withdrawn(snapshot: Snapshot, name: str) -> bool:

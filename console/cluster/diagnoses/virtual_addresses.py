@@ -2,7 +2,12 @@
 
 from collections.abc import Iterator
 
-from console.cluster.analysis.virtual_addresses import VirtualAddress, list_lost_addresses, list_virtual_addresses
+from console.cluster.analysis.virtual_addresses import (
+    VirtualAddress,
+    list_dead_holders,
+    list_lost_addresses,
+    list_virtual_addresses,
+)
 from console.cluster.base.freshness import is_unread
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, warning
 from console.cluster.snapshot import Finding, Health, ServiceState, Snapshot
@@ -50,13 +55,11 @@ def detect_several_holders(snapshot: Snapshot) -> Iterator[Finding]:
 def detect_holder_down(snapshot: Snapshot) -> Iterator[Finding]:
     """A host has a virtual address, but its load balancer is down."""
     up = {balancer.name for balancer in snapshot.balancers if balancer.health is Health.UP}
-    for balancer in snapshot.balancers:
-        name, held = balancer.name, balancer.failover.held_addresses if balancer.failover else ()
-        if held and balancer.health is Health.DOWN:
-            addresses = list_virtual_addresses(snapshot, name)
-            can_move = all(any(host.node in up for host in shared.list_candidates(name)) for shared in addresses)
-            text = f"{name} holds {join_names(held)}, but its load balancer is down."
-            yield critical(name, text, f"move-address {name}" if can_move else f"start {name}")
+    for holder in list_dead_holders(snapshot):
+        name, addresses = holder.node, list_virtual_addresses(snapshot, holder.node)
+        can_move = all(any(host.node in up for host in shared.list_candidates(name)) for shared in addresses)
+        text = f"{name} holds {join_names(holder.held_addresses)}, but its load balancer is down."
+        yield critical(name, text, f"move-address {name}" if can_move else f"start {name}")
 
 
 @diagnosis(

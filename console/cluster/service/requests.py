@@ -5,7 +5,12 @@ from collections.abc import Iterable, Iterator
 from msgspec.structs import replace
 
 from console.cluster.analysis.serving import count_by_backend, group_by_backend, group_by_state
-from console.cluster.analysis.virtual_addresses import is_withdrawn, list_lost_addresses, list_virtual_addresses
+from console.cluster.analysis.virtual_addresses import (
+    is_withdrawn,
+    list_dead_holders,
+    list_lost_addresses,
+    list_virtual_addresses,
+)
 from console.cluster.base.freshness import NOT_READ_YET, is_unread
 from console.cluster.service.meter import MIN_REQUESTS
 from console.cluster.service.visibility import is_console_cut_off, is_console_impaired
@@ -80,7 +85,7 @@ def _judge_states(snapshot: Snapshot) -> Iterator[Answer]:
 
 
 def _judge_addresses(snapshot: Snapshot) -> Iterator[Answer]:
-    addresses, down = list_virtual_addresses(snapshot), {b.name for b in snapshot.balancers if b.health is Health.DOWN}
+    addresses, down = list_virtual_addresses(snapshot), {host.node for host in list_dead_holders(snapshot)}
     dead = [shared for shared in addresses if shared.holders and down.issuperset(shared.holders)]
     if failing := [shared.address for shared in (*list_lost_addresses(snapshot), *dead)]:
         result = Result.NO if len(failing) == len(addresses) else Result.PARTLY

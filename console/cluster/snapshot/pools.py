@@ -237,5 +237,11 @@ class Balancer(Immutable, kw_only=True):
         """It is not known to be down, or to have a closed or full frontend."""
         return self.health is not Health.DOWN and not any(route.blocked for route in self.facts.frontends)
 
+    @property
+    def can_take_over(self) -> bool:
+        """It accepts clients, and its host has or would take their virtual addresses."""
+        host = self.failover
+        return self.accepts_clients and (host is None or all(map(host.can_hold, host.addresses)))
+
     def find_backend(self, backend: str) -> Backend | None:
         return next((pool for pool in self.pools if pool.name == backend), None)
