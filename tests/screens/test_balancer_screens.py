@@ -32,7 +32,9 @@ def make_session(snapshot: Snapshot, stopped: str = "") -> StillSession:
         snapshot = with_balancer(snapshot, name, failover=host, reason="connection refused" * (name == stopped))
     nodes = tuple(replace(node, has_service=True, service=ServiceState.RUNNING) for node in snapshot.nodes)
     inspection = Inspection(request=InspectionRequest(Topic.RELOAD, "lb1"), age_s=0.5)
-    session = StillSession(judge_snapshot(with_node_stopped(replace(snapshot, nodes=nodes, inspections=(inspection,)), stopped)))
+    session = StillSession(
+        judge_snapshot(with_node_stopped(replace(snapshot, nodes=nodes, inspections=(inspection,)), stopped))
+    )
     plugin = Keepalived(Keepalived.Settings(addresses=[ADDRESS]), Context(name="lb1", shells=session.plugins.shells))
     session.plugins = replace(session.plugins, failovers={"lb1": plugin})
     return session

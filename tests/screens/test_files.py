@@ -1,6 +1,7 @@
 """`screenshots/` holds exactly the files that the tests compare."""
 
 from tests.screens import (
+    test_balancer_screens,
     test_connections_screens,
     test_detail_screens,
     test_fleet_screens,
@@ -17,6 +18,7 @@ from tests.screens import (
 from tests.screens.approved import SCREENSHOTS, list_files
 
 CASES = (
+    *test_balancer_screens.SCREENS,
     *test_connections_screens.SCREENS,
     *test_detail_screens.SCREENS,
     *test_detail_screens.TOLD,

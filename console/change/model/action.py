@@ -179,7 +179,11 @@ class Action(Immutable, kw_only=True):
 
     def list_parameters(self, snapshot: Snapshot, target: str) -> tuple[Parameter, ...]:
         """The parameters that apply to this target."""
-        roles = {"app": snapshot.app_server(target), "replica_set": snapshot.member(target)}
+        roles = {
+            "app": snapshot.app_server(target),
+            "replica_set": snapshot.member(target),
+            "balancer": snapshot.balancer(target),
+        }
         of_tier = (p for p in self.parameters if p.tier is None or roles.get(p.tier) or not any(roles.values()))
         return tuple(p for p in of_tier if p.applies_to(snapshot, target))
 

@@ -35,6 +35,8 @@ class MaintenanceMixin:
             case api.Topic.COMPATIBILITY:
                 await self._access.require_privilege("", "setFeatureCompatibilityVersion")
                 return api.Inspection(request=request)
+            case _:
+                raise api.Refused(f"{request.topic} does not apply to a member")
 
     async def move_data(self, member: str, directory: api.DataDirectory, *, back: bool) -> None:
         await change_directory(self._access.get_host(member), directory, "move_back" if back else "move_aside")

@@ -4,15 +4,19 @@ import asyncio
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack
 from pathlib import Path
+from types import SimpleNamespace
 
 import httpx
 import pytest
 
+from console.change.balancers.operations import ReloadBalancer
 from console.cluster.snapshot import Admin, Health
 from console.contract.behaviour import poll_until
+from console.ports.instances import PluginInstances
 from console.ports.plugins import Context
 from console.ports.protocols import Completed, Refused, Unclear
 from plugins._shared.host.local import LocalShell
+from plugins.command import CommandService
 from plugins.nginx import Nginx
 from tests.contract.balancers import answering
 from tests.contract.nginx_process import NginxProcess, installed, nginx_process, nodes_at
@@ -222,3 +226,16 @@ def nine(nginx: Nginx) -> str:
     """The address of app9."""
     [line] = [line for line in nginx._nodes if line.name == "app9"]
     return f"{line.address}:{line.port}"
+
+
+async def test_a_reload_loads_only_valid_files(nginx: Nginx, running: NginxProcess) -> None:
+    settings = CommandService.Settings(state=["true"], reload=[*running.settings.program, "-s", "reload"])
+    service = CommandService(settings, Context(name="lb1", shells=SimpleNamespace(on=lambda _: LocalShell())))
+    plugins = PluginInstances(balancers={"lb1": nginx}, services={"lb1": service}, hosts={})
+    before, text = await nginx.look(), (path := running.folder / "nginx.conf").read_text()
+    path.write_text(f"{text}\nsever;")
+    with pytest.raises(Refused, match="sever"):
+        await ReloadBalancer("lb1", ()).apply(plugins)
+    path.write_text(text)
+    await ReloadBalancer("lb1", ()).apply(plugins)
+    assert (await nginx.look()).facts.worker_id not in (None, before.facts.worker_id)
