@@ -10,6 +10,7 @@ from msgspec.structs import replace
 from console.change.engine.run import Confirmation, Run
 from console.change.journal import find_run
 from console.change.model.events import Outcome
+from console.change.model.operation import Wait
 from console.change.model.plan import Check, Plan, PlanError, describe_refusals
 from console.change.planning.planner import find_reversal
 from console.change.runbook.approval import request_approval
@@ -165,6 +166,11 @@ class StageRunner:
             yield RunbookEvent(kind="plan", task=task, plan=plan, message=message)
             if plan.refusals and not resume_id:
                 raise StageError(describe_refusals(plan.refusals))
+            if not resume_id and not task.stage.without_lease and _only_ends_own_hold(plan, self._session.snapshot):
+                confirmation = Confirmation(self._progress.reason, plan.confirm_text, plan_hash=plan.hash)
+                async for event in self._follow_change(task, target, self._session.start(plan, confirmation)):
+                    yield event
+                return
             choices: tuple[Choice, ...] = ("again", *self._choices)
             question = StageQuestion(kind="plan", task=task, message=plan.title, plan=plan, choices=choices)
             answer = _raise_if_ended(task, await QuestionWatch(self._context, task).ask(question))
@@ -175,8 +181,16 @@ class StageRunner:
             yield event
         await self._compare_after_waiting(task, answer.confirmation)
         confirmation = replace(answer.confirmation, without_lease=task.stage.without_lease, is_drill=task.stage.measure)
-        run = self.current_run = self._start(plan, resume_id, undo_id, confirmation)
-        await self._record_start(task, target, plan, run, is_new=not resume_id)
+        run = self._start(plan, resume_id, undo_id, confirmation)
+        async for event in self._follow_change(task, target, run, is_new=not resume_id):
+            yield event
+
+    async def _follow_change(
+        self, task: Task, target: str, run: Run, *, is_new: bool = True
+    ) -> AsyncIterator[RunbookEvent]:
+        """Record a change that has just started, and wait for its end. Raises StageError."""
+        self.current_run = run
+        await self._record_start(task, target, run.plan, run, is_new=is_new)
         async for run_event in run.follow():
             yield RunbookEvent(kind="event", task=task, run_event=run_event)
         outcome = await run.wait()
@@ -230,6 +244,12 @@ class StageRunner:
         approver = await request_approval(store, f"{id}/{task.key}", title, reason, lambda: self.cancelled)
         await self._context.record(STAGE_APPROVED, stage=task.key, by=approver)
         yield RunbookEvent(kind="approval", task=task, message=f"approved by {approver}")
+
+
+def _only_ends_own_hold(plan: Plan, snapshot: Snapshot) -> bool:
+    """A reboot or a reload has already done the work, so there is no change to confirm or approve."""
+    only_waits = all(isinstance(step.op, Wait) for step in plan.steps)
+    return plan.effect.returns_to_service and only_waits and not plan.held_by and snapshot.expired_lease is None
 
 
 def _raise_if_ended(task: Task, answer: Answer) -> Answer:

@@ -184,3 +184,18 @@ async def test_a_rollback_starts_the_node_that_is_still_stopped(tmp_path: Path) 
             "app1: systemctl stop app1",
             "app1: systemctl start app1",
         ], "a node that is in service again is left alone"
+
+
+async def test_the_stop_of_a_rebooted_member_ends_without_a_question(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        asked: list[str] = []
+
+        def patch(task: Task) -> bool:
+            asked.append(task.key)
+            if task.key == "5/db2/2":
+                reboot(world, "db2")
+            return task.target != "db3"
+
+        await followed(await begun(session, Says(patch)))
+        assert asked[-3:] == ["5/db2/1", "5/db2/2", "5/db3/1"]
+        assert not (await session.refresh()).holds
