@@ -239,8 +239,8 @@ class Session:
         return self.plan_on_snapshot(self.snapshot, action, target, parameters or {})
 
     def forget_lost_drain(self, plan: "Plan") -> None:
-        """If a server to make ready is in service already, forget a drain that it lost in a reload."""
-        if plan.effect is Effect.READY and not plan.steps and not plan.refusals:
+        """A read-only session cannot run `ready`, so its plan is enough to forget a drain that a reload has reset."""
+        if self.read_only and plan.effect is Effect.READY and not any(step.command for step in plan.steps):
             self.watch.forget_lost_state(plan.target)
 
     def start(self, plan: "Plan", confirmation: "Confirmation") -> "Run":
@@ -352,6 +352,7 @@ class Session:
     async def _join_team(self) -> AsyncIterator[None]:
         """Follow the runs of other operators, and share those of this journal."""
         self.team = TeamBoard(lambda: self.lease_store, self._state_dir)
+        self.team.on_server_ready = self.watch.forget_lost_state
         async with self.team.keep_reading(lambda: 2 * self.watch.metrics_interval_s), AsyncExitStack() as stack:
             if self.journal:
                 from console.change.team.sharing import WorkSharing

@@ -25,9 +25,11 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     entries = [pool.locate_entry(entry) for entry in server.entries]
     persist_steps = persist.make_steps(snapshot, entries, parameters, lambda line, _: line.ready if line else None)
     step = make_step(server)
-    if step is None and snapshot.find_hold(target):  # a reload has made it ready
+    hold = snapshot.find_hold(target)
+    if step is None and (hold or any(entry.lost for entry in server.entries)):  # a reload has made it ready
+        result = "end its hold" if hold else "record that it stays in service"
         proof = HasAdminState(tuple((entry, Admin.READY) for entry in entries))
-        step = make_wait_step(f"check that {target} is ready, and end its hold", proof, 15.0)
+        step = make_wait_step(f"check that {target} is ready, and {result}", proof, 15.0)
     return Plan(
         title=f"Make {target} ready",
         checks=(

@@ -13,6 +13,7 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot.activity import Effect
 from console.ports.protocols import KeepsDocuments, Refused, SharedDocument
 from console.ports.team.summaries import (
     FileSummary,
@@ -54,6 +55,8 @@ class TeamBoard:
         self.console_id = compute_digest(os.fsencode(f"{os.uname().nodename} {state_dir}"))[:16]
         self.problem = ""
         """Why the last read has failed."""
+        self.on_server_ready: Callable[[str], None] = lambda server: None
+        """Called for each server that another console has made ready since the previous read."""
         self._get_store = get_store
         self._entries: dict[str, Entry] = {}
         """Replaced, never changed: other threads read it."""
@@ -125,6 +128,9 @@ class TeamBoard:
                 self.problem = str(error) or type(error).__name__
                 raise
             entries = {d.key: _make_entry(d) for d in documents if d.key in WORK_KEYS or d.key in FILE_KEYS}
+            if self._read_s > float("-inf") and (ready := _collect_ready_runs(entries)):
+                for _, server in ready - _collect_ready_runs(self._entries):
+                    self.on_server_ready(server)
             self._entries = entries if fully else self._entries | entries
             self._read_s, self.problem = started_s, ""
             self._fully_read_s = started_s if fully else self._fully_read_s
@@ -189,6 +195,14 @@ class TeamBoard:
 
         key = min(WORK_KEYS if isinstance(summary, SharedWork) else FILE_KEYS, key=rank)
         return key, self._entries[key].revision if key in self._entries else 0
+
+
+def _collect_ready_runs(entries: dict[str, Entry]) -> set[tuple[str, str]]:
+    """Id and target of each run that has made a server ready."""
+    lines = (
+        line for entry in entries.values() if isinstance(entry.summary, SharedWork) for line in entry.summary.lines
+    )
+    return {(line.run, line.target) for line in lines if line.effect == Effect.READY and line.outcome == "done"}
 
 
 def _make_entry(document: SharedDocument) -> Entry:

@@ -263,8 +263,8 @@ async def test_a_drain_that_a_reload_forgot_is_let_be_by_making_it_ready(tmp_pat
         assert [f.fix for f in (await session.refresh()).findings if f.code == "drain-lost"] == ["drain app2"]
         plan = session.make_plan("ready", "app2")
         assert [f.code for f in session.snapshot.findings if f.code == "drain-lost"] == ["drain-lost"]
-        assert plan.steps == ()
-        session.forget_lost_drain(plan)  # as the screen of this plan does, which has nothing to start
+        assert [step.command for step in plan.steps] == [""]
+        assert await finished(session.start(plan, YES)) is Outcome.DONE
         assert not [f for f in (await session.refresh()).findings if f.code == "drain-lost"]
 
 

@@ -105,3 +105,29 @@ async def test_a_lost_drain_ends_in_every_console(tmp_path: Path, reloaded: tupl
         await run(ann, "ready", "app2")
         await asyncio.sleep(10)
         assert not [finding for finding in bob.snapshot.findings if finding.subject == "app2"]
+
+
+async def test_a_lost_drain_without_a_hold_ends_in_every_console(tmp_path: Path) -> None:
+    async def is_reported(session: Session) -> bool:
+        return "drain-lost" in [finding.code for finding in (await session.refresh()).findings]
+
+    async with (
+        memory_session(tmp_path / "a", name="w") as (ann, world),
+        memory_session(tmp_path, name="w", read_only=True) as (bob, _),
+    ):
+
+        async def lose_drain() -> None:
+            await ann.make_plan("drain", "app2").steps[0].op.apply(ann.plugins)
+            await asyncio.sleep(5)
+            for balancer in ("lb1", "lb2"):
+                world.reload(balancer)
+            assert (await is_reported(ann), await is_reported(bob), bob.snapshot.holds) == (True, True, ())
+
+        await lose_drain()
+        assert ann.make_plan("ready", "app2").steps, "the console only runs a plan with steps"
+        await run(ann, "ready", "app2")
+        assert (await is_reported(ann), await is_reported(bob)) == (False, False)
+        await lose_drain()
+        for session in (ann, bob):
+            session.forget_lost_drain(session.make_plan("ready", "app2"))
+        assert (await is_reported(ann), await is_reported(bob)) == (True, False)
