@@ -35,6 +35,7 @@ NEXT_FIELD_HELP = "Go to the next field or button; in a field also with Down"
 PREVIOUS_FIELD_HELP = "Go to the previous field or button; in a field also with Up"
 PERIOD_HELP = "Change the period of the charts: 15 minutes, 1, 6 or 24 hours, 7 days"
 REPLAY_HELP = "Show the cluster at that time, from the recording"
+LAST_EVENT_HELP = "Replay the newest event of this screen"
 BACK_HELP = "Return to the previous screen"
 CANCEL_HELP = "Close without changing anything"
 
@@ -81,6 +82,7 @@ COMMANDS = (
     Command("dashboard.run", "R", "run", "Show the running change", "app.progress"),
     Command("dashboard.pause", "p", "pause", "Pause or resume live updates", "app.pause", False),
     Command("dashboard.period", "z", "chart period", PERIOD_HELP, "app.chart_period", False),
+    Command("dashboard.replay", "v", "last event", LAST_EVENT_HELP, "screen.replay", False),
     Command("dashboard.clear", "escape", "clear", "Clear filters and marks", "screen.clear", False),
     Command(
         "view.filter",
@@ -134,6 +136,7 @@ COMMANDS = (
     Command("detail.raw", "y", "raw", RAW_HELP, "screen.open_page('raw')"),
     Command("detail.logs", "l", "logs", LOGS_HELP, "screen.open_page('logs')"),
     Command("detail.period", "z", "period", PERIOD_HELP, "app.chart_period"),
+    Command("detail.replay", "p,v", "last event", LAST_EVENT_HELP, "screen.replay", False),
     Command("detail.back", "escape", "back", BACK_HELP, "screen.back"),
     Command("raw.search", "slash", "search", "Search for text", "screen.search"),
     Command("raw.next", "n", "next match", "Go to the next match", "screen.go_to_match(1)"),
@@ -262,6 +265,7 @@ COMMANDS = (
     Command("replay.seek", "at", "go to", "Type a time: 03:10, 2026-11-23T03:10, -10m, +2h", "app.replay_seek"),
     Command("replay.export", "s", "export", "Save a period as a file for `watchkeeper replay`", "app.replay_export"),
     Command("replay.live", "B", "back to live", "End the replay", "app.replay_end"),
+    Command("text.replay", "p", "replay", REPLAY_HELP, "screen.replay"),
     Command("text.back", "escape", "back", BACK_HELP, "screen.back"),
     Command("question.back", "escape", "back", CANCEL_HELP, "screen.back"),
     Command("table.up", "up", "up", "Go to the row above, or to the table above", "move(-1)", False),

@@ -55,8 +55,6 @@ class Feed:
         self.events = EventLog(MAX_EVENTS)
         """Newest first."""
         self.snapshot: Snapshot | None = None
-        self.recording_since: datetime | None = None
-        """When recording of events began; earlier ones are only in the journal."""
         self.is_recording = True
         """Whether changes are recorded as events; False during the first read of all sources."""
         self.paused = False
@@ -148,7 +146,6 @@ class Feed:
 
     def start_recording(self) -> None:
         self.is_recording = True
-        self.recording_since = self.snapshot.at if self.snapshot else None
 
     def attach_session(self, session: "Session") -> None:
         """Set the session, and show its snapshot."""

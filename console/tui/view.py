@@ -93,6 +93,8 @@ class View(Screen[ScreenResultType]):
     def action_replay(self) -> None:
         if at := self.selected_time:
             self.post_message(self.ReplayRequested(at))
+        else:
+            self.notify("There is no event to replay here. For any time, type :replay 03:10")
 
     def action_toggle_problems(self) -> None:
         """Show only rows with problems, or all rows again, in all tables, including those hidden for lack of room."""

@@ -120,3 +120,22 @@ async def test_an_own_key_stays_valid_if_replay_has_it_as_its_default(tmp_path: 
     async with opened(StillSession(make_snapshot(0)), tmp_path) as pilot:
         await press(pilot, "z")
         assert isinstance(pilot.app.screen, ActionMenu)
+
+
+async def test_details_and_the_dashboard_replay_their_event(tmp_path: Path) -> None:
+    record_failover(tmp_path)
+    session = StillSession(make_snapshot(295))
+    async with opened(session, tmp_path) as pilot:
+        app = get_console(pilot)
+        await press(pilot, "v")
+        assert "no event to replay" in take_notices(app)
+        session.picture = make_snapshot(300)
+        app.live_feed.refresh()
+        await press(pilot, "v")
+        assert "REPLAY 2026-11-23 03:05:00" in shown(pilot, "header")
+        await press(pilot, ">", "e", *"/db1 failed", "enter", "enter")
+        assert (app.screen.key_scope, "p replay" in shown(pilot, "keys")) == ("text", True)
+        await press(pilot, "p")
+        assert "REPLAY 2026-11-23 03:05:00" in shown(pilot, "header")
+        await press(pilot, "B", "tab", "tab", "enter", "p")
+        assert "REPLAY 2026-11-23 03:05:00" in shown(pilot, "header")

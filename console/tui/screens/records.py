@@ -69,7 +69,7 @@ class RecordsScreen(View[None]):
         """Open the complete record."""
         if record := self._records.get(self.query_one(Table).selected_key or ""):
             draw = partial(draw_sections, present_record(record))
-            self.app.push_screen(TextScreen(f"Record {record.seq}", draw, self._feed, self.clipboard_text))
+            self.app.push_screen(TextScreen(f"Record {record.seq}", draw, self._feed, self.clipboard_text, record.at))
 
     def on_table_opened(self) -> None:
         """Open the record on a second click."""

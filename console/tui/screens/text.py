@@ -1,6 +1,7 @@
 """Screens with text only: pages, help, questions, and the notice that the terminal is too small."""
 
 from collections.abc import Callable
+from datetime import datetime
 from functools import cache
 
 from textual.app import ComposeResult
@@ -58,12 +59,15 @@ class TextScreen(View[None]):
     BINDINGS = make_bindings("text", "view")
     key_scope = "text"
 
-    def __init__(self, title: str, draw: DrawFunction, feed: Feed, clipboard_text: str = "") -> None:
+    def __init__(
+        self, title: str, draw: DrawFunction, feed: Feed, clipboard_text: str = "", at: datetime | None = None
+    ) -> None:
         super().__init__()
         self._heading = title
         self._draw = draw
         self._feed = feed
         self._clipboard_text = clipboard_text
+        self._at = at
 
     def compose(self) -> ComposeResult:
         from console.tui.screens.title import compose_header  # here, to show the first frame earlier
@@ -80,6 +84,14 @@ class TextScreen(View[None]):
     def clipboard_text(self) -> str:
         """The given text, or the title."""
         return self._clipboard_text or self._heading
+
+    @property
+    def selected_time(self) -> datetime | None:
+        return self._at
+
+    def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
+        """Only a page about the past has a replay."""
+        return self.selected_time is not None if action == "replay" else super().check_action(action, parameters)
 
 
 class HelpScreen(TextScreen):

@@ -89,7 +89,9 @@ class TimelineScreen(ListView[Incident]):
             sections += [Section("events", present_events(incident))] if incident.entries else []
             text = "\n".join([incident.title, *(f"{row.label}  {row.value}" for _, rows in sections for row in rows)])
             self.app.push_screen(
-                TextScreen(incident.title, lambda width: draw_sections(sections, width), self._feed, text)
+                TextScreen(
+                    incident.title, lambda width: draw_sections(sections, width), self._feed, text, self.selected_time
+                )
             )
 
     @property

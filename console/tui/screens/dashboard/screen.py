@@ -4,6 +4,7 @@ The first frame appears before the first snapshot, so widgets and modules for a 
 """
 
 from contextlib import suppress
+from datetime import datetime
 from typing import TYPE_CHECKING, ClassVar
 
 from textual.app import ComposeResult
@@ -97,6 +98,10 @@ class Dashboard(NodesView):
         if action == "reverse":
             return self._feed.reversal is not None
         return super().check_action(action, parameters)
+
+    @property
+    def selected_time(self) -> datetime | None:
+        return next((at for at, _ in self._feed.events), None)
 
     async def _show(self, snapshot: "Snapshot") -> None:
         from console.tui.screens.dashboard.tables import TABLE_BUILDERS

@@ -1,7 +1,7 @@
 """The details of one server, balancer, member or node: facts, charts, events and changes."""
 
 import asyncio
-from datetime import timedelta
+from datetime import datetime, timedelta
 from itertools import zip_longest
 from pathlib import Path
 
@@ -93,6 +93,10 @@ class DetailScreen(View[None]):
     def clipboard_text(self) -> str:
         """The name of the row."""
         return self._node_name
+
+    @property
+    def selected_time(self) -> datetime | None:
+        return next((at for at, _ in self._feed.events.list_for_node(self._node_name)), None)
 
     def _show(self, _: Snapshot) -> None:
         redraw_blocks(self, "facts", "changed", "done")
