@@ -1,11 +1,11 @@
 """What is stored about the past of one cluster: its recording, and what operators did."""
 
 import re
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 from console.change.journal import JournalError
-from console.change.journal.history import read_timeline
+from console.change.journal.history import read_timeline_since
 from console.cluster.base.immutable import Immutable
 from console.cluster.base.times import format_time
 from console.cluster.events.timeline_entry import TimelineEntry
@@ -38,12 +38,16 @@ class Archive(Immutable):
         recording = Recording(path)
         return cls(recording, recording.read_info().cluster)
 
-    def read_actions(self) -> tuple[tuple[TimelineEntry, ...], list[str]]:
-        """What operators did, oldest first, and the problem if that is unknown. Raises RecordingError."""
+    def read_actions(self, start: datetime | None = None) -> tuple[tuple[TimelineEntry, ...], list[str]]:
+        """What operators did, oldest first, and the problem if that is unknown. Raises RecordingError.
+
+        The entries reach back at least to `start`, by default to the start of the recording.
+        """
         if self.state_dir is None:
             return tuple(self.recording.read_actions()), []
+        start = start or min((period.start for period in self.recording.list_periods()), default=datetime.now(UTC))
         try:
-            return read_timeline(None, self.state_dir, self.cluster), []
+            return read_timeline_since(self.state_dir, self.cluster, start), []
         except JournalError as error:
             return (), [f"The actions of operators are missing. {error}"]
 
@@ -51,7 +55,7 @@ class Archive(Immutable):
         """Write a period to a new file; return a summary, and what is missing. Raises RecordingError."""
         if end < start:
             raise RecordingError(f"The period ends at {format_time(end)}, before its start at {format_time(start)}")
-        actions, problems = self.read_actions()
+        actions, problems = self.read_actions(start)
         export_period(self.recording, target, start, end, actions)
         copy = Recording(target)
         periods = copy.list_periods()

@@ -10,6 +10,7 @@ from console.cluster.history.samples import Sample
 from console.cluster.history.series import Series, make_cluster_series
 from console.cluster.incidents.incident import Incident, Level, describe_interruptions, format_length
 from console.cluster.incidents.naming import join_subjects
+from console.cluster.incidents.timeline import build_timeline
 from console.cluster.text import clean
 from console.presentation.incidents import describe_length
 from console.presentation.rows import Row, Section
@@ -47,7 +48,9 @@ def read_report(archive: Archive, incident: Incident, now: datetime) -> Incident
         ["The servers reported this afterwards: no console observed its start"] * incident.is_remembered,
     )
     try:
-        notes += archive.read_actions()[1]
+        entries, problems = archive.read_actions(start)  # the timeline has only the newest ones
+        incident = next((row for row in build_timeline([incident], entries) if row.id == incident.id), incident)
+        notes += problems
         if archive.recording.exists():
             samples = archive.recording.read_samples(start, end)
             notes += shorten_damage(archive.recording.find_damage(start, end))

@@ -1,13 +1,17 @@
 """Journal records as timeline entries."""
 
 from collections.abc import Iterable, Iterator
+from datetime import datetime
 from pathlib import Path
 
 from console.change.journal import Journal, PastChange, Record, list_past_changes, read_newest_records
+from console.change.journal.past_changes import MAX_RECORDS
 from console.cluster.events.timeline_entry import TimelineEntry
 from console.cluster.snapshot.activity import Activity
 from console.cluster.text import clean
 
+EARLIER_RECORDS = 500
+"""A run may have begun before a period, and the records of a takeover have the earlier times of their origin."""
 STATE_LABELS = {
     "plan.confirmed": "started",
     "plan.resumed": "resumed",
@@ -36,6 +40,16 @@ DETAIL_KEYS: tuple[str, ...] = ("title", "does", "seen", "says", "answer")
 def read_timeline(journal: Journal | None, folder: Path, cluster: str) -> tuple[TimelineEntry, ...]:
     """Entries for the newest records of a cluster, oldest first. Raises JournalError."""
     return tuple(to_timeline_entries(read_newest_records(journal, folder, cluster), cluster))
+
+
+def read_timeline_since(folder: Path, cluster: str, start: datetime) -> tuple[TimelineEntry, ...]:
+    """The same for all records from a time on, and some before it. Raises JournalError."""
+    count = MAX_RECORDS
+    while len(records := read_newest_records(None, folder, cluster, count)) >= count:
+        if all(record.at < start for record in records[:EARLIER_RECORDS]):
+            break
+        count *= 2
+    return tuple(to_timeline_entries(records, cluster))
 
 
 def to_timeline_entries(records: Iterable[Record], cluster: str) -> Iterator[TimelineEntry]:

@@ -66,14 +66,14 @@ def read_recent_changes(journal: Journal | None, folder: Path, cluster: str, tar
     return list_changes_to(read_newest_records(journal, folder, cluster), cluster, target)
 
 
-def read_newest_records(journal: Journal | None, folder: Path, cluster: str) -> list[Record]:
+def read_newest_records(journal: Journal | None, folder: Path, cluster: str, count: int = MAX_RECORDS) -> list[Record]:
     """The newest records in order; without an open journal its file is read. Raises JournalError."""
     if journal is not None:
-        return list(journal.read_newest(MAX_RECORDS))
+        return list(journal.read_newest(count))
     if not (folder / JOURNAL_FILE).exists():
         return []
     with closing(Journal.open(folder, cluster, read_only=True)) as opened:
-        return list(opened.read_newest(MAX_RECORDS))
+        return list(opened.read_newest(count))
 
 
 def list_changes_to(records: Iterable[Record], cluster: str, target: str) -> tuple[PastChange, ...]:
