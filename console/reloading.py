@@ -117,7 +117,7 @@ class FileReloader:
                 return host
             if self.findings:
                 raise ClusterFileError(self.findings[0].message)
-            node = draft_node(file, role, resolved, domain, spare=True)
+            node = draft_node(file, role, resolved, domain)
             self.new_nodes[node.name] = node
             try:
                 if not await self._apply(self._stored):
@@ -148,7 +148,7 @@ class FileReloader:
         nodes = {name: node for name, node in self.new_nodes.items() if name not in listed}
         file = stored
         for node in nodes.values():
-            file = ClusterFile.decode(append_node(file.text, node.lines), file.path, file.plugins)
+            file = ClusterFile.decode(append_node(file.text, node.spare_lines), file.path, file.plugins)
         if file.table != self._session.file.table and (self._is_busy or not await self._switch(file)):
             return False
         for name in listed & self.new_nodes.keys():

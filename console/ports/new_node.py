@@ -66,7 +66,7 @@ async def _resolve_in_cluster(file: ClusterFile, shells: Shells | None, host: st
     return ""
 
 
-def draft_node(file: ClusterFile, role: str, text: str, domain: str, *, spare: bool) -> NewNode:
+def draft_node(file: ClusterFile, role: str, text: str, domain: str) -> NewNode:
     """The table for a host, with the settings that all other nodes of its role have. Raises ClusterFileError."""
     name, host, port = parse_host(text)
     nodes = file.table.nodes
@@ -85,7 +85,7 @@ def draft_node(file: ClusterFile, role: str, text: str, domain: str, *, spare: b
         settings["ssh"] = file.shell_names.get(neighbours[0].name, "") if file.table.shell else None
     settings["port"] = port or settings.get("port")
     table: dict[str, Any] = {"name": name, "address": host, "roles": [role]}
-    table |= {key: value for key, value in (("domain", domain), ("spare", spare)) if value}
+    table |= {"domain": domain} if domain else {}
     for key, value in settings.items():
         if value is not None and (key == "ssh" or (value or None) != (getattr(defaults, key) or None)):
             table[key] = value

@@ -47,7 +47,7 @@ def present_new_node(plan: Plan) -> list[Section]:
     """The lines for a target that is not in the cluster file."""
     if (node := plan.new_node) is None:
         return []
-    text = f"Will be added to {node.path} before step 1:"
+    text = f"Will be added to {node.path} before step 1, as a spare until the run is done:"
     if node.write_problem:
         text = f"{node.path} is not changed, because {node.write_problem}. Have its owner add:"
     return [Section("Cluster file", [Row("", text, details=[Row("", line) for line in node.lines.splitlines()])])]

@@ -86,3 +86,31 @@ async def test_an_unusable_host_is_refused(tmp_path: Path, host: str) -> None:
         with pytest.raises(ClusterFileError, match=r"expected|already"):
             await plan_host(session, host=host)
         assert not session.reloader.new_nodes
+
+
+async def test_an_added_server_that_a_reload_removes_is_reported(tmp_path: Path) -> None:
+    async with open_without_spares(tmp_path) as session:
+        assert await run_plan(session, await plan_host(session, "add-server", "app4=app4")) is Outcome.DONE
+        await session.reloader.reload()
+        for balancer in ("lb1", "lb2"):
+            world("growing").reload(balancer)
+        assert ("server-not-in-pool", "app4") in [(f.code, f.subject) for f in (await session.refresh()).findings]
+
+
+async def test_an_added_member_that_fails_is_reported(tmp_path: Path) -> None:
+    async with open_without_spares(tmp_path) as session:
+        assert await run_plan(session, await plan_host(session)) is Outcome.DONE
+        world("growing").kill("db4")
+        await asyncio.sleep(15)
+        assert ("member-down", "db4") in [(finding.code, finding.subject) for finding in session.snapshot.findings]
+
+
+async def test_a_host_stays_a_spare_until_its_run_is_done(tmp_path: Path) -> None:
+    async with open_without_spares(tmp_path) as session:
+        run = session.start(await plan_host(session, "add-server", "app4=app4"), Confirmation("growth"))
+        async for event in run.follow():
+            if event.step:
+                run.stop("a test")
+        assert session.file.path.read_text().endswith("spare = true\n")
+        assert await session.resume(run.id, Confirmation("growth")).wait() is Outcome.DONE
+        assert "spare" not in session.file.path.read_text()

@@ -55,3 +55,13 @@ def test_rules_are_printed_for_a_group(tmp_path: Path) -> None:
     rules = [line for line in roles(tmp_path, "--group", "operators").output.splitlines() if "NOPASSWD" in line]
     assert {rule.split()[0] for rule in rules} == {"%operators"}
     assert roles(tmp_path / "other", "--group", "a b;").exit_code == 2
+
+
+def test_a_host_is_added_at_the_plain_prompt(tmp_path: Path, site_file: Path) -> None:
+    typed = (
+        "plan add-server app4=app4\nadd-secondary db4=db4 --domain rack-d --reason growth --confirm db4\nmembers db4\n"
+    )
+    code, output, errors = watchkeeper(tmp_path, "--plain", typed=typed)
+    assert code == 0, errors
+    assert "SECONDARY" in output.splitlines()[-1]
+    assert ('"db4"' in site_file.read_text(), '"app4"' in site_file.read_text()) == (True, False)

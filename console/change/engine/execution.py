@@ -9,7 +9,7 @@ from console.change.engine.cluster_lock import ClusterLock
 from console.change.engine.holds import record_holds
 from console.change.engine.interrupted import check_resumed_run, check_rollback
 from console.change.engine.live_cluster import LiveCluster
-from console.change.engine.new_node import save_new_node
+from console.change.engine.new_node import save_joined_node, save_new_node
 from console.change.engine.preflight import check_new_run
 from console.change.engine.run import Run, RunRefused
 from console.change.engine.step_runner import CHECK_CLUSTER_HINT, StepRunner
@@ -55,6 +55,8 @@ async def _execute_with_lock(run: Run, mode: RunMode, cluster: LiveCluster) -> t
                 outcome, message = await runner.run(step)
         if outcome is Outcome.DONE:
             message += await record_holds(run, cluster, lock, rolled_back=mode is RunMode.ROLL_BACK)
+            if mode is not RunMode.ROLL_BACK:
+                message += await save_joined_node(run)
     except (RunRefused, PlanError, TakenOver) as refusal:
         outcome, message = Outcome.REFUSED, str(refusal)
     except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001 - a bug must not leave a run without an end

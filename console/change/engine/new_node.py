@@ -17,7 +17,17 @@ async def save_new_node(run: Run, cluster: LiveCluster) -> None:
     detail = {"says": f"add {node.name} to {node.path}", "lines": node.lines}
     await cluster.journal.append("file.edit", target=node.name, reason=run.confirmation.reason, detail=detail)
     try:
-        await asyncio.to_thread(save_node, node)
+        await asyncio.to_thread(save_node, node, spare=True)
     except ClusterFileError as error:
         raise RunRefused(str(error)) from None
     await run.emit(EventKind.PROVED, None, f"{node.name} was added to {node.path}")
+
+
+async def save_joined_node(run: Run) -> str:
+    """Remove `spare` after the last step, so that a loss of the node is reported; return what to add to the outcome."""
+    if (node := run.plan.new_node) and not node.write_problem:
+        try:
+            await asyncio.to_thread(save_node, node)
+        except ClusterFileError as error:
+            return f"; delete `spare = true` for {node.name} in the cluster file ({error})"
+    return ""

@@ -29,7 +29,7 @@ def adopt(member: str, domain: str, yes: bool) -> None:
     matches = [address for address in unlisted if host in (address, split(address)[0])]
     if len(matches) != 1:
         raise UsageError(f"Cannot adopt '{host}'; members missing in the cluster file: {', '.join(unlisted) or 'none'}")
-    node = draft_node(file, "member", f"{name}{equals}{matches[0]}", domain, spare=False)
+    node = draft_node(file, "member", f"{name}{equals}{matches[0]}", domain)
     echo(node.lines.rstrip())
     if problem := "this session is read-only" if settings.read_only else node.write_problem:
         echo(f"{node.path} was not changed, because {problem}: add these lines to it", err=True)

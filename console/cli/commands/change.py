@@ -282,7 +282,8 @@ async def _run(
         started = session.start(plan, confirmation)
         exit_code = await follow_run(started, as_json)
         if (node := plan.new_node) and node.write_problem and started.outcome is not Outcome.REFUSED:
-            echo(f"{node.path} was not changed, because {node.write_problem}. Add:\n{node.lines}", err=True)
+            lines = node.lines if started.outcome is Outcome.DONE else node.spare_lines
+            echo(f"{node.path} was not changed, because {node.write_problem}. Add:\n{lines}", err=True)
         if watch_after_s and session.assess_last_change() is not None:
             await _watch_aftercare(session, started, as_json, watch_after_s)
         for copy in await session.sync_journal_copies():

@@ -23,10 +23,15 @@ class NewNode(Immutable, kw_only=True):
     """With a port if the operator gave one."""
     domain: str
     lines: str
-    """Its `[[nodes]]` table."""
+    """Its `[[nodes]]` table once it has joined the cluster."""
     path: str
     write_problem: str = ""
     """Why this user cannot change the file; empty if they can."""
+
+    @property
+    def spare_lines(self) -> str:
+        """Its table until then."""
+        return f"{self.lines}spare = true\n"
 
     @property
     def arguments(self) -> list[str]:
@@ -65,6 +70,19 @@ def append_node(text: str, lines: str) -> str:
     return tomlkit.dumps(document)
 
 
+def _remove_spare_setting(text: str, node: NewNode) -> str:
+    import tomlkit
+
+    newline = "\r\n" if "\r\n" in text else "\n"
+    old, new = (lines.replace("\n", newline) for lines in (node.spare_lines, node.lines))
+    if old in text:  # tomlkit would move the table to those of the other nodes
+        return text.replace(old, new)
+    document: Any = tomlkit.parse(text)
+    index = [table.get("name") for table in document["nodes"]].index(node.name)
+    del document["nodes"][index]["spare"]
+    return tomlkit.dumps(document)
+
+
 def check_writable(path: Path) -> str:
     """Why this user cannot replace the file; empty if they can."""
     file = path.resolve()
@@ -73,8 +91,8 @@ def check_writable(path: Path) -> str:
     return "" if os.access(file.parent, os.W_OK) else "you may not write to its directory"
 
 
-def save_node(node: NewNode) -> None:
-    """Add the node to the file as it is now, unless it is already there. Raises ClusterFileError."""
+def save_node(node: NewNode, *, spare: bool = False) -> None:
+    """Add the node to the file as it is now; if it is there as a spare, it can stop being one. Raises ClusterFileError."""
     path = Path(node.path).resolve()
     try:
         if problem := check_writable(path):
@@ -82,7 +100,7 @@ def save_node(node: NewNode) -> None:
         folder = os.open(path.parent, os.O_RDONLY)
         try:
             fcntl.flock(folder, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            _add_to_file(path, node)
+            _add_to_file(path, node, spare=spare)
             os.fsync(folder)
         finally:
             os.close(folder)
@@ -93,17 +111,21 @@ def save_node(node: NewNode) -> None:
         raise ClusterFileError(f"Cannot add {node.name} to {node.path}: {reason}") from None
 
 
-def _add_to_file(path: Path, node: NewNode) -> None:
+def _add_to_file(path: Path, node: NewNode, *, spare: bool) -> None:
     content = read_limited(path, MAX_FILE_BYTES)
     listed, [table] = parse_toml(decode_text(content)).get("nodes", []), parse_toml(node.lines)["nodes"]
     if not isinstance(listed, list):
         raise TextError("its `nodes` are not a list of tables")
-    if table in listed:
+    is_spare = {**table, "spare": True} in listed
+    if table in listed or (spare and is_spare):
         return
-    if any(isinstance(other, dict) and other.get("name") == node.name for other in listed):
+    if not is_spare and any(isinstance(other, dict) and other.get("name") == node.name for other in listed):
         raise ValueError("it now has another node with this name")
     mark, encoding = next((pair for pair in BYTE_ORDER_MARKS if content.startswith(pair[0])), (b"", "utf-8"))
-    text = append_node(content.removeprefix(mark).decode(encoding, "surrogateescape"), node.lines)
+    text = content.removeprefix(mark).decode(encoding, "surrogateescape")
+    text = (
+        _remove_spare_setting(text, node) if is_spare else append_node(text, node.spare_lines if spare else node.lines)
+    )
     _replace_file(path, mark + text.encode(encoding, "surrogateescape"))
 
 

@@ -126,7 +126,7 @@ class AdoptionDialog(HostDialog):
 
     def _draft_node(self) -> NewNode:
         host = f"{self._values['name']}={self._address}"
-        return draft_node(self._session.file, "member", host, self._values["domain"], spare=False)
+        return draft_node(self._session.file, "member", host, self._values["domain"])
 
     def _draw_details(self, width: int) -> list[Content]:
         try:

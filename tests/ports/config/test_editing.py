@@ -29,7 +29,7 @@ service = { plugin = "systemd", unit = "mongod" }
 
 
 def draft(path: Path, host: str = "db4") -> NewNode:
-    return draft_node(ClusterFile.read(path, PluginLoader(())), "member", host, "", spare=False)
+    return draft_node(ClusterFile.read(path, PluginLoader(())), "member", host, "")
 
 
 @pytest.fixture
@@ -66,8 +66,9 @@ def test_every_byte_the_mode_and_a_link_are_kept(path: Path, content: bytes) -> 
     link = path.with_name("link.toml")
     link.symlink_to(path)
     node = draft(link)
-    save_node(node)
-    save_node(node)
+    for spare in (True, True, False, False):
+        save_node(node, spare=spare)
+        assert ClusterFile.read(path, PluginLoader(())).table.nodes[-1].spare is spare
     assert path.read_bytes().startswith(content)
     assert (path.stat().st_mode & 0o777, link.is_symlink()) == (0o664, True)
     assert [node.name for node in ClusterFile.read(path, PluginLoader(())).table.nodes] == ["db1", "db2", "db4"]
@@ -75,7 +76,10 @@ def test_every_byte_the_mode_and_a_link_are_kept(path: Path, content: bytes) -> 
 
 def test_a_list_of_inline_tables_keeps_its_comments(path: Path) -> None:
     path.write_text('name = "shop"\nnodes = [\n  { name = "db1", address = "db1" },  # the old one\n]\n')
-    save_node(draft(path))
+    node = draft(path)
+    save_node(node, spare=True)
+    save_node(node)
+    assert "spare" not in path.read_text()
     assert "},  # the old one\n" in path.read_text()
     assert tomllib.loads(path.read_text())["nodes"][1]["name"] == "db4"
 
