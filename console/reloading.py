@@ -49,6 +49,7 @@ class FileReloader:
         """The version in use, without the new nodes."""
         self.applied_nodes: dict[str, NewNode] = {}
         """The new nodes in use; a withdrawn one stays until the next check."""
+        self._recording_settings = session.file.table.recording
         self._pauses = 0
         self._lock = asyncio.Lock()
         self._former_plugins: list[tuple[float, PluginInstances]] = []
@@ -93,6 +94,8 @@ class FileReloader:
                     until = "it is restarted, because the name of the cluster has changed"
                 elif not await self._apply(stored) and stored is not self._stored:
                     until = "its running change or runbook has ended"
+                elif stored.table.recording != self._recording_settings:
+                    until = "it is restarted, but only for [recording]"
                 self.findings = tuple(report_cluster_file_changed(cluster, stored.path, until)) if until else ()
             except Exception as error:  # noqa: BLE001 - a plugin may raise anything; the former version still works
                 problem = hide_secrets(str(error)) if isinstance(error, ClusterFileError) else describe_error(error)
@@ -115,7 +118,7 @@ class FileReloader:
                 return name
             if not (resolved := await resolve_host(file, self._session.plugins.shells, role, host)):
                 return host
-            if self.findings:
+            if self.findings and await asyncio.to_thread(self._stored.has_changed):
                 raise ClusterFileError(self.findings[0].message)
             node = draft_node(file, role, resolved, domain)
             self.new_nodes[node.name] = node

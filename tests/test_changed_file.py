@@ -80,3 +80,22 @@ async def test_a_broken_file_leaves_the_former_one_in_use(tmp_path: Path, old: s
         session.file.path.write_text(TEXT)
         await asyncio.sleep(10)
         assert finding not in session.snapshot.findings
+
+
+async def test_new_settings_of_the_recording_ask_for_a_restart(tmp_path: Path) -> None:
+    async with open_without_spares(tmp_path) as session:
+        session.file.path.write_text(TEXT.replace("rack-a", "rack-z") + "[recording]\nconsole = false\n")
+        await until_reported(session, reported=True)
+        assert session.snapshot.nodes[0].domain == "rack-z"
+        assert await session.reloader.propose_node("member", "db4=db4") == "db4"
+
+
+async def test_inspections_and_shared_runs_continue_with_the_new_plugins(tmp_path: Path) -> None:
+    async with open_without_spares(tmp_path) as session:
+        session.file.path.write_text(TEXT.replace("rack-a", "rack-z"))
+        await asyncio.sleep(30)
+        session.make_plan("resync", "db3")
+        run = session.start(session.make_plan("drain", "app2"), Confirmation("a test"))
+        assert await run.wait() is Outcome.DONE
+        assert [inspection.problem for inspection in session.snapshot.inspections] == [""]
+        assert session.team.find_work(run.id)

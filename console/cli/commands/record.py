@@ -16,6 +16,7 @@ from console.ports.system.coarse_loop import CoarseEventLoop
 from console.recording.database import RecordingError
 from console.recording.notifications import IncidentNotifier, make_receiver
 from console.recording.recorder import Recorder
+from console.reloading import FileReloader
 from console.session import Session
 
 METRICS_HOST, METRICS_PORT = "127.0.0.1", 9478
@@ -102,7 +103,7 @@ async def _record(file: ClusterFile, address: tuple[str, int] | None, write_prob
         await session.refresh()
         _log(f"recording {session.cluster} to {recorder.recording.path}")
         await _check_lease_access(session)
-        stack.callback(asyncio.create_task(_log_problems(recorder)).cancel)
+        stack.callback(asyncio.create_task(_log_problems(recorder, session.reloader)).cancel)
         with suppress(TimeoutError):
             async with asyncio.timeout(seconds), aclosing(session.follow()) as snapshots:
                 async for _ in snapshots:
@@ -121,13 +122,16 @@ async def _check_lease_access(session: Session) -> None:
             )
 
 
-async def _log_problems(recorder: Recorder) -> None:
-    logged = ""
+async def _log_problems(recorder: Recorder, reloader: FileReloader) -> None:
+    logged = logged_for_file = ""
     while True:
         await asyncio.sleep(PROBLEM_INTERVAL_S)
         if recorder.problem != logged:
             logged = recorder.problem
             _log(logged or "recording continues")
+        if (problem := " ".join(finding.message for finding in reloader.findings)) != logged_for_file:
+            logged_for_file = problem
+            _log(problem or "the current cluster file is in use")
 
 
 def _log(message: str) -> None:
