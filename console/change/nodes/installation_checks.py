@@ -11,22 +11,47 @@ from console.cluster.base.freshness import NOT_READ_YET
 from console.cluster.snapshot import Admin, Health, Snapshot
 from console.cluster.snapshot.activity import Effect
 from console.cluster.snapshot.installation import Installation, ItemKind
+from console.ports.instances import PluginInstances
+from console.ports.protocols import DescribesApplication
 
+NO_SHELL = "the cluster file gives no SSH access to it"
 EXPECTED = "the same on all servers"
 JOINING_EFFECTS = (Effect.READY, Effect.ADD, Effect.START)
 
 
-def add_installation_checks(snapshot: Snapshot, plan: Plan) -> Plan:
-    """The plan with the checks for a server whose installation is read."""
-    own = snapshot.find_installation(plan.target) or Installation(node=plan.target, reason=NOT_READ_YET)
+def add_installation_checks(snapshot: Snapshot, plan: Plan, plugins: PluginInstances) -> Plan:
+    """The plan of an application server with the checks of its installation."""
+    if not plugins.installations:
+        if plan.effect is Effect.ADD and isinstance(plugins.health, DescribesApplication):
+            return replace(plan, notes=(_describe_unchecked_key(plan.target, NO_SHELL), *plan.notes))
+        return plan
+    unread = NOT_READ_YET if plan.target in plugins.installations else NO_SHELL
+    own = snapshot.find_installation(plan.target) or Installation(node=plan.target, reason=unread)
     if own.runs_tasks and any(step.op == ControlService(plan.target, "stop") for step in plan.steps):
         return replace(plan, checks=(*plan.checks, _check_other_task_servers(snapshot, plan.target)))
     if not _gives_traffic(snapshot, plan):
         return plan
     absent = [item for item in own.items if item.is_optional and not list_servers_with(snapshot, item)]
-    notes = (f"The key was not checked: no server has {item.path}." for item in absent if item.kind is ItemKind.KEY)
+    notes = [_describe_unchecked_key(own.node, reason) for reason in _list_key_problems(snapshot, own)]
     checks = _check_items(snapshot, replace(own, items=tuple(item for item in own.items if item not in absent)))
-    return replace(plan, checks=(*plan.checks, *checks), notes=(*plan.notes, *notes))
+    return replace(plan, checks=(*plan.checks, *checks), notes=(*notes, *plan.notes))
+
+
+def _describe_unchecked_key(server: str, reason: str) -> str:
+    risk = "With another key, it writes data that the other servers cannot read"
+    return f"The encryption key of {server} was NOT checked: {reason}. {risk}."
+
+
+def _list_key_problems(snapshot: Snapshot, own: Installation) -> Iterator[str]:
+    """Why a key of this server was not compared with that of another one."""
+    if own.reason and any(item.kind is ItemKind.KEY for other in snapshot.installations for item in other.items):
+        yield own.reason
+    for item in (item for item in own.items if item.kind is ItemKind.KEY):
+        servers = list_servers_with(snapshot, item)
+        if item.is_optional and not servers:
+            yield f"no server has {item.path}"
+        elif item.problem or servers == [own.node]:
+            yield item.problem or "it was not read on any other server"
 
 
 def _gives_traffic(snapshot: Snapshot, plan: Plan) -> bool:

@@ -34,8 +34,8 @@ def make_plan(
     checks = (*plan.checks, *check_capabilities(snapshot, plan, action.capabilities), *_check_common(snapshot, plan))
     plan = add_hold_warning(snapshot, replace(plan, checks=checks))
     plan = _warn_of_neighbours(snapshot, plan)
-    if plugins.installations and (node := snapshot.node(plan.target)) and "app" in node.roles:
-        plan = add_installation_checks(snapshot, plan)
+    if (node := snapshot.node(plan.target)) and "app" in node.roles:
+        plan = add_installation_checks(snapshot, plan, plugins)
     try:
         steps = tuple(replace(step, command=step.op.format_command(plugins)) for step in plan.steps)
     except Refused as refusal:

@@ -2,6 +2,7 @@
 
 import hashlib
 from pathlib import Path
+from types import SimpleNamespace
 
 import msgspec
 import pytest
@@ -66,6 +67,8 @@ async def test_other_differences_unread_files_and_the_only_task_server_warn(tmp_
     async with memory_session(tmp_path / "state", more=table) as (session, _):
         plan = session.make_plan("add-server", "app4")
         assert not plan.refusals
+        assert plan.notes[0].startswith("The encryption key of app4 was NOT checked: no such file.")
+        assert "NOT checked" not in " ".join(session.make_plan("ready", "app2").notes)
         for text in ("not checked: no such file", "config of app4: differs", "is 7.2.0, but 7.1.4"):
             assert text in warned(plan)
         assert [finding.code for finding in session.snapshot.findings].count("server-files-differ") == 2
@@ -101,3 +104,10 @@ async def test_a_wrong_setting_names_its_table(tmp_path: Path, setting: str) -> 
     with pytest.raises(ClusterFileError, match=r"\$\.application"):
         async with memory_session(tmp_path, more=f"[application]\n{setting}"):
             pass
+
+
+async def test_without_ssh_the_plan_says_that_the_key_was_not_checked(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, _):
+        health = SimpleNamespace(get_application_defaults=lambda: {"key_files": ["key"]})
+        session.plugins = msgspec.structs.replace(session.plugins, health=health)
+        assert "NOT checked: the cluster file gives no SSH" in session.make_plan("add-server", "app4").notes[0]
