@@ -81,6 +81,8 @@ class LatestObservations:
             own, new = self._by_kind[kind], other._by_kind[kind]
             is_of_node = _SOURCE_NAME_FIELDS.get(kind) == "node" or kind in (HealthView, SpareView)
             kept = own.keys() & (unchanged_nodes if is_of_node else new.keys())
+            if kind is Installation:  # these never expire, and [application] may have changed
+                kept.clear()
             self._by_kind[kind] = new | {name: own[name] for name in kept}
 
     def get_all(self, kind: type[ViewT]) -> Mapping[str, Observed[ViewT]]:

@@ -18,6 +18,7 @@ from plugins._shared.host.local import LocalShell
 from plugins.memory.nodes import MemoryShells
 from tests.change.memory_session import memory_session
 from tests.change.refusals import refusal, warned
+from tests.change.test_new_node import TEXT, open_without_spares
 from tests.cluster.pictures import calm, with_pools
 
 pytestmark = pytest.mark.real_time
@@ -111,3 +112,12 @@ async def test_without_ssh_the_plan_says_that_the_key_was_not_checked(tmp_path: 
         health = SimpleNamespace(get_application_defaults=lambda: {"key_files": ["key"]})
         session.plugins = msgspec.structs.replace(session.plugins, health=health)
         assert "NOT checked: the cluster file gives no SSH" in session.make_plan("add-server", "app4").notes[0]
+
+
+async def test_an_edited_cluster_file_ends_the_comparisons_that_it_no_longer_has(tmp_path: Path, table: str) -> None:
+    async with open_without_spares(tmp_path) as session:
+        without_app3 = "[[nodes]]".join(part for part in TEXT.split("[[nodes]]") if 'name = "app3"' not in part)
+        for text, count in ((TEXT + table, 3), (without_app3 + table, 2), (TEXT, 0)):
+            session.file.path.write_text(text)
+            await session.reloader.reload()
+            assert len(session.snapshot.installations) == count
