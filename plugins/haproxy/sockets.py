@@ -18,7 +18,7 @@ SOCKET_LEVELS = {Use.READ_ONLY: "user", Use.OPERATOR: "admin", Use.ADMINISTRATOR
 ADMIN_LEVEL_NOTE = "HAProxy changes servers only at level admin; level operator does not allow it."
 SECOND_SOCKET_NOTE = "If others need level admin, add this as a second line with another path or port."
 FIREWALL_NOTE = "This address has no login: allow only this machine to connect, with a firewall."
-FILE_ACCESS_NOTE = "The user who connects must be able to open the socket, usually as a member of the group haproxy."
+FILE_ACCESS_NOTE = "The user who connects must be able to open the socket: as a member of its group, usually haproxy."
 
 
 class Socket(Immutable):
@@ -88,8 +88,10 @@ def make_socket_permission(name: str, runtime: RuntimeApi, use: Use) -> Permissi
     is_file = runtime.is_local_file or runtime.shell is not None
     mode = " mode 660" if is_file else ""
     access_note = FILE_ACCESS_NOTE if is_file else FIREWALL_NOTE
+    line = f"stats socket {runtime.address}{mode} level {level}"
     return Permission(
         where=f"haproxy.cfg of {name}, section global",
-        text=f"stats socket {runtime.address}{mode} level {level}",
+        text=line,
+        group_text=line + " group {group}" if is_file else "",
         note=f"{access_note} {ADMIN_LEVEL_NOTE if level == 'admin' else SECOND_SOCKET_NOTE}",
     )

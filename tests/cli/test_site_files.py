@@ -65,3 +65,8 @@ def test_a_host_is_added_at_the_plain_prompt(tmp_path: Path, site_file: Path) ->
     assert code == 0, errors
     assert "SECONDARY" in output.splitlines()[-1]
     assert ('"db4"' in site_file.read_text(), '"app4"' in site_file.read_text()) == (True, False)
+
+
+def test_the_socket_of_haproxy_is_given_to_the_group(tmp_path: Path) -> None:
+    output = roles(tmp_path, "--use", "operator", "--group", "operators", shell="silent").output
+    assert "stats socket /run/haproxy/admin.sock mode 660 level admin group operators\n" in output

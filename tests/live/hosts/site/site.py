@@ -104,6 +104,9 @@ class Site:
                 self.lab.run(self._find_name(host), "sh", "-ec", script, "sh", text)
             case ["root", "shell", "on", host, *_]:
                 self.lab.run(self._find_name(host), "sh", "-ec", text)
+            case ["haproxy.cfg", "of", host, *_] if " group " in text:
+                self.lab.run(host, "sed", "-i", f"s|stats socket .*|{text}|", HAPROXY_CONFIG)
+                self.lab.run(host, "systemctl", "restart", "haproxy")
             case ["haproxy.cfg", "of", host, *_]:
                 assert text in self.lab.run(host, "cat", HAPROXY_CONFIG)
                 self.lab.run(host, "usermod", "--append", "--groups", "haproxy", user)  # as its note says

@@ -34,8 +34,6 @@ async def test_a_discovered_file_serves_a_group_and_gets_a_new_member(site: Site
 
     site.lab.run("bastion", "install", "-D", "-m", "644", f"/home/alice/{CLUSTER_FILE}", SITE_FILE)
     await site.grant(site.bob, "--use", "administrator", "--group", GROUP)
-    for balancer in ("lb1", "lb2"):
-        site.lab.run(balancer, "usermod", "--append", "--groups", "haproxy", "alice")
     await site.alice.succeed("config", "test")
 
     assert (await site.bob.call("plan", "add-secondary", "db44")).code == 2
