@@ -1,11 +1,14 @@
-"""Two services of the cluster in memory as one."""
+"""Several services of a node as one."""
 
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from console.cluster.snapshot import ServiceState
-from console.ports.protocols import Refused
+from console.ports.config.clusterfile import ClusterFile
+from console.ports.plugins import PluginLoader, find_bundled_dir
+from console.ports.protocols import Completed, Refused
 from console.ports.service_group import ServiceGroup
 from tests.change.memory_session import memory_session
 
@@ -20,3 +23,22 @@ async def test_services_stop_in_reverse_order_and_can_run_partly(tmp_path: Path)
         with pytest.raises(Refused, match="job failed"):
             await group.turn("start")
         assert (await group.look()).state is ServiceState.PARTIAL
+
+
+@pytest.mark.parametrize("program", ["docker", "podman"])
+async def test_a_list_of_containers_has_one_command_and_one_log(program: str) -> None:
+    logs = {
+        "php": "2026-11-23T03:00:01Z old\n2026-11-23T03:00:03Z failure\n  trace\n",
+        "web": "2026-11-23T03:00:02Z request\n2026-11-23T03:00:04Z answer\n",
+    }
+
+    async def run(argv: list[str], **_: object) -> Completed:
+        return Completed(status=0, stdout=logs[argv[-1]], stderr="")
+
+    text = 'name = "shop"\n[shell]\nplugin = "ssh"\n[[nodes]]\nname = "app1"\naddress = "app1"\n'
+    file = ClusterFile.decode(text, Path("shop.toml"), PluginLoader((find_bundled_dir("plugins"),)))
+    shells = SimpleNamespace(on=lambda _: SimpleNamespace(run=run))
+    group = file.make_plugin("service", {"plugin": program, "container": ["php", "web"]}, "$", "app1", shells)
+    first, second = group.command("stop").split(" && ")
+    assert (f"{program} stop -t 60 web" in first, f"{program} stop -t 60 php" in second) == (True, True)
+    assert [line.split()[-1] for line in (await group.log(4)).splitlines()] == ["request", "failure", "trace", "answer"]

@@ -140,3 +140,11 @@ def test_weights_are_shown_only_if_they_are_unequal() -> None:
     equal, unequal = make_server_table(calm()), make_server_table(with_pools(calm(), "app2", weight=10))
     assert len(unequal.columns) == len(equal.columns) + 1
     assert [row.cells[-1].text for row in unequal.rows] == ["100", "10", "100"]
+
+
+async def test_the_question_mark_opens_the_help_and_is_no_part_of_a_name() -> None:
+    async with opened(StillSession(calm())) as pilot:
+        await pilot.press("a", "?")
+        assert "Help" in shown(pilot, "title")
+        await pilot.press("escape")
+        assert "Type a name" in shown(pilot, "asks")
