@@ -92,6 +92,8 @@ PLAIN = {
     "guided.run": "follow",
     "dashboard.period": "charts 1h",
     "detail.period": "charts 1h app2",
+    "dashboard.replay": "replay --event -1",
+    "detail.replay": "replay --event -1",
     "journal.replay": "replay --at 03:10",
     "records.replay": "replay --at 03:10",
     "replay.step-back": "replay --at 03:10 --step -1",

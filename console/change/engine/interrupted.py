@@ -151,4 +151,4 @@ def _list_failed_checks(plan: Plan, cluster: LiveCluster) -> Sequence[Check]:
     if check_resume is None:
         return make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters).refusals
     checks = check_resume(drop_skipped_pools(snapshot), plan)
-    return add_installation_checks(snapshot, replace(plan, checks=checks)).refusals
+    return add_installation_checks(snapshot, replace(plan, checks=checks), cluster.plugins).refusals

@@ -92,7 +92,7 @@ def check_writable(path: Path) -> str:
 
 
 def save_node(node: NewNode, *, spare: bool = False) -> None:
-    """Add the node to the file as it is now; if it is there as a spare, it can stop being one. Raises ClusterFileError."""
+    """Add the node to the file as it is now, or remove its `spare` there. Raises ClusterFileError."""
     path = Path(node.path).resolve()
     try:
         if problem := check_writable(path):
