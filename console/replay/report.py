@@ -49,7 +49,8 @@ def read_report(archive: Archive, incident: Incident, now: datetime) -> Incident
     )
     try:
         entries, problems = archive.read_actions(start)  # the timeline has only the newest ones
-        incident = next((row for row in build_timeline([incident], entries) if row.id == incident.id), incident)
+        if entries:
+            incident = next((row for row in build_timeline([incident], entries) if row.id == incident.id), incident)
         notes += problems
         if archive.recording.exists():
             samples = archive.recording.read_samples(start, end)
