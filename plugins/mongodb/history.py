@@ -4,12 +4,14 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from datetime import timedelta
 
 from bson.errors import BSONError
+from msgspec.structs import replace
 
 from console.api import MALFORMED, Health, MemberHistory, PastElection, SetHistory
 
 from .client import Client
 from .configuration import Document
 from .errors import CALL_ERRORS, get_error_message
+from .first_write import get_slow_commit_time, read_first_write
 from .member import MemberWatch
 from .oplog_terms import OplogEntry, find_term_changes, read_entry
 from .status_times import TimedStatus
@@ -36,7 +38,8 @@ async def read_history(watches: Iterable[MemberWatch], connect: Callable[[str], 
                 if not view.write_concern or view.write_concern.w != 1:
                     last = await _read_last_committed(client, source.document, first.term) or last
                 next_term = elections[0].term if elections else None
-                elections.insert(0, recall_election(last, first, next_term, source, statuses))
+                election = recall_election(last, first, next_term, source, statuses)
+                elections.insert(0, await _extend_to_first_write(client, election, source))
     except (BSONError, *CALL_ERRORS, *MALFORMED) as error:
         problem = f"the oplog of {view.address} cannot be read: {get_error_message(error)}"
         return SetHistory(elections=tuple(elections), members=members, problem=problem)
@@ -53,6 +56,13 @@ async def _read_last_committed(client: Client, status: Document, term: int) -> O
     position = _get_metrics(status, term).get("lastCommittedOpTimeAtElection", {}).get("ts")
     entry = await read_entry(client, position) if position and position.time else None
     return entry if entry and entry.position == position else None
+
+
+async def _extend_to_first_write(client: Client, election: PastElection, source: TimedStatus) -> PastElection:
+    metrics = _get_metrics(source.document, election.term)
+    if (commit := get_slow_commit_time(metrics)) and (write := await read_first_write(client, metrics, commit)):
+        return replace(election, resumed_at=election.resumed_at + max(timedelta(), write["wall"] - commit))
+    return election
 
 
 def recall_election(

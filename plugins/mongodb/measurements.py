@@ -11,6 +11,7 @@ from console.api import Connections, MemberState, Rollback
 from .client import Client
 from .configuration import Document
 from .documents import compute_oplog_window_s, estimate_full_oplog_window_s, is_writable, parse_write_concern
+from .first_write import measure_client_delay
 from .log import find_last_rollback
 from .peers import parse_peers
 from .scheduler import URGENT_INTERVAL_S, Measurement, Results
@@ -141,6 +142,8 @@ async def read_commit_point(client: Client, results: Results) -> None:
         moved_at = results.previous.get("point moved", term_start)
         advances = not wait_s or (not unproved and now - moved_at < MAX_COMMIT_STALL)
         results.replica_set = replace(results.replica_set, commit_wait_s=wait_s, is_commit_point_advancing=advances)
+    if results.first_write_delay is None:
+        results.first_write_delay = await measure_client_delay(client, status, results.previous_status)
 
 
 @measurement("index builds", max_age_s=1.0, is_urgent=lambda results: bool(results.member.index_builds))

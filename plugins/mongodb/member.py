@@ -134,7 +134,7 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         if self._hello is None:
             return self._with_cause(make_failed_view(self.address, *self._explain_no_answer()))
         results = self._scheduler.results
-        set_facts = add_write_times(results.replica_set, self.timed_status, results.write_concern)
+        set_facts = add_write_times(results, self.timed_status)
         facts = MemberFacts(
             address=self.address,
             hello=self._hello,

@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Sequence
+from datetime import timedelta
 from typing import Any
 
 from bson.errors import BSONError
@@ -30,6 +31,8 @@ class Results:
         self.member = Member(name="", address="")
         self.replica_set = SetFacts()
         self.write_concern: WriteConcern | None = None
+        self.first_write_delay: timedelta | None = None
+        """From the first commit of its term to that of a client's write."""
         self.hello: Document = {}
         self.status: Document = {}
         self.previous_status: Document = {}
@@ -85,6 +88,7 @@ class MeasurementScheduler:
         results = self.results
         if any(status.get(key) != results.status.get(key) for key in ("myState", "term")):
             self._taken_s, self._paused_until_s, results.replica_set = {}, {}, SetFacts()
+            results.first_write_delay = None
         results.hello, results.previous_status, results.status = hello, results.status, status
 
     def _is_due(self, measurement: Measurement, complete: bool) -> bool:

@@ -4,10 +4,11 @@ from datetime import UTC, datetime, timedelta
 
 from msgspec.structs import replace
 
-from console.api import Immutable, SetFacts, WriteConcern
+from console.api import Immutable, SetFacts
 
 from .configuration import Document
 from .peers import EPOCH_YEAR
+from .scheduler import Results
 
 RECENT_ELECTION = timedelta(minutes=1)
 TIME_KEYS_BY_CONCERN = {
@@ -35,12 +36,15 @@ class TimedStatus(Immutable):
         return (self.to_local(self.document.get("date")) or self.received_at) - timedelta(seconds=seconds)
 
 
-def add_write_times(facts: SetFacts, status: TimedStatus | None, concern: WriteConcern | None) -> SetFacts:
+def add_write_times(results: Results, status: TimedStatus | None) -> SetFacts:
     """A member keeps no such times for other write concerns."""
+    facts, concern = results.replica_set, results.write_concern
     if status is None or concern is None or concern.w not in TIME_KEYS_BY_CONCERN:
         return facts
     newest_key, first_key = TIME_KEYS_BY_CONCERN[concern.w]
     first = status.to_local(status.document.get("electionCandidateMetrics", {}).get(first_key))
+    if first and results.first_write_delay and concern.w == "majority":
+        first += results.first_write_delay
     return replace(
         facts,
         last_acknowledged_at=status.to_local(status.document.get("optimes", {}).get(newest_key)),

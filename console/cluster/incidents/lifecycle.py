@@ -57,10 +57,11 @@ def find_end(incident: Incident, snapshot: Snapshot) -> datetime | None:
     awaits_cause = all(problem.level >= Level.APPLICATION for problem in incident.problems)
     if awaits_cause and abs(snapshot.at - min(problem.started_at for problem in incident.problems)) < CAUSE_DELAY:
         return None
+    ends += (part.ended_at for part in incident.interruptions if part.ended_at)
     awaits_first_write = bool(incident.takeovers) and snapshot.service.writes.pending
     if abs(snapshot.at - max(ends)) < QUIET_PERIOD * (3 if awaits_first_write else 1):
         return None
-    return max(*ends, incident.started_at, *(part.ended_at for part in incident.interruptions if part.ended_at))
+    return max(*ends, incident.started_at)
 
 
 def to_handover(incident: Incident) -> Incident:

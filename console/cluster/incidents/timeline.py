@@ -87,7 +87,9 @@ def build_timeline(incidents: Iterable[Incident], entries: Iterable[TimelineEntr
         else:
             rows.append(_add_actions(incident, runs))
     for entry in (entry for entry in ordered if not entry.operator):
-        running = [run for run in runs if run.covers(entry.at)]
+        running = [
+            run for run in runs if run.covers(entry.at) or (entry.kind, entry.subject) == ("lease", run.action.run)
+        ]
         own = (run for run in running if run.target and run.target == entry.node_name)
         if run := next(own, running[0] if running and (entry.is_symptom or entry.kind in ("hold", "lease")) else None):
             run.add_effect(entry)

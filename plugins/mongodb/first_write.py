@@ -1,0 +1,45 @@
+"""The first write of a client after a slow election.
+
+After a hung Primary, the commit point may move only with each heartbeat for some seconds. Its first move, which the
+election metrics report, then often covers no write of a client.
+"""
+
+import re
+from datetime import datetime, timedelta
+
+from bson import Timestamp
+
+from .client import Client
+from .configuration import Document
+from .lease import DATABASE
+
+SLOW_FIRST_COMMIT = timedelta(seconds=1)
+MAX_DELAY = timedelta(seconds=5)
+"""If no client writes within this time, none was waiting."""
+OWN_NAMESPACES = re.compile(rf"^({DATABASE}|config|admin\.system)\.")
+
+
+def get_slow_commit_time(metrics: Document) -> datetime | None:
+    """When the first entry of the term was committed, if that took long."""
+    start, commit = metrics.get("newTermStartDate"), metrics.get("wMajorityWriteAvailabilityDate")
+    return commit if start and commit and commit - start >= SLOW_FIRST_COMMIT else None
+
+
+async def read_first_write(client: Client, metrics: Document, committed_at: datetime) -> Document | None:
+    """Its `ts` and `wall`; only entries of these few seconds are read."""
+    start, end = Timestamp(metrics["newTermStartDate"], 0), Timestamp(committed_at + MAX_DELAY, 0)
+    query = {"ts": {"$gte": start, "$lte": end}, "op": {"$ne": "n"}, "ns": {"$not": OWN_NAMESPACES}}
+    return await client["local"]["oplog.rs"].find_one(query, {"ts": 1, "wall": 1})
+
+
+async def measure_client_delay(client: Client, status: Document, previous: Document) -> timedelta | None:
+    """How long after the first commit it was acknowledged, if that happened between these two answers."""
+    metrics, now = status["electionCandidateMetrics"], status["date"]
+    committed_at = get_slow_commit_time(metrics)
+    if committed_at is None or now - committed_at > MAX_DELAY:
+        return None
+    write = await read_first_write(client, metrics, committed_at)
+    if write is None or write["ts"] > status["optimes"]["lastCommittedOpTime"]["ts"]:
+        return None
+    earliest: datetime = max(write["wall"], previous.get("date", committed_at))
+    return timedelta() if earliest <= committed_at else earliest + (now - earliest) / 2 - committed_at
