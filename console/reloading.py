@@ -118,7 +118,8 @@ class FileReloader:
                 return name
             if not (resolved := await resolve_host(file, self._session.plugins.shells, role, host)):
                 return host
-            if self.findings and await asyncio.to_thread(self._stored.has_changed):
+            is_outdated = await asyncio.to_thread(self._stored.has_changed)
+            if is_outdated and self.findings:
                 raise ClusterFileError(self.findings[0].message)
             node = draft_node(file, role, resolved, domain)
             self.new_nodes[node.name] = node
