@@ -19,8 +19,11 @@ from tests.faults.victim import Victim
 
 KILLED = 0.1
 """The part of the actions that run in a process of their own, which is killed."""
-NEVER = ("force-reconfigure", "resync")
-"""Needs a set without a majority, and a confirmation of its risks."""
+NEVER = ("reload", "force-reconfigure", "resync")
+"""Needs a set without a majority, and a confirmation of its risks.
+
+A reload resets the servers and weights of one load balancer, so that the pools would differ.
+"""
 TRIES = 20
 """How many random actions are planned to find one that is possible: after many changes, most are refused."""
 PATIENT = 0.9

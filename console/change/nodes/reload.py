@@ -43,7 +43,7 @@ def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) 
     impact = assess_impact(snapshot, snapshot, tier="app")
     plan = Plan(
         title=f"Reload {target}",
-        checks=(*_check_reload(snapshot, target), *_warn_of_resets(view)),
+        checks=(*_check_reload(snapshot, target), *_check_resets(view)),
         steps=(step, *handover.make_restore_steps(restore)),
         impact=replace(impact, grade=Grade.SAFE, summary="no connection is closed", considerations=()),
     )
@@ -137,10 +137,19 @@ def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     return *_check_reload(snapshot, plan.target), unchanged
 
 
-def _warn_of_resets(view: BalancerView) -> Iterator[Check]:
+def _check_resets(view: BalancerView) -> Iterator[Check]:
     """The file decides on servers and weights: an edit of it cannot be told apart from a change at run time."""
     weighted = (entry for entry in view.servers if entry.weight and entry.written_weight not in (None, entry.weight))
+    disabled = {(pool.name, line.server) for pool in view.pools for line in pool.written if line.line == line.maint}
+    serving = [entry for entry in view.servers if entry.serving]
+    kept = {
+        e.backend for e in serving if not e.dynamic and e.written_weight != 0 and (e.backend, e.server) not in disabled
+    }
+    if emptied := {entry.backend for entry in serving} - kept - {pool.name for pool in view.pools if pool.missing}:
+        value, fix = f"none in {join_names(emptied)}", "add the servers that are in service to the configuration"
+        yield Check(name="servers in service after the reload", ok=False, value=value, limit="at least 1", fix=fix)
     changes = [
+        *(f"disables {entry.server}" for entry in serving if (entry.backend, entry.server) in disabled),
         *(f"removes {entry.server}" for entry in view.servers if entry.dynamic),
         *(f"adds {server}" for pool in view.pools for server in pool.missing),
         *(f"gives {entry.server} weight {entry.written_weight}" for entry in weighted),
