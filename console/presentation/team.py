@@ -2,7 +2,7 @@
 
 from console.change.takeover.review import ReplannedRun, Review
 from console.cluster.base.times import format_time
-from console.presentation.plans import present_plan
+from console.presentation.plans import present_impact, present_plan
 from console.presentation.rows import Level, Row, Section, Status, list_facts
 
 
@@ -20,7 +20,12 @@ def present_takeover(review: Review) -> list[Section]:
         facts["completed"] = ", ".join(f"{run.action} {run.target}" for run in completed) or "no change"
         facts["parameters"] = ", ".join(f"{name}={value}" for name, value in progress.values.items() if value != "")
         facts["next"] = "each remaining change is planned from your cluster file"
-    return [Section(f"Run {work.id}", list_facts(facts)), *map(_present_run, review.unfinished_runs)]
+    warnings = [
+        Row("", f"{run.state.action} {run.state.target}: {run.problem}", Status("no rollback", Level.WARNING))
+        for run in review.runs.values()
+        if run.problem and run.state.outcome == "done"
+    ]
+    return [Section("Progress", [*list_facts(facts), *warnings]), *map(_present_run, review.unfinished_runs)]
 
 
 def _present_run(run: ReplannedRun) -> Section:
@@ -32,4 +37,7 @@ def _present_run(run: ReplannedRun) -> Section:
     statuses = Status("started", Level.CHANGING), Status("to do", Level.QUIET)
     _, steps = present_plan(run.plan)
     rows = [row._replace(status=statuses[index >= state.started_steps]) for index, row in enumerate(steps.rows)]
-    return Section(f"{run.plan.title}, planned from your file", rows)
+    return Section(
+        f"{run.plan.title}, planned from your file",
+        [present_impact(run.plan.impact, has_warnings=False)._replace(label=""), *rows],
+    )

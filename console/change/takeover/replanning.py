@@ -25,14 +25,19 @@ COMMAND_SEPARATORS = {";", "\n", "\r"}
 def plan_again(plugins: PluginInstances, cluster: str, action: str, target: str, given: PlanInput) -> Plan:
     """The plan for the state before the run, with the commands of this cluster file. Raises PlanError."""
     before = replace(given.snapshot, cluster=cluster)
-    if unknown := [balancer.name for balancer in before.balancers if balancer.name not in plugins.balancers]:
-        raise PlanError(f"your cluster file lacks {join_names(unknown)}")
+    check_balancers(plugins, before)
     plan = make_plan(plugins, before, action, target, given.parameters)
     if plan.refusals:
         raise PlanError(describe_refusals(plan.refusals))
     if hash_steps(plan) != given.steps_hash:
         raise PlanError("this console plans other steps than the one that started it")
     return plan
+
+
+def check_balancers(plugins: PluginInstances, before: Snapshot) -> None:
+    """Raises PlanError if the run has used a load balancer that this console would leave out."""
+    if unknown := [balancer.name for balancer in before.balancers if balancer.name not in plugins.balancers]:
+        raise PlanError(f"your cluster file lacks {join_names(unknown)}")
 
 
 def check_identities(plan: Plan, before: Snapshot, now: Snapshot) -> None:

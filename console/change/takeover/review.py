@@ -13,7 +13,7 @@ from console.change.planning.plan_storage import encode_plan
 from console.change.planning.planner import find_reversal
 from console.change.runbook.cluster_state import capture_state, list_regressions
 from console.change.runbook.progress import CHANGE_STARTED, Progress, encode_reversal, list_runbook_runs
-from console.change.takeover.replanning import check_identities, plan_again
+from console.change.takeover.replanning import check_balancers, check_identities, plan_again
 from console.change.takeover.runbooks import check_change, check_parameters, check_runbook
 from console.change.team.content import SHARED_KINDS, SharedRecord, WorkContent, to_records, unpack
 from console.change.team.plan_input import PlanInput
@@ -84,6 +84,8 @@ class Review:
                 continue
             check_change(self.progress, key, state, self._reversals)
             run = self.runs[id] = self.runs.get(id) or self._replan(state, key)
+            if run.plan_input:
+                check_balancers(self._plugins, run.plan_input.snapshot)
             reversal = find_reversal(run.plan, run.plan_input.snapshot) if run.plan and run.plan_input else None
             self._reversals.setdefault((key, target), reversal)
 

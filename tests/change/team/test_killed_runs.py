@@ -51,8 +51,11 @@ async def test_rolling_patch_has_no_step_twice_and_none_left_out(
     record_property("kills", len(kills))
 
 
+@pytest.mark.parametrize("everywhere", [False, pytest.param(True, marks=pytest.mark.slow)])
 @parametrize_examples()
-async def test_each_action_is_planned_again_and_finished(tmp_path: Path, action: str, example: Example) -> None:
+async def test_each_action_is_planned_again_and_finished(
+    tmp_path: Path, action: str, example: Example, everywhere: bool
+) -> None:
     async with open_console(tmp_path, "ann", failover=example.failover) as ann:
         plan = await example.prepare(ann, action)
         if ann.snapshot.replica_set.primary is None:
@@ -60,13 +63,15 @@ async def test_each_action_is_planned_again_and_finished(tmp_path: Path, action:
         with collect_kills(ann) as kills:
             await complete(ann, plan)
     commands = world(CLUSTER).commands
-    state = [kill for kill in kills if kill.kind == "step.result"][-1].restore()
-    async with open_console(tmp_path, "bob", failover=example.failover) as bob:
-        id = await take_over(bob)
-        run = bob.resume(id, confirm(bob, id))
-        assert await asyncio.wait_for(run.wait(), 60) is Outcome.DONE, run.events[-1].message
-        assert run.plan.steps == ann.run.plan.steps
-    assert state.commands == commands
+    after_operations = list({len(kill.state.commands): kill for kill in kills if kill.kind == "step.result"}.values())
+    for number, kill in enumerate(after_operations if everywhere else after_operations[-1:]):
+        state = kill.restore()
+        async with open_console(tmp_path / str(number), "bob", failover=example.failover) as bob:
+            id = await take_over(bob)
+            run = bob.resume(id, confirm(bob, id))
+            assert await asyncio.wait_for(run.wait(), 120) is Outcome.DONE, run.events[-1].message
+            assert run.plan.steps == ann.run.plan.steps
+        assert state.commands == commands
 
 
 async def test_a_single_run_is_rolled_back(tmp_path: Path) -> None:

@@ -159,3 +159,10 @@ async def test_the_rollback_of_an_action_on_several_targets_is_taken_over(tmp_pa
     async with open_console(tmp_path, "bob") as bob:
         await followed(await RunbookRun.resume(bob, Says(), await take_over(bob)))
     assert [world(CLUSTER).get_weights(name) for name in ("app1", "app2")] == [{100}, {100}]
+
+
+async def test_a_runbook_is_not_continued_without_one_of_its_load_balancers(tmp_path: Path) -> None:
+    await stop_patch(tmp_path)
+    async with open_console(tmp_path, "bob", remove_lb2) as bob:
+        with pytest.raises(TakeoverRefused, match="your cluster file lacks lb2"):
+            await prepare(bob)
