@@ -56,6 +56,8 @@ def find_rollback_blocker(plan: Plan, observations: Sequence[StepObservation]) -
     """Why the run cannot be rolled back; empty when it can."""
     for seen in observations:
         step = plan.steps[seen.step - 1]
+        if is_preparing_step_down(plan, step):
+            continue
         if step.undo is None and not is_wait_step(step) and seen.state is not StepState.NOT_APPLIED:
             return f"step {seen.step} is {seen.state} and cannot be rolled back: {step.undo_note}"
     return ""
@@ -66,6 +68,11 @@ def is_last_operation_settled(plan: Plan, observations: Sequence[StepObservation
     if not observations or is_wait_step(plan.steps[observations[-1].step - 1]):
         return True
     return observations[-1].state is StepState.APPLIED or observations[-1].unchanged
+
+
+def is_preparing_step_down(plan: Plan, step: Step) -> bool:
+    """Whether the step only moves the Primary away before a stop; a rollback leaves the new Primary in place."""
+    return plan.effect.stops_service and step.op.causes_election and step.undo is None
 
 
 def is_wait_step(step: Step) -> bool:

@@ -14,6 +14,7 @@ from console.change.engine.cluster_lock import ClusterLock, LockLost
 from console.change.engine.live_cluster import LiveCluster
 from console.change.engine.precondition import wait_for_precondition
 from console.change.engine.proof_reader import ProofReader
+from console.change.engine.reconcile import is_preparing_step_down
 from console.change.engine.run import Run
 from console.change.engine.sender import Sender, SendResult
 from console.change.engine.service_guard import ServiceGuard
@@ -88,6 +89,8 @@ class StepRunner:
         if problem:
             return Outcome.UNKNOWN, join_sentences(problem, CHECK_CLUSTER_HINT)
         summary = "rolled back; no changes remain" if count else "nothing to roll back"
+        if any(is_preparing_step_down(self._run.plan, step) for step in self._run.plan.steps[:last]):
+            summary = "rolled back; the Primary was not moved back"
         return Outcome.DONE, f"{self._run.plan.title}: {summary}"
 
     async def _stop(self, done: int) -> tuple[Outcome, str]:

@@ -90,6 +90,12 @@ def _list_reload_notes(snapshot: Snapshot, server: AppServer) -> Iterator[str]:
         )
 
 
+def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
+    """After the deletion, only the lines in the configuration are left to remove."""
+    server = snapshot.app_server(plan.target)
+    return make_plan(snapshot, plan.target, plan.parameters).checks if server and server.entries else ()
+
+
 def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
     # `add-server` adds the server to every pool, also to those that it was not in.
     return None if list_missing_backends(before, plan.target) else Reversal(action="add-server", target=plan.target)
@@ -102,6 +108,7 @@ ACTION = Action(
     effect=Effect.REMOVE,
     draft_plan=skip_down_balancers(make_plan),
     find_reversal=_find_reversal,
+    check_resume=_check_resume,
     capabilities=(AddsServers,),
     parameters=(*drain.PARAMETERS, persist.PARAMETER),
     list_targets=pool.list_servers,

@@ -20,12 +20,14 @@ from console.change.team.content import WorkContent, to_records, unpack
 from console.change.team.sharing import WorkSharing
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.inspection import Topic
 from console.cluster.text import clean
+from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.protocols import MALFORMED, Refused, Unclear
 from console.ports.system.error import OperatorError
 from console.ports.team.board import Entry, TeamBoard
-from console.ports.team.summaries import ALTERED, SharedWork, compute_digest, decode_summary
+from console.ports.team.summaries import ALTERED, ChangeLine, SharedWork, compute_digest, decode_summary
 from console.ports.watch.polling import Poller
 
 
@@ -42,6 +44,8 @@ class TeamSession(Protocol):
     def sharing(self) -> WorkSharing | None: ...
     @property
     def watch(self) -> Poller: ...
+    @property
+    def file(self) -> ClusterFile: ...
     async def refresh(self, *nodes: str) -> Snapshot: ...
 
 
@@ -61,7 +65,7 @@ class Takeover(Immutable):
                 raise PlanError("this console is read-only")
             newest = work.lines[-1]
             if newest.outcome != "done" and (work.changes or not work.is_runbook):
-                await session.watch.inspect(find_action(newest.action).make_request(newest.target))
+                await _inspect_target(session, newest)
             snapshot = await session.refresh(newest.target)
             entry, work, content, age_s = await _read_document(sharing.board, work.id)
             if not work.is_unfinished:
@@ -145,6 +149,16 @@ async def read_shared_records(board: TeamBoard, id: str, cluster: str) -> list[R
     with _explain_errors(f"Cannot read run {id}"):
         _, _, content, _ = await _read_document(board, id)
         return to_records(content.records, cluster)
+
+
+async def _inspect_target(session: TeamSession, change: ChangeLine) -> None:
+    """Read what only the plan of this change needs."""
+    request = find_action(change.action).make_request(change.target)
+    await session.watch.inspect(request)
+    # A stopped member cannot report its directory, and a shared path is not trusted.
+    path = next((node.data_path for node in session.file.layout.nodes if node.name == change.target), "")
+    if request and request.topic is Topic.DATA and path:
+        await session.watch.inspect(replace(request, path=path))
 
 
 async def _read_document(board: TeamBoard, id: str) -> tuple[Entry, SharedWork, WorkContent, float]:

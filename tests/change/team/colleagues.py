@@ -23,6 +23,7 @@ from tests.change.action_cases import read_all, start_confirmed
 from tests.change.runbook.operator import Says, followed
 
 CLUSTER = "shop"
+DATA_PATH = '\n[roles.member]\ndata_path = "/var/lib/mongodb"\n'
 NO_CONFIG = Path("/nonexistent")
 
 
@@ -32,7 +33,7 @@ async def open_console(
 ) -> AsyncIterator[Session]:
     """A console with the journal of this user, whose name all new records get."""
     file = ClusterFile.decode(
-        edit_file(cluster_file(CLUSTER, failover=failover)),
+        edit_file(cluster_file(CLUSTER, failover=failover)) + DATA_PATH,
         Path("shop.toml"),
         PluginLoader((find_bundled_dir("plugins"),)),
     )

@@ -20,6 +20,7 @@ pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
 
 @pytest.mark.parametrize("everywhere", [False, pytest.param(True, marks=pytest.mark.slow)])
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize("rolls_back", [False, True])
 async def test_rolling_patch_has_no_step_twice_and_none_left_out(
     tmp_path: Path, rolls_back: bool, everywhere: bool, record_property: Callable[..., None]
@@ -83,3 +84,13 @@ async def test_a_single_run_is_rolled_back(tmp_path: Path) -> None:
         assert await bob.undo(id, confirm(bob, id)).wait() is Outcome.DONE
         assert [work.line.outcome for work in bob.team.list_work()] == ["rolled back"]
     assert state.get_admin_states("app2") == {Admin.READY}
+
+
+async def test_the_stop_of_a_primary_is_rolled_back_after_its_step_down(tmp_path: Path) -> None:
+    state = await kill_run(tmp_path, "stop", "db1")
+    async with open_console(tmp_path, "bob") as bob:
+        id = await take_over(bob)
+        run = bob.undo(id, confirm(bob, id))
+        assert await run.wait() is Outcome.DONE
+    assert run.events[-1].message.startswith("Stop db1: rolled back; the Primary was not moved back")
+    assert (state.stopped, state.primary == "db1") == (set(), False)
