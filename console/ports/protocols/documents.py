@@ -21,13 +21,13 @@ class SharedDocument(Immutable, kw_only=True):
 
 @runtime_checkable
 class KeepsDocuments(Protocol):
-    """A `LeaseStore` that also keeps the progress of runs. All methods raise Refused or Unclear."""
+    """A `LeaseStore` that also keeps the progress of runs."""
 
     async def list_documents(self, max_age_s: float | None = None) -> Sequence[SharedDocument]:
-        """Return all documents, or those written within this time, without their contents."""
+        """Return all documents, or those up to this age, without their contents. Raises Refused or Unclear."""
 
     async def read_document(self, key: str) -> SharedDocument | None:
-        """Return a document with its content; None if there is none."""
+        """Return a document with its content; None if there is none. Raises Refused or Unclear."""
 
     async def write_document(self, document: SharedDocument) -> bool:
-        """Store it atomically if its revision follows the stored one; return whether it was stored."""
+        """Store it atomically if it has the next revision, or else return False. Raises Refused or Unclear."""
