@@ -68,6 +68,7 @@ from console.cluster.snapshot.inspection import (
     OplogFacts as OplogFacts,
     Topic as Topic,
 )
+from console.cluster.snapshot.running import MemberOperations as MemberOperations, RunningOperation as RunningOperation
 from console.cluster.text import clean as clean, join_names as join_names, parse_digits as parse_digits
 from console.cluster.views import (
     BalancerView as BalancerView,

@@ -181,11 +181,13 @@ class Session:
         if self._copier:
             self._copier.start()
 
-    async def prepare_target(self, action: "Action", target: str, domain: str = "") -> str:
+    async def prepare_target(
+        self, action: "Action", target: str, domain: str = "", parameters: "Mapping[str, Value] | None" = None
+    ) -> str:
         """Read what a plan needs, and return the name of its target, which may be a new host. Raises OperatorError."""
         if action.adds_role and target:
             target = await self.reloader.propose_node(action.adds_role, target, domain)
-        await self.refresh_for_plan(action.name, target)
+        await self.refresh_for_plan(action.name, target, parameters)
         return target
 
     def start_write_probe(self) -> None:
@@ -202,11 +204,13 @@ class Session:
             await self.recorder.start()
         return snapshot
 
-    async def refresh_for_plan(self, action: str, target: str) -> Snapshot:
+    async def refresh_for_plan(
+        self, action: str, target: str, parameters: "Mapping[str, Value] | None" = None
+    ) -> Snapshot:
         """Read everything that a plan of this action needs. Raises PlanError for an unknown action."""
         from console.change.planning.registry import find_action
 
-        await self.watch.inspect(find_action(action).make_request(target))
+        await self.watch.inspect(find_action(action).make_request(target, parameters))
         return await self.refresh(target)
 
     async def follow(self) -> AsyncGenerator[Snapshot]:
@@ -422,7 +426,7 @@ class Session:
         from console.change.planning.registry import find_action
         from console.change.team.checks import add_team_checks
 
-        if request := find_action(name).make_request(target):
+        if request := find_action(name).make_request(target, parameters):
             self.watch.inspector.request(request)  # a screen plans again when its result arrives
         plan = make_plan(self.plugins, snapshot, name, target, parameters)
         if plan.effect is Effect.ADD:

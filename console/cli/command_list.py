@@ -22,6 +22,7 @@ COMMAND_MODULES = {
     "plugins": "plugins",
     "raw": "logs",
     "logs": "logs",
+    "operations": "operations",
     "keys": "keys",
     "fleet": "fleet",
     "init": "init",

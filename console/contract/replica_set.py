@@ -13,11 +13,13 @@ from console.cluster.snapshot.inspection import DataDirectory, InspectionRequest
 from console.cluster.views import MemberConfig, MemberView
 from console.contract.behaviour import Suite, expect, expect_raw_output, expect_refusal, poll_until
 from console.ports.protocols import (
+    EndsOperations,
     ExplainsLog,
     Freezes,
     InspectsMembers,
     MovesData,
     Reconfigures,
+    ReleasesBackupLocks,
     ReplicaSetPort,
     ResizesOplog,
     RotatesCertificates,
@@ -281,6 +283,18 @@ async def inspecting_an_unknown_member_is_refused(subject: ReplicaSetSubject) ->
     for topic in (Topic.DATA, Topic.OPLOG, Topic.CERTIFICATE):
         request = subject.port.inspect(InspectionRequest(topic, UNKNOWN_MEMBER))
         await expect_refusal(request, f"reading the {topic} of an unknown member")
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(EndsOperations,))
+async def the_command_to_end_an_operation_names_it_and_its_member(subject: ReplicaSetSubject) -> None:
+    assert isinstance(subject.port, EndsOperations)
+    _expect_parts(subject.port.end_operation_command(UNKNOWN_MEMBER, "4711-1a2b3c4d"), UNKNOWN_MEMBER, "4711")
+
+
+@REPLICA_SET_SUITE.behaviour(needs=(ReleasesBackupLocks,))
+async def the_command_for_a_backup_lock_names_the_member(subject: ReplicaSetSubject) -> None:
+    assert isinstance(subject.port, ReleasesBackupLocks)
+    _expect_parts(subject.port.release_backup_lock_command(UNKNOWN_MEMBER), UNKNOWN_MEMBER)
 
 
 def _expect_parts(command: str, *parts: str) -> None:

@@ -34,7 +34,7 @@ MAX_LISTED_KEYS = 3
 """With more keys than this for one command, only the first and the last are listed."""
 SHARED_SCOPES = ("view", "table", "everywhere")
 """Groups of commands that share the screen with those of other groups."""
-NEWER_COMMANDS = re.compile(r"logs\.connections|(replay|report)\..*|.*\.(replay|report|period)")
+NEWER_COMMANDS = re.compile(r"logs\.connections|.*operations.*|(replay|report)\..*|.*\.(replay|report|period)")
 """A user's file may be older than these commands, so its keys replace their default keys."""
 
 

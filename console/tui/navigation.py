@@ -75,11 +75,14 @@ class NavigationApp(FailSafeApp):
     def open_plan(self, action: str, target: str, values: "Mapping[str, Value] | None" = None) -> None:
         """Show a plan; this changes nothing in the cluster."""
         from console.tui.new_hosts import is_new_host, open_new_host
+        from console.tui.screens.operations import OperationsScreen
         from console.tui.screens.plan.screen import PlanScreen
 
         try:
             if is_new_host(self.feed.session, action, target):
                 open_new_host(self, self.feed, action, target, values or {}, self._show_started_run)
+            elif action == "end-operation" and not values:
+                self.push_screen(OperationsScreen(self.feed, target))
             else:
                 self.push_screen(PlanScreen(self.feed, action, target, values or {}), self._show_started_run)
         except OperatorError as error:

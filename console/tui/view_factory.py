@@ -88,6 +88,10 @@ def create_view(name: str, app: ViewContext) -> Screen[Any]:  # noqa: C901 - one
             from console.tui.screens.connections import ConnectionsScreen
 
             return ConnectionsScreen(feed, app.journal_folder)
+        case "operations":
+            from console.tui.screens.operations import OperationsScreen
+
+            return OperationsScreen(feed)
         case "themes":
             from console.tui.screens.themes import ThemesScreen
 

@@ -14,6 +14,11 @@ class MemoryMaintenance(MemoryPort):
         answers = request.member in self.world.members and self.world.is_up(request.member)
         if request.member and not request.path and not answers:
             raise api.Refused(f"{request.member} cannot be read")
+        if request.topic is api.Topic.OPERATION:
+            found = (replace(o, query="") for o in self.world.operations[request.member] if o.id == request.operation)
+            return api.Inspection(request=request, operation=next(found, None))
+        if request.topic is api.Topic.BACKUP_LOCK:
+            return api.Inspection(request=request, backup_lock=self._get_lock(request.member))
         files = self.world.files[request.member]
         return api.Inspection(request=request, data=files.data, oplog=files.oplog, certificate=files.certificate)
 
@@ -72,3 +77,27 @@ class MemoryMaintenance(MemoryPort):
 
     def rotate_certificates_command(self, member: str) -> str:
         return f"{member}: rotateCertificates"
+
+    async def list_operations(self, member: str) -> api.MemberOperations:
+        if not self.world.is_up(member):
+            raise api.Refused(f"{member} cannot be read")
+        operations = tuple(self.world.operations[member])
+        return api.MemberOperations(member=member, operations=operations, backup_lock=self._get_lock(member))
+
+    async def end_operation(self, member: str, operation: str) -> None:
+        self.world.commands.append(self.end_operation_command(member, operation))
+        self.world.operations[member] = [other for other in self.world.operations[member] if other.id != operation]
+
+    def end_operation_command(self, member: str, operation: str) -> str:
+        return f"{member}: killOp {operation}"
+
+    async def release_backup_lock(self, member: str, lock: str) -> None:
+        self.world.commands.append(self.release_backup_lock_command(member))
+        if lock == self.world.lock_id:
+            self.world.locked.discard(member)
+
+    def release_backup_lock_command(self, member: str) -> str:
+        return f"{member}: fsyncUnlock"
+
+    def _get_lock(self, member: str) -> str:
+        return self.world.lock_id if member in self.world.locked else ""

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 
 from msgspec.structs import replace
 
-from console.api import Health, MemberConfig, SpareMember
+from console.api import Health, MemberConfig, RunningOperation, SpareMember
 
 from .member_files import MemberFiles
 
@@ -63,6 +63,8 @@ class ReplicaSetState:
     """Members too stale for any oplog: they vote, but never catch up."""
     locked: set[str] = field(default_factory=set)
     """Members that are locked for a backup."""
+    lock_id: str = "first backup"
+    operations: defaultdict[str, list[RunningOperation]] = field(default_factory=lambda: defaultdict(list))
     commit_wait_s: float = 0.0
     """How long the oldest write has waited for a majority."""
     index_builds: tuple[str, ...] = ()

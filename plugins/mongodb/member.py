@@ -2,8 +2,9 @@
 
 import asyncio
 import time
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Coroutine
 from contextlib import suppress
+from typing import Any
 
 from bson.errors import BSONError
 from msgspec.structs import replace
@@ -22,7 +23,7 @@ from console.api import (
     strip_measurements,
 )
 
-from .client import Login, Options, ShieldedCalls, get_ping_ms, wait_for_event
+from .client import Client, Login, Options, ShieldedCalls, T, get_ping_ms, wait_for_event
 from .configuration import Document
 from .documents import (
     MemberFacts,
@@ -208,6 +209,10 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         await wait_for_event(self._wake, self._pace.interval_s)
         self._wake.clear()
         return not self._closing
+
+    async def query(self, read: Callable[[Client], Coroutine[Any, Any, T]]) -> T:
+        """Read something else with the client of this watch. Raises what `read` raises."""
+        return await self._calls.run(read(self._choose_client(self._hello or {})))
 
     def stop(self) -> None:
         """End `poll` after its present read."""

@@ -14,6 +14,7 @@ from .client import Client
 from .errors import CALL_ERRORS
 from .log import CONNECTION_PATTERN, parse_log_line
 from .log_file import LogFile, make_tail_argv
+from .masking import mask_log_line
 from .spare import get_node_address
 from .tunnel import guard_member
 
@@ -37,7 +38,7 @@ class MemberLogs:
         with raise_output_limit(MAX_OUTPUT_BYTES):
             found, command, note = await self._find_lines(node, service, lines, connections)
         shown = [line for line in found if connections or not CONNECTION_PATTERN.search(line)]
-        return api.MemberLog(lines=tuple(shown[-lines:]), command=command, note=note)
+        return api.MemberLog(lines=tuple(map(mask_log_line, shown[-lines:])), command=command, note=note)
 
     async def list_permissions(self) -> list[api.Permission]:
         files = filter(None, map(self._get_file, self._nodes))

@@ -59,6 +59,8 @@ ADMINISTRATOR_ACTIONS = (
     "replSetResizeOplog",
     "rotateCertificates",
     "setFeatureCompatibilityVersion",
+    "killop",
+    "unlock",
 )
 LEASE_PRIVILEGES = (
     _allow(DATABASE, "lease", "find", "insert", "update"),

@@ -59,7 +59,7 @@ class Example:
         if self.after:
             await session.refresh_for_plan(self.after, self.target)
             await complete(session, session.make_plan(self.after, self.target))
-        await session.refresh_for_plan(action, self.target)
+        await session.refresh_for_plan(action, self.target, self.parameters)
         plan = session.make_plan(action, self.target, self.parameters)
         assert plan.steps, "an example must change something"
         return plan

@@ -43,6 +43,8 @@ PLAIN = {
     "view.headroom": "headroom",
     "view.unfinished": "unfinished",
     "view.connections": "connections",
+    "view.operations": "operations",
+    "operations.end": "plan end-operation db1 --id 1-1a2b3c4d",
     "view.fleet": "fleet",
     "fleet.open": "fleet",
     "connections.detail": "connections",

@@ -4,6 +4,7 @@
   majority has them without it. (Resync a Member of a Replica Set)
 - The feature compatibility version is raised only when all members run the new version. (Upgrade a Replica Set)
 - Oplog and certificate are changed on one running member with data. (replSetResizeOplog, rotateCertificates)
+- Only operations of clients are ended, and no index builds. Neither that nor an unlock needs a Primary. (killOp)
 """
 
 from tests.model import reference
@@ -48,6 +49,15 @@ def raise_compatibility(state: State, _: int) -> str:
         if not (member.up and member.lately and replicates and member.upgraded) or member.locked:
             return "a member is old, or could not follow"
     return YES
+
+
+def end_operation(state: State, target: int) -> str:
+    is_query = state.members[target].operation == "query"
+    return release_backup_lock(state, target) if is_query else "it is protected, or not the chosen operation"
+
+
+def release_backup_lock(state: State, target: int) -> str:
+    return YES if state.members[target].up and state.operable else "it is down, or we lack the privilege"
 
 
 def _has_one_primary(state: State) -> bool:

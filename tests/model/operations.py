@@ -8,7 +8,9 @@ from msgspec.structs import replace
 
 from console.change.maintenance.operations import (
     DeleteOldData,
+    EndOperation,
     MoveData,
+    ReleaseBackupLock,
     ResizeOplog,
     RotateCertificates,
     SetCompatibility,
@@ -135,6 +137,12 @@ def _resize_oplog(state: State, operation: ResizeOplog, _: State) -> State:
     return _change_member(state, number, oplog_bytes=operation.size_bytes or member.oplog_bytes, retention_hours=hours)
 
 
+def _end_operation(state: State, operation: EndOperation, _: State) -> State:
+    number = parse_number(operation.member)
+    require(state.members[number].operation == "query", "another or a protected operation is ended")
+    return _change_member(state, number, operation="none")
+
+
 def _set_compatibility(state: State, operation: SetCompatibility, _: State) -> State:
     require(all(member.upgraded for member in state.members), "an old member is cut off")
     return replace(state, compatibility=operation.series)
@@ -236,6 +244,8 @@ EFFECTS: dict[type, Callable[[State, Any, State], State]] = {
     ResizeOplog: _resize_oplog,
     StoreRetention: lambda state, op, _: _change_member(state, parse_number(op.member), stored_hours=op.hours),
     RotateCertificates: lambda state, op, _: _change_member(state, parse_number(op.member), certificate=op.fingerprint),
+    EndOperation: _end_operation,
+    ReleaseBackupLock: lambda state, op, _: _change_member(state, parse_number(op.member), locked=False),
     SetCompatibility: _set_compatibility,
     StepDown: _step_down,
     Freeze: _freeze,

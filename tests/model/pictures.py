@@ -25,6 +25,7 @@ from console.cluster.snapshot import (
 )
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, OldData, Topic
 from plugins.memory.member_files import DATA, OPLOG, RENEWED_CERTIFICATE
+from tests.cluster.running import SLOW_QUERY
 from tests.model.states import B, M, Place, S, State
 
 AT = datetime(2026, 11, 23, 3, 0, tzinfo=UTC)
@@ -88,9 +89,14 @@ def _inspect(name: str, m: M, operable: bool | None) -> tuple[Inspection, ...]:
             OPLOG, size_bytes=m.oplog_bytes, retention_hours=m.retention_hours, stored_hours=m.stored_hours
         ),
         "certificate": replace(RENEWED_CERTIFICATE, served=served, stored=stored),
+        "operation": {"query": SLOW_QUERY, "protected": replace(SLOW_QUERY, protection="an index")}.get(m.operation),
+        "backup_lock": "a backup" if m.locked else "",
     }
     topics = [] if not m.up else [Topic.DATA, Topic.OPLOG, Topic.CERTIFICATE] if operable else [Topic.DATA]
     requests = [InspectionRequest(Topic.DATA, name, DATA.directory.path), *(InspectionRequest(t, name) for t in topics)]
+    if m.up and operable:
+        requests.append(InspectionRequest(Topic.BACKUP_LOCK, name))
+        requests.append(InspectionRequest(Topic.OPERATION, name, operation=SLOW_QUERY.id))
     return tuple(Inspection(request=request, age_s=NOW_S, **facts) for request in requests)
 
 

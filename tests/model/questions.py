@@ -20,6 +20,7 @@ from console.ports.config.clusterfile import ClusterFile
 from console.ports.instances import PluginInstances
 from console.ports.plugins import PluginLoader, find_bundled_dir
 from plugins.memory import cluster_file
+from tests.cluster.running import SLOW_QUERY
 from tests.model import balancers, maintenance, reference
 from tests.model.balancer_simulation import BalancerSimulation, make_snapshot
 from tests.model.pictures import member_name, picture, server_name
@@ -111,6 +112,10 @@ class Maintenance(Question):
 
     properties: Mapping[str, object] = field(default_factory=dict)
 
+    @property
+    def name(self) -> str:
+        return " ".join((super().name, *(f"{key}={value}" for key, value in self.properties.items())))
+
     def list_targets(self, state: State) -> list[tuple[int, str]]:
         targets = super().list_targets(state) if len(state.members) > 1 or not self.properties else []
         return [(number, name) for number, name in targets if not state.members[number].arbiter]
@@ -192,6 +197,13 @@ TABLE = (
     Maintenance("resize-oplog", "member", maintenance.enlarge_oplog, {"size": "4GiB", "hours": 72}),
     Maintenance("rotate-certificates", "member", maintenance.rotate_certificates),
     Maintenance("raise-compatibility", "member", maintenance.raise_compatibility, properties={"upgraded": False}),
+    *(
+        Maintenance(
+            "end-operation", "member", maintenance.end_operation, {"id": SLOW_QUERY.id}, properties={"operation": kind}
+        )
+        for kind in ("query", "protected", "same number")
+    ),
+    Maintenance("release-backup-lock", "member", maintenance.release_backup_lock, properties={"locked": True}),
     Question("raise-compatibility", "set", maintenance.raise_compatibility),
     BalancerQuestion("move-address", "balancer", balancers.move_address),
     BalancerQuestion("reload", "balancer", balancers.reload),

@@ -38,6 +38,8 @@ class M(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=T
     """Its peers heard its heartbeat in the last seconds."""
     locked: bool = False
     """Locked for a backup."""
+    operation: Literal["none", "query", "protected", "same number"] = "none"
+    """What runs under the number of the operation that an operator has chosen."""
     frozen: bool = False
     data: Literal["own", "aside", "old and new"] = "own"
     """What its data directory holds."""

@@ -26,7 +26,7 @@ async def check_new_run(run: Run, cluster: LiveCluster, lock: ClusterLock) -> Sn
             raise RunRefused(f"{other.summary}; {RECOVERY_HINT.format(other.run)}")
     await refresh_installations(plan, cluster)
     await refresh_holds(cluster, lock)
-    await cluster.watch.inspect(find_action(plan.action).make_request(plan.target))
+    await cluster.watch.inspect(find_action(plan.action).make_request(plan.target, plan.parameters))
     snapshot = await cluster.watch.refresh(background=False, nodes=(plan.target,))
     fresh = make_plan(cluster.plugins, snapshot, plan.action, plan.target, plan.parameters)
     if fresh.refusals:
@@ -55,7 +55,9 @@ def check_confirmation(run: Run, lock: ClusterLock) -> None:
     if given.plan_hash is not None and not plan.has_hash(given.plan_hash):
         raise RunRefused(f"the confirmed plan {given.plan_hash} is out of date: the current plan is {plan.hash}")
     check_typed_cluster_name(run, lock)
-    if plan.confirm_text not in (None, given.typed_name) and not lock.without_lease:
+    # The lease may have become available since the operator typed the name of the cluster to go without it.
+    is_cluster_confirmed = given.without_lease and given.typed_name == plan.cluster
+    if plan.confirm_text not in (None, given.typed_name) and not is_cluster_confirmed:
         hint = f"Type {plan.confirm_text} to confirm (`{plan.confirm_option}`)"
         raise RunRefused(f"this plan {plan.confirmation_reason}. {hint}")
 

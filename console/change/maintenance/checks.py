@@ -54,9 +54,9 @@ def check_other_copies(snapshot: Snapshot, name: str) -> Check:
     )
 
 
-def assess_live_change(snapshot: Snapshot, loss: str = "") -> Impact:
+def assess_live_change(snapshot: Snapshot, loss: str = "", after: Snapshot | None = None) -> Impact:
     """The impact of a change that stops nothing; a `loss` that cannot be reversed needs a typed confirmation."""
-    impact = assess_impact(snapshot, snapshot, tier="replica_set")
+    impact = assess_impact(snapshot, after or snapshot, tier="replica_set")
     summary = "; ".join(filter(None, (loss, "no member is stopped")))
     return replace(impact, grade=Grade.DEGRADED if loss else Grade.SAFE, summary=summary, is_final=bool(loss))
 

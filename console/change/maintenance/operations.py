@@ -9,7 +9,14 @@ from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
 from console.cluster.snapshot.inspection import DataDirectory
 from console.ports.instances import PluginInstances
-from console.ports.protocols import MovesData, ResizesOplog, RotatesCertificates, SetsCompatibility
+from console.ports.protocols import (
+    EndsOperations,
+    MovesData,
+    ReleasesBackupLocks,
+    ResizesOplog,
+    RotatesCertificates,
+    SetsCompatibility,
+)
 
 
 class _Inspected:
@@ -121,3 +128,35 @@ class RotateCertificates(Immutable, _Inspected, Operation, tag="RotateCertificat
 
     def format_command(self, plugins: PluginInstances) -> str:
         return plugins.require(RotatesCertificates).rotate_certificates_command(self.member)
+
+
+class EndOperation(Immutable, _Inspected, Operation, tag="EndOperation"):
+    """End the operation of a client that has this ID."""
+
+    causes_election = False
+    member: str
+    operation: str
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        await plugins.require(EndsOperations).end_operation(self.member, self.operation)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(EndsOperations).end_operation_command(self.member, self.operation)
+
+
+class ReleaseBackupLock(Immutable, _Inspected, Operation, tag="ReleaseBackupLock"):
+    """Release the backup lock that has this ID."""
+
+    causes_election = False
+    member: str
+    lock: str
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        await plugins.require(ReleasesBackupLocks).release_backup_lock(self.member, self.lock)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(ReleasesBackupLocks).release_backup_lock_command(self.member)
+
+    def predict(self, snapshot: Snapshot) -> Snapshot:
+        members = (replace(m, backup_lock=False) if m.name == self.member else m for m in snapshot.replica_set.members)
+        return replace(snapshot, replica_set=replace(snapshot.replica_set, members=tuple(members)))

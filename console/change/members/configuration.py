@@ -144,7 +144,7 @@ def check_backup_lock(member: Member | None) -> tuple[Check, ...]:
     """A failed check if the member is locked for a backup."""
     if member is None or not member.backup_lock:
         return ()
-    fix = f"wait for the end of the backup, or run `db.fsyncUnlock()` on {member.name}"
+    fix = f"wait for the end of the backup, or run `release-backup-lock {member.name}`"
     return (Check(name=f"backup lock on {member.name}", ok=False, value="locked", limit="none", fix=fix),)
 
 

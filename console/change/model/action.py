@@ -142,6 +142,8 @@ class Action(Immutable, kw_only=True):
     """The protocols that the plugins of its tier must have."""
     inspection: Topic | None = None
     """What is read from its target only for its plans."""
+    narrow_request: Callable[[InspectionRequest, Mapping[str, Value]], InspectionRequest | None] | None = None
+    """Adds the given parameters to that request; returns None if they are invalid."""
     needs_target: bool = True
     parameters: tuple[Parameter, ...] = ()
     list_targets: Callable[[Snapshot], tuple[str, ...]]
@@ -154,7 +156,7 @@ class Action(Immutable, kw_only=True):
     adds_role: str = ""
     """The role that its target gets if that is not in the cluster file; empty: it must be there."""
     repairs_replica_set: bool = False
-    """Repairs a set without a Primary: allowed without the lease, which such a set cannot store."""
+    """Repairs a set that takes no writes: allowed without the lease, which such a set cannot store."""
     check_resume: Callable[[Snapshot, Plan], tuple[Check, ...]] | None = None
     """Checks before an interrupted plan is resumed; None: those of a new plan."""
 
@@ -171,11 +173,12 @@ class Action(Immutable, kw_only=True):
         target, cluster = draft.target or target, snapshot.cluster
         return replace(draft, action=self.name, effect=self.effect, target=target, parameters=kept, cluster=cluster)
 
-    def make_request(self, target: str) -> InspectionRequest | None:
+    def make_request(self, target: str, given: Mapping[str, Value] | None = None) -> InspectionRequest | None:
         """The inspection that a plan for this target needs."""
         if self.inspection is None or (self.needs_target and not target):
             return None
-        return InspectionRequest(self.inspection, target if self.needs_target else "")
+        request = InspectionRequest(self.inspection, target if self.needs_target else "")
+        return self.narrow_request(request, given or {}) if self.narrow_request else request
 
     def list_parameters(self, snapshot: Snapshot, target: str) -> tuple[Parameter, ...]:
         """The parameters that apply to this target."""

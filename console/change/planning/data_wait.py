@@ -8,9 +8,11 @@ from msgspec.structs import replace
 
 from console.change.model.action import Value
 from console.change.model.plan import Plan, PlanError
+from console.change.planning.registry import find_action
 from console.cluster.analysis.whatif import Grade
 from console.cluster.base.freshness import is_fresh, is_unread
 from console.cluster.snapshot import AppServer, Balancer, Member, ServiceState, Snapshot, SpareMember
+from console.cluster.snapshot.inspection import InspectionRequest
 
 MAX_WAIT_S = 10.0
 """Longer than one complete read; after this time, old data counts as a failed check."""
@@ -53,6 +55,12 @@ class DataWait:
         return not fresh.refusals and _summarize(fresh) != _summarize(plan)
 
 
+def find_unread_inspection(plan: Plan, snapshot: Snapshot) -> InspectionRequest | None:
+    """The inspection that the plan needs, if its first read has not ended."""
+    request = find_action(plan.action).make_request(plan.target, plan.parameters)
+    return None if any(inspection.request == request for inspection in snapshot.inspections) else request
+
+
 def _summarize(plan: Plan) -> tuple[bool, Grade, bool]:
     return bool(plan.refusals), plan.impact.grade, plan.has_warnings
 
@@ -65,6 +73,8 @@ def _has_unread_parts(plan: Plan, snapshot: Snapshot) -> bool:
     """A refusal may be caused by something whose first read has not ended."""
     if not plan.refusals:
         return False
+    if find_unread_inspection(plan, snapshot):
+        return True
     if node := snapshot.node(plan.target):
         if node.has_service and node.service is ServiceState.UNKNOWN and node.service_age_s is None:
             return True

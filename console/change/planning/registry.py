@@ -1,7 +1,15 @@
 """All actions, as the command line, the console and runbooks list them."""
 
 from console.change.balancers import move_address
-from console.change.maintenance import delete_old_data, raise_compatibility, resize_oplog, resync, rotate_certificates
+from console.change.maintenance import (
+    delete_old_data,
+    end_operation,
+    raise_compatibility,
+    release_backup_lock,
+    resize_oplog,
+    resync,
+    rotate_certificates,
+)
 from console.change.members import add_secondary, force_reconfigure, freeze, remove_member, set_priority, step_down
 from console.change.model.action import Action
 from console.change.model.plan import PlanError
@@ -30,6 +38,8 @@ ACTIONS: tuple[Action, ...] = (
     resize.ACTION,
     resize_oplog.ACTION,
     rotate_certificates.ACTION,
+    end_operation.ACTION,
+    release_backup_lock.ACTION,
     resync.ACTION,
     delete_old_data.ACTION,
     raise_compatibility.ACTION,

@@ -158,7 +158,7 @@ class StageRunner:
         """Plan, confirm and run one change. Raises StageError, RunStopped or RollbackRequested."""
         answer = Answer(choice="again")
         while answer.choice == "again":
-            await self._session.refresh_for_plan(task.stage.action, target)
+            await self._session.refresh_for_plan(task.stage.action, target, task.parameters)
             plan, resume_id = self._make_plan(task, target, undo_id)
             if not resume_id and not plan.steps and not plan.refusals:
                 return  # no change needed

@@ -7,6 +7,7 @@ from typing import get_args
 
 from msgspec.structs import astuple, replace
 
+from console.change.maintenance.operations import EndOperation, ReleaseBackupLock
 from console.change.model.plan import Plan, PlanError, describe_refusals
 from console.change.planning.planner import make_plan
 from console.change.pools.down_balancers import list_backend_servers
@@ -72,6 +73,8 @@ def _list_tiers(snapshot: Snapshot) -> tuple[object, ...]:
 
 def _collect_words(value: object) -> set[str]:
     """The words in all texts of a value, without ports and other short numbers."""
+    if isinstance(value, EndOperation | ReleaseBackupLock):
+        value = value.member  # its ID is gone after the step, and the plugin compares it with the member before
     if isinstance(value, str) and not isinstance(value, Enum):
         return {word for word in WORD.findall(value.lower()) if not re.fullmatch(r"\d{1,5}", word)}
     parts = (

@@ -252,7 +252,8 @@ async def _make_plan(file: ClusterFile, action: Action, target: str, parameters:
 async def _prepare_plan(session: Session, action: Action, target: str, values: dict[str, Value]) -> AsyncIterator[Plan]:
     """The plan on fresh data. A new host is only watched afterwards if a run was started."""
     known, last_run = {*session.reloader.new_nodes}, session.run
-    name = await session.prepare_target(action, target, str(values.pop("domain", "")) if action.adds_role else "")
+    domain = str(values.pop("domain", "")) if action.adds_role else ""
+    name = await session.prepare_target(action, target, domain, values)
     try:
         yield session.make_plan(action.name, name, values)
     finally:

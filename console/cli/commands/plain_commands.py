@@ -164,6 +164,7 @@ PLAIN_COMMANDS = (
     PlainCommand("nodes", "[PATTERN]", "List hosts", partial(_list_tier, "node")),
     PlainCommand("show", "NAME", "Show all details of a node, with recent events and changes", _show_node),
     PlainCommand("topology", "", "Show request paths, conflicting health checks and failure domains", _show_topology),
+    PlainCommand("operations", "[MEMBER]", "List running operations, the longest first", short_for="operations"),
     PlainCommand("findings", "", "Show problems and how to fix them", _show_findings),
     PlainCommand(
         "requirements", "", "Show findings, and missing requirements of a fault-tolerant deployment", short_for="check"

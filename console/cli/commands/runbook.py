@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from console.change.journal import JOURNAL_FILE, Journal, Record
 from console.change.model.action import Value
+from console.change.planning.data_wait import find_unread_inspection
 from console.change.runbook import Runbook, RunbookError
 from console.change.runbook.approval import answer_approval
 from console.change.runbook.batch import make_batch_runbook
@@ -295,6 +296,12 @@ async def _print_dry_run(book: Runbook, values: Mapping[str, Value], as_json: bo
         snapshot = await session.refresh(*(node.name for node in session.file.table.nodes))
         book.check_names(values, snapshot)
         stages = dry_run(book, values, snapshot, session.plan_on_snapshot)
+        for index in range(len(stages)):  # some inspections depend on the parameters of their stage
+            plan_so_far = stages[index].plan if index < len(stages) else None
+            if plan_so_far and (request := find_unread_inspection(plan_so_far, snapshot)):
+                await session.watch.inspect(request)
+                snapshot = replace(snapshot, inspections=session.snapshot.inspections)
+                stages = dry_run(book, values, snapshot, session.plan_on_snapshot)
     for stage in stages:
         if as_json:
             plan = plan_to_json(stage.plan) if stage.plan else None

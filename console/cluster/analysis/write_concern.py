@@ -14,7 +14,7 @@ from console.cluster.analysis.reachability import list_write_receivers
 from console.cluster.base.immutable import Immutable
 from console.cluster.configuration import MemberConfigs
 from console.cluster.snapshot import Health, Member, MemberState, ReplicaSet
-from console.cluster.text import choose_is_or_are, parse_digits, pluralize
+from console.cluster.text import choose_is_or_are, join_names, parse_digits, pluralize
 from console.cluster.views import MemberConfig
 
 SET_DEFAULT_COMMAND = 'db.adminCommand({setDefaultRWConcern: 1, defaultWriteConcern: {w: "majority"}})'
@@ -56,6 +56,16 @@ def measure_margin(replica_set: ReplicaSet, copies: Sequence[Member]) -> WriteCo
 def count_write_majority(replica_set: ReplicaSet) -> int:
     """How many members must acknowledge a majority write."""
     return min(replica_set.majority, sum(member.voting and member.data_bearing for member in replica_set.members))
+
+
+def describe_blocking_locks(replica_set: ReplicaSet) -> str:
+    """The backup locks for which majority writes wait, such as those of the lease; empty if there are none."""
+    voters = [member for member in replica_set.members if member.configured and member.voting and member.data_bearing]
+    locked = [member for member in voters if member.up and member.backup_lock]
+    copies = sum(member.up and not (member.backup_lock or member.delay_s or member.too_stale) for member in voters)
+    if any(member.writable or copies < min(replica_set.majority, len(voters)) for member in locked):
+        return f"a backup has locked {join_names([member.name for member in locked])}"
+    return ""
 
 
 def explain_unmet_concern(replica_set: ReplicaSet) -> str:

@@ -222,7 +222,7 @@ def _describe_locked_votes(replica_set: ReplicaSet) -> str:
     locked = [member.name for member in replica_set.members if member.voting and member.up and member.backup_lock]
     if replica_set.voters_up - len(locked) >= replica_set.majority:
         return ""
-    return f"{join_names(locked)} cannot vote while locked for a backup; run `db.fsyncUnlock()` there"
+    return f"{join_names(locked)} cannot vote while locked for a backup; run `release-backup-lock {locked[0]}`"
 
 
 def _describe_votes(replica_set: ReplicaSet) -> str:

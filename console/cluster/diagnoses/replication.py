@@ -6,7 +6,7 @@ from console.cluster.analysis.reachability import describe_broken_links, describ
 from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.analysis.write_concern import explain_unmet_concern
 from console.cluster.diagnoses.finding import NextStep, Rank, critical, diagnosis, warning
-from console.cluster.diagnoses.steps import suggest_starting_any_node
+from console.cluster.diagnoses.steps import suggest_starting_any_node, suggest_unlock
 from console.cluster.snapshot import Finding, Snapshot
 
 MANUAL_SECTION = "Replica set"
@@ -15,7 +15,7 @@ MANUAL_SECTION = "Replica set"
 def _suggest_restoring_member(_: Finding, snapshot: Snapshot) -> NextStep | None:
     """Start a stopped member with data, or unlock a locked one."""
     members = [member for member in snapshot.replica_set.members if member.configured and member.data_bearing]
-    unlock = (NextStep(label=f"run `db.fsyncUnlock()` on {member.name}") for member in members if member.backup_lock)
+    unlock = (suggest_unlock(member.name) for member in members if member.backup_lock)
     return suggest_starting_any_node(snapshot, [member.name for member in members if not member.up]) or next(
         unlock, None
     )

@@ -82,6 +82,10 @@ def suggest_resync(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     return suggest_action("resync", node.name) if node and node.has_service else None
 
 
+def suggest_unlock(member: str) -> NextStep:
+    return NextStep(label=f"release-backup-lock {member} after the backup", action="release-backup-lock", target=member)
+
+
 def suggest_adding_server(_: Finding, snapshot: Snapshot) -> NextStep | None:
     return next((suggest_action("add-server", spare.name) for spare in snapshot.spare_servers), None)
 

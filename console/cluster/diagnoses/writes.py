@@ -7,6 +7,7 @@ from console.cluster.analysis.redundancy import measure_quorum
 from console.cluster.base.duration import format_span
 from console.cluster.base.times import format_time
 from console.cluster.diagnoses.finding import Rank, critical, diagnosis, info, warning
+from console.cluster.diagnoses.steps import suggest_unlock
 from console.cluster.service.writes import measure_stall_s, needs_majority
 from console.cluster.snapshot import Finding, Health, Rollback, Snapshot
 from console.cluster.text import join_names, pluralize
@@ -20,7 +21,8 @@ ROLLBACK_WARNING_PERIOD, ROLLBACK_INFO_PERIOD = timedelta(hours=1), timedelta(da
     critical=Rank.OUTAGE + 1,
     warning=Rank.REDUNDANCY + 15,
     info=Rank.WAITING + 45,
-    step="after the backup, run `db.fsyncUnlock()` on {subject}",
+    step="after the backup, run `release-backup-lock {subject}`",
+    preferred_steps=(lambda finding, _: suggest_unlock(finding.subject),),
 )
 def detect_backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
     """A member is locked with `db.fsyncLock()`. Critical if writes wait for it; info for a member without a vote."""
@@ -29,7 +31,7 @@ def detect_backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
         if not member.backup_lock:
             continue
         locked = f"{member.name} is locked for a backup"
-        fix = f"When the backup has ended, run `db.fsyncUnlock()` on {member.name} until its lockCount is 0."
+        fix = f"When the backup has ended, run `release-backup-lock {member.name}`, or `db.fsyncUnlock()` there."
         default = replica_set.write_concern
         needed = member.voting or (default is not None and default.w != "majority")
         if member.writable:

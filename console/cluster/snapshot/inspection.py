@@ -4,6 +4,7 @@ from datetime import datetime
 from enum import StrEnum
 
 from console.cluster.base.immutable import Immutable, Uncompared
+from console.cluster.snapshot.running import RunningOperation
 
 
 class Topic(StrEnum):
@@ -14,6 +15,8 @@ class Topic(StrEnum):
     DATA = "data directory"
     OPLOG = "oplog"
     CERTIFICATE = "certificate"
+    OPERATION = "operation"
+    BACKUP_LOCK = "backup lock"
     COMPATIBILITY = "compatibility version"
     """Only whether it may be changed."""
 
@@ -26,6 +29,8 @@ class InspectionRequest(Immutable):
     """The name of its node; empty for the whole set."""
     path: str = ""
     """A data directory that a plan has identified, to read it while the member is stopped."""
+    operation: str = ""
+    """The ID of a running operation."""
 
 
 class DataDirectory(Immutable):
@@ -100,6 +105,10 @@ class Inspection(Immutable, kw_only=True):
     data: DataFacts | None = None
     oplog: OplogFacts | None = None
     certificate: CertificateFacts | None = None
+    operation: RunningOperation | None = None
+    """None if it does not run."""
+    backup_lock: str = ""
+    """Its ID; empty without a lock."""
     age_s: Uncompared[float | None] = None
 
     @property

@@ -3,6 +3,7 @@
 from typing import Protocol, runtime_checkable
 
 from console.cluster.snapshot.inspection import DataDirectory, Inspection, InspectionRequest
+from console.cluster.snapshot.running import MemberOperations
 from console.ports.protocols.declaration import capability
 
 
@@ -72,3 +73,35 @@ class RotatesCertificates(Protocol):
 
     def rotate_certificates_command(self, member: str) -> str:
         """Return what `rotate_certificates` would send, for the plan and the journal."""
+
+
+@runtime_checkable
+class ListsOperations(Protocol):
+    """A replica set plugin that lists what clients are running."""
+
+    async def list_operations(self, member: str) -> MemberOperations:
+        """Return the operations of clients, without any value of a query. Raises Refused."""
+
+
+@capability("end operations", "replica_set")
+@runtime_checkable
+class EndsOperations(Protocol):
+    """A replica set on which the operation of a client can be ended."""
+
+    async def end_operation(self, member: str, operation: str) -> None:
+        """End the operation with exactly this ID, if it still runs. Raises Refused or Unclear."""
+
+    def end_operation_command(self, member: str, operation: str) -> str:
+        """Return what `end_operation` would send, for the plan and the journal."""
+
+
+@capability("release backup locks", "replica_set")
+@runtime_checkable
+class ReleasesBackupLocks(Protocol):
+    """A replica set whose members can be unlocked after a backup."""
+
+    async def release_backup_lock(self, member: str, lock: str) -> None:
+        """Release the lock with exactly this ID, however often it was taken. Raises Refused or Unclear."""
+
+    def release_backup_lock_command(self, member: str) -> str:
+        """Return what `release_backup_lock` would send, for the plan and the journal."""

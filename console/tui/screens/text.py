@@ -39,6 +39,7 @@ SCREEN_TITLES = {
     "plan": "Plan",
     "progress": "Running change",
     "findings": "Findings",
+    "operations": "Running operations",
     "unfinished": "Interrupted runs",
     "journal": "Journal",
     "records": "Journal: records of a change",

@@ -1,13 +1,17 @@
 """Reaches a member by the name of its node: its host, and new connections with each user."""
 
-from collections.abc import AsyncIterator, Callable, Mapping
+import json
+from collections.abc import AsyncIterator, Callable, Coroutine, Mapping
 from contextlib import asynccontextmanager
+from typing import Any
 
+import pymongo
 from pymongo.errors import OperationFailure
 
 from console import api
-from plugins.mongodb.client import Client, Options, make_read_client
+from plugins.mongodb.client import Client, Options, T, make_read_client
 from plugins.mongodb.configuration import Document
+from plugins.mongodb.documents import get_process_id
 from plugins.mongodb.errors import (
     CALL_ERRORS,
     UNAUTHORIZED,
@@ -24,6 +28,7 @@ from .process import MongodProcess, read_process
 
 READ_TIMEOUT_S = 10.0
 CHANGE_TIMEOUT_S = 300.0
+SAME_PROCESS_TIMEOUT_S = 3.0
 WRITE_CONCERN_FAILED = 64
 
 
@@ -68,6 +73,17 @@ class MemberAccess:
         except CALL_ERRORS as error:
             raise api.Refused(_describe_error(error)) from None
 
+    async def poll(self, member: str, read: Callable[[Client], Coroutine[Any, Any, T]], privilege: str) -> T:
+        """Read over the open connections of the monitoring user: frequent logins would fill the member's log."""
+        try:
+            return await self._watches[self.find_view(member).address].query(read)
+        except CALL_ERRORS as error:
+            if get_error_code(error) == UNAUTHORIZED:
+                raise api.Refused(f"the monitoring user lacks the privilege {privilege}; {ROLES_HINT}") from None
+            raise api.Refused(
+                f"{member} does not answer" if is_connection_error(error) else _describe_error(error)
+            ) from None
+
     async def read_process(self, member: str) -> MongodProcess:
         async with self.open_monitor(member) as client:
             return await read_process(client)
@@ -84,13 +100,17 @@ class MemberAccess:
         if not any({privilege, "anyAction"} & set(entry["actions"]) for entry in granted):
             raise api.Refused(f"the operator's user lacks the privilege {privilege}; {ROLES_HINT}")
 
-    async def send(self, member: str, command: Document, timeout_s: float = CHANGE_TIMEOUT_S) -> Document:
-        """Send a command with the operator's user. Also raises Unclear."""
+    async def send(
+        self, member: str, command: Document, timeout_s: float = CHANGE_TIMEOUT_S, *, process: str | None = None
+    ) -> Document:
+        """Send a command with the operator's user; with `process`, only to that server process. Also raises Unclear."""
         address, timeout_ms = self.find_view(member).address, int(timeout_s * 1000)
         try:
             async with await self._users.connect_operator(
                 address, READ_TIMEOUT_S, socketTimeoutMS=timeout_ms
             ) as client:
+                if process is not None:
+                    return await _send_to_process(client, command, process)
                 return await client.admin.command(dict(command))
         except CALL_ERRORS as error:
             is_refusal = (
@@ -101,6 +121,21 @@ class MemberAccess:
     def _is_named(self, view: api.MemberView, member: str) -> bool:
         node = self._find_node(view.address) or self._find_node(view.itself.address)
         return member == (node.name if node else view.itself.address)
+
+
+def format_command(command: Document, member: str) -> str:
+    """The command as it is typed into mongosh."""
+    fields = ", ".join(f"{name}: {json.dumps(value)}" for name, value in command.items())
+    return f"db.adminCommand({{{fields}}})  on {member}"
+
+
+async def _send_to_process(client: Client, command: Document, process: str) -> Document:
+    await client.admin.command("ping")  # the login may take long
+    # One deadline for both: a console that was suspended between them must not send to a restarted member.
+    with pymongo.timeout(SAME_PROCESS_TIMEOUT_S):
+        if not process or get_process_id(await client.admin.command("hello")) != process:
+            raise api.Refused("the member was restarted since it was read")
+        return await client.admin.command(dict(command))
 
 
 def _describe_error(error: BaseException) -> str:

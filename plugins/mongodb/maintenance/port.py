@@ -1,6 +1,5 @@
 """The capabilities of the replica set plugin for maintenance."""
 
-import json
 from contextlib import suppress
 
 from msgspec.structs import replace
@@ -9,9 +8,10 @@ from console import api
 from plugins._shared.host.textfile import TextFile
 from plugins.mongodb.configuration import Document
 
-from .access import MemberAccess
+from .access import MemberAccess, format_command
 from .data_directory import OLD_DATA_NAME, change_directory, read_directory
 from .process import MongodProcess, read_process
+from .running import RunningMixin
 
 MIB = 2**20
 RETENTION_SETTING, RETENTION_FLAG = "storage.oplogMinRetentionHours", "--oplogMinRetentionHours"
@@ -19,7 +19,7 @@ FIRST_MAJOR_WITH_CONFIRM = 7
 ROTATE_COMMAND = {"rotateCertificates": 1}
 
 
-class MaintenanceMixin:
+class MaintenanceMixin(RunningMixin):
     """Inspects and changes single members. YAML and certificates are imported late, for a fast start."""
 
     _access: MemberAccess
@@ -32,6 +32,10 @@ class MaintenanceMixin:
                 return api.Inspection(request=request, oplog=await self._inspect_oplog(request.member))
             case api.Topic.CERTIFICATE:
                 return api.Inspection(request=request, certificate=await self._inspect_certificate(request.member))
+            case api.Topic.OPERATION:
+                return await self._inspect_operation(request)
+            case api.Topic.BACKUP_LOCK:
+                return await self._inspect_backup_lock(request)
             case api.Topic.COMPATIBILITY:
                 await self._access.require_privilege("", "setFeatureCompatibilityVersion")
                 return api.Inspection(request=request)
@@ -137,12 +141,6 @@ class MaintenanceMixin:
             addresses.add(view.address)
         names = {api.split(address)[0] for address in addresses}
         return await inspect_certificates(access.get_host(member), process, served, names, access.options)
-
-
-def format_command(command: Document, member: str) -> str:
-    """The command as it is typed into mongosh."""
-    fields = ", ".join(f"{name}: {json.dumps(value)}" for name, value in command.items())
-    return f"db.adminCommand({{{fields}}})  on {member}"
 
 
 def _make_resize_command(size_bytes: int | None, hours: float | None) -> Document:

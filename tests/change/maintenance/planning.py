@@ -9,7 +9,7 @@ KILLED_ELSEWHERE = "test_kills.py and tests/live/hosts/site/test_maintenance.py 
 
 
 async def make_plan(session: Session, action: str, target: str, **parameters: Value) -> Plan:
-    await session.refresh_for_plan(action, target)
+    await session.refresh_for_plan(action, target, parameters)
     return session.make_plan(action, target, parameters)
 
 

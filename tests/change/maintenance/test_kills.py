@@ -15,7 +15,16 @@ pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
 
 @pytest.mark.parametrize(
-    "action", ["resync", "delete-old-data", "resize-oplog", "raise-compatibility", "rotate-certificates"]
+    "action",
+    [
+        "resync",
+        "delete-old-data",
+        "resize-oplog",
+        "raise-compatibility",
+        "rotate-certificates",
+        "end-operation",
+        "release-backup-lock",
+    ],
 )
 async def test_a_kill_at_any_point_is_resumed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, action: str) -> None:
     monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)

@@ -46,7 +46,7 @@ def test_start_is_always_safe() -> None:
 @pytest.mark.parametrize("target", ["db1", "db3", "db4"])
 def test_a_locked_member_is_not_stopped(action: str, target: str) -> None:
     refused = plan(with_locks(build_set(3, 1), target), action, target)
-    assert refusal(refused).count(f"`db.fsyncUnlock()` on {target}") == 1
+    assert refusal(refused).count(f"`release-backup-lock {target}`") == 1
 
 
 def test_a_locked_member_is_not_resized_while_it_runs() -> None:
@@ -67,7 +67,7 @@ def test_lock_and_default_are_checked_again_right_before_the_stop(target: str) -
     ("action", "target"), [("step-down", "db1"), ("remove-member", "db3"), ("set-priority", "db3")]
 )
 def test_a_locked_primary_refuses_changes_of_the_set(action: str, target: str) -> None:
-    assert "`db.fsyncUnlock()` on db1" in refusal(plan(with_locks(calm(), "db1"), action, target))
+    assert "`release-backup-lock db1`" in refusal(plan(with_locks(calm(), "db1"), action, target))
 
 
 def test_a_locked_secondary_replaces_no_other_member() -> None:

@@ -54,6 +54,8 @@ def find_refusal(
     """The first reason why an action is unavailable for these targets; empty if it is available or waits for data."""
     if session.read_only:
         return session.journal_problem or "this session is read-only"
+    if action == "end-operation" and not values:  # the next screen lists the operations
+        return "" if len(targets) == 1 else "select one member"
     try:
         current = [find_action(action).with_current_values(session.snapshot, target, values) for target in targets]
         if len(targets) == 1 or any(current):

@@ -2,6 +2,7 @@
 
 from console.change.model.plan import Plan
 from console.change.planning.registry import find_action
+from console.cluster.analysis.write_concern import describe_blocking_locks
 from console.cluster.base.duration import format_span
 from console.cluster.base.immutable import Immutable
 from console.session import Session
@@ -25,7 +26,8 @@ class Override(Immutable, kw_only=True):
 
 def find_lease_problem(session: Session) -> str:
     """Why the lease cannot be acquired now; empty if it can, or if this cluster uses none."""
-    return session.snapshot.lease_error if session.lease_store else ""
+    snapshot = session.snapshot
+    return (describe_blocking_locks(snapshot.replica_set) or snapshot.lease_error) if session.lease_store else ""
 
 
 def find_override(session: Session, plan: Plan) -> Override:

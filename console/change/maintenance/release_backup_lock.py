@@ -1,0 +1,87 @@
+"""release-backup-lock: release a lock that a backup has left behind."""
+
+from collections.abc import Mapping
+
+from msgspec.structs import replace
+
+from console.change.maintenance import checks
+from console.change.maintenance.operations import ReleaseBackupLock
+from console.change.model.action import Action, Value
+from console.change.model.plan import Plan, Step
+from console.change.model.proof import Proof, ProofResult, is_outdated
+from console.cluster.analysis.write_concern import describe_blocking_locks
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.inspection import InspectionRequest, Topic
+from console.ports.protocols import ReleasesBackupLocks
+
+
+class BackupLockReleased(Immutable, Proof, tag="BackupLockReleased"):
+    """The member no longer has this lock."""
+
+    member: str
+    lock: str
+
+    @property
+    def description(self) -> str:
+        return f"the backup lock of {self.member} is released"
+
+    @property
+    def inspection(self) -> InspectionRequest:
+        return InspectionRequest(Topic.BACKUP_LOCK, self.member)
+
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        inspection = snapshot.get_inspection(self.inspection)
+        if inspection.problem or is_outdated(inspection.age_s, since_s):
+            return checks.report_unread(inspection)
+        if inspection.backup_lock == self.lock:
+            return ProofResult(False, f"{self.member} is still locked")
+        return ProofResult(True, self.description + ("; a newer lock stays" if inspection.backup_lock else ""))
+
+
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+    """One step, which always needs a typed confirmation; none without a lock."""
+    member, title = checks.find_data_member(snapshot, target), f"Release the backup lock of {target}"
+    inspection = snapshot.get_inspection(InspectionRequest(Topic.BACKUP_LOCK, target))
+    lock = inspection.backup_lock
+    check = replace(checks.check_inspection(inspection, "held" if lock else "none"), limit="can be released")
+    if check.ok and member.backup_lock and not lock:
+        check = replace(check, ok=False, value="it has just changed", fix="try again")
+    if not lock:
+        return Plan(title=title, checks=(check,), impact=checks.assess_live_change(snapshot))
+    step = Step(
+        description=f"release the backup lock of {target}",
+        op=ReleaseBackupLock(target, lock),
+        proof=BackupLockReleased(target, lock),
+        undo_note="a released lock cannot be restored; start the backup again",
+    )
+    notes = [f"Make sure that no backup is copying the files of {target}: the console cannot see that."]
+    if describe_blocking_locks(snapshot.replica_set):
+        notes.append(
+            "The lock also blocks the lease: in a command, give --without-lease and confirm the cluster's name."
+        )
+    loss = "a backup that is still running becomes unusable"
+    return Plan(
+        title=title,
+        checks=(check,),
+        steps=(step,),
+        impact=checks.assess_live_change(snapshot, loss, step.op.predict(snapshot)),
+        fingerprint=((f"{target} backup lock", lock),),
+        notes=tuple(notes),
+    )
+
+
+ACTION = Action(
+    name="release-backup-lock",
+    description="Release a lock that a backup has left on a member",
+    tier="replica_set",
+    effect=Effect.OTHER,
+    draft_plan=make_plan,
+    find_reversal=None,
+    capabilities=(ReleasesBackupLocks,),
+    inspection=Topic.BACKUP_LOCK,
+    list_targets=lambda snapshot: tuple(member.name for member in snapshot.replica_set.members if member.backup_lock),
+    is_destructive=True,
+    repairs_replica_set=True,
+)

@@ -1,0 +1,45 @@
+"""The command `operations`: what clients are running on each member."""
+
+import click
+
+from console.cli.commands.logs import EXIT_UNREADABLE
+from console.cli.commands.status import open_session, run_blocking
+from console.cli.common.echo import echo, echo_json
+from console.cli.common.settings import JSON_OPTION, get_settings, with_common_options
+from console.cli.output.tables import print_sections
+from console.cluster.snapshot.running import MemberOperations
+from console.ports.config.clusterfile import ClusterFile
+from console.ports.inspection.running import read_operations
+from console.presentation.rows import Section, make_remark
+from console.presentation.running import operations_to_json, present_backup_lock, present_missing, present_operation
+
+
+@click.command()
+@click.argument("member", required=False, default="")
+@JSON_OPTION
+@with_common_options
+def operations(member: str, as_json: bool) -> None:
+    """List the running operations of each member, the longest first.
+
+    Values in queries are masked. Exit code 5 if a member cannot be read.
+    """
+    members = run_blocking(_read(get_settings().read_cluster_file(), member))
+    if as_json:
+        echo_json({"members": list(map(operations_to_json, members))})
+    else:
+        print_sections(map(_make_section, members))
+        if any(running.operations for running in members):
+            echo("To end one: watchkeeper run end-operation MEMBER --id ID")
+    if any(running.problem for running in members):
+        raise click.exceptions.Exit(EXIT_UNREADABLE)
+
+
+async def _read(file: ClusterFile, member: str) -> list[MemberOperations]:
+    async with open_session(file, once=True) as session:
+        return await read_operations(session.plugins, await session.watch.refresh(background=False), member)
+
+
+def _make_section(running: MemberOperations) -> Section:
+    rows = [present_backup_lock(running.member)] if running.backup_lock else []
+    rows += [*map(present_operation, running.operations), *present_missing(running)]
+    return Section(running.member, rows or [make_remark("no running operations")])

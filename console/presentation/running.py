@@ -1,0 +1,66 @@
+"""Running operations, as rows and as JSON."""
+
+from collections.abc import Iterator
+
+from console.cluster.base.duration import format_span
+from console.cluster.snapshot.running import MemberOperations, RunningOperation
+from console.presentation.rows import Level, Row, Status, list_facts
+
+
+def format_running_time(operation: RunningOperation) -> str:
+    seconds = operation.duration_s
+    return f"{seconds * 1000:.0f} ms" if seconds < 1 else format_span(seconds)
+
+
+def present_operation(operation: RunningOperation) -> Row:
+    """Its ID and a summary, with the other facts as details."""
+    client = (operation.client, operation.application, operation.user and f"user {operation.user}")
+    facts = {
+        "client": ", ".join(filter(None, client)),
+        "plan": operation.plan,
+        "query": operation.query,
+        "cannot be ended": operation.protection,
+    }
+    summary = f"{operation.command} on {operation.collection} for {format_running_time(operation)}"
+    return Row(
+        operation.id, summary + (", waits for a lock" if operation.waits_for_lock else ""), details=list_facts(facts)
+    )
+
+
+def present_missing(running: MemberOperations) -> Iterator[Row]:
+    """What the list of a member lacks."""
+    if running.problem:
+        yield Row("", running.problem, Status("unknown", Level.UNKNOWN))
+    if running.is_truncated:
+        yield Row("", f"only the {len(running.operations)} longest are listed", Status("incomplete", Level.WARNING))
+
+
+def present_backup_lock(member: str) -> Row:
+    text = f"{member} writes nothing. If the backup has ended, run `release-backup-lock {member}`."
+    return Row("", text, Status("backup lock", Level.WARNING))
+
+
+def operations_to_json(running: MemberOperations) -> dict[str, object]:
+    return {
+        "member": running.member,
+        "problem": running.problem,
+        "backup_lock": None if running.problem else bool(running.backup_lock),
+        "truncated": running.is_truncated,
+        "operations": [
+            {
+                "id": operation.id,
+                "command": operation.command,
+                "collection": operation.collection,
+                "duration_s": round(operation.duration_s, 3),
+                "client": operation.client,
+                "application": operation.application,
+                "user": operation.user,
+                "plan": operation.plan,
+                "query": operation.query,
+                "waits_for_lock": operation.waits_for_lock,
+                "may_write": operation.may_write,
+                "protection": operation.protection,
+            }
+            for operation in running.operations
+        ],
+    }

@@ -1,0 +1,142 @@
+"""The running operations of the members, the longest first; Enter plans to end the selected one."""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple, Protocol, cast
+
+from textual.app import ComposeResult
+from textual.content import Content
+
+from console.cluster.snapshot.running import MemberOperations, RunningOperation
+from console.cluster.text import join_names
+from console.ports.inspection.running import POLL_INTERVAL_S, read_operations
+from console.ports.system.error import OperatorError
+from console.presentation.running import format_running_time, present_backup_lock, present_missing, present_operation
+from console.tui.commands import make_bindings
+from console.tui.feed import Feed
+from console.tui.list_view import ListView
+from console.tui.screens.title import compose_header
+from console.tui.widgets.common import TextBlock
+from console.tui.widgets.rows import draw_rows
+from console.tui.widgets.styled_text import MUTED, WARN, Cell, heading, paragraph
+from console.tui.widgets.table import Table
+from console.tui.widgets.table_data import Column, Row, TableData
+
+TITLE = "OPERATIONS"
+SLOW_S = 5.0
+COLUMNS = (
+    Column("member", 6, 16),
+    Column("duration", 8, 9, align_right=True),
+    Column("command", 7, 13, priority=3),
+    Column("collection", 10, 24),
+    Column("plan", 8, 12, priority=5),
+    Column("lock", 5, 6),
+    Column("client", 6, 21, priority=4),
+    Column("query", 16, expands=True, priority=1),
+)
+
+
+class PlanOpener(Protocol):
+    """What this screen needs from the app."""
+
+    def open_plan(self, action: str, target: str, values: Mapping[str, str]) -> None: ...
+
+
+class Entry(NamedTuple):
+    """An operation of a member; None stands for its backup lock."""
+
+    member: str
+    operation: RunningOperation | None
+
+
+class OperationsScreen(ListView[Entry]):
+    """Reads one member, or all, only while no other screen covers it."""
+
+    BINDINGS = make_bindings("operations", "view")
+    key_scope = "operations"
+    open_action = "end"
+
+    def __init__(self, feed: Feed, member: str = "") -> None:
+        super().__init__()
+        self._feed = feed
+        self._member = member
+        self._is_reading = False
+
+    def compose(self) -> ComposeResult:
+        yield from compose_header(self._feed, "Running operations, longest first")
+        yield TextBlock(lambda _: [Content("")], id="evidence")
+        yield from self.compose_list()
+
+    def on_mount(self) -> None:
+        self.set_interval(POLL_INTERVAL_S, self._start_read)
+
+    def on_screen_resume(self) -> None:
+        """Also called when the screen opens."""
+        self._start_read()
+
+    def check_action(self, action: str, parameters: tuple[object, ...]) -> bool | None:
+        """Enable the key only if there is a row."""
+        return self.selected_item is not None if action == "end" else super().check_action(action, parameters)
+
+    def action_end(self) -> None:
+        """Open the plan at once, not by a message: the next keys belong to it."""
+        if self.selected_item:
+            member, operation = self.selected_item
+            action, values = ("end-operation", {"id": operation.id}) if operation else ("release-backup-lock", {})
+            cast(PlanOpener, self.app).open_plan(action, member, values)
+
+    @property
+    def clipboard_text(self) -> str:
+        """The ID of the selected operation."""
+        entry = self.selected_item
+        return entry.operation.id if entry and entry.operation else ""
+
+    def draw_item(self, item: Entry, width: int) -> list[Content]:
+        """All its facts, also those whose columns are hidden."""
+        if item.operation is None:
+            return [heading(item.member, width), *draw_rows([present_backup_lock(item.member)], width)]
+        row = present_operation(item.operation)
+        title = heading(f"{row.label} on {item.member}", width)
+        return [title, paragraph("  ", row.value, width), *draw_rows(row.details, width)]
+
+    def _start_read(self) -> None:
+        if self.is_active and not self._is_reading:
+            self._is_reading = True
+            self.run_worker(self._read())
+
+    async def _read(self) -> None:
+        try:
+            session = self._feed.session
+            self._show(await read_operations(session.plugins, session.snapshot, self._member))
+        except OperatorError as error:
+            self.query_one(Table).show(TableData(TITLE, Cell(""), COLUMNS, (), str(error)))
+        finally:
+            self._is_reading = False
+
+    def _show(self, members: Sequence[MemberOperations]) -> None:
+        operations = [(running.member, operation) for running in members for operation in running.operations]
+        operations.sort(key=lambda pair: -pair[1].duration_s)
+        self.items = {
+            **{running.member: Entry(running.member, None) for running in members if running.backup_lock},
+            **{f"{member} {operation.id}": Entry(member, operation) for member, operation in operations},
+        }
+        rows = tuple(Row(key, _make_cells(*entry)) for key, entry in self.items.items())
+        answered = [running.member for running in members if not running.problem]
+        summary = Cell(f"{len(operations)} on {join_names(answered)}; values are shown as ?" if answered else "", MUTED)
+        empty_text = "no running operations of clients" if answered else "no member can be read"
+        self.query_one(Table).show(TableData(TITLE, summary, COLUMNS, rows, empty_text))
+        missing = [row._replace(label=running.member) for running in members for row in present_missing(running)]
+        self.query_one("#evidence", TextBlock).show(lambda width: draw_rows(missing, width) or [Content("")])
+        self.on_table_moved()
+
+
+def _make_cells(member: str, operation: RunningOperation | None) -> tuple[Cell, ...]:
+    if operation is None:
+        return Cell(member), *(Cell(text, WARN) for text in ("-", "backup lock", "all", "", "holds", "", ""))
+    return (
+        Cell(member),
+        Cell(format_running_time(operation), WARN if operation.duration_s >= SLOW_S else ""),
+        *map(Cell, (operation.command, operation.collection, operation.plan.partition(" ")[0])),
+        Cell("waits", WARN) if operation.waits_for_lock else Cell(""),
+        Cell(operation.client.rpartition(":")[0] or operation.client),
+        Cell(operation.query, MUTED),
+    )

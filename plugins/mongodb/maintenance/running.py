@@ -1,0 +1,65 @@
+"""The capabilities of the replica set plugin for running operations and backup locks."""
+
+from functools import partial
+
+from msgspec.structs import replace
+
+from console import api
+
+from .access import MemberAccess, format_command
+from .current_op import parse_number, read_running
+
+UNLOCK_COMMAND = {"fsyncUnlock": 1}
+
+
+class RunningMixin:
+    """Lists and ends operations. Each change first reads again whether its ID still exists."""
+
+    _access: MemberAccess
+
+    async def list_operations(self, member: str) -> api.MemberOperations:
+        return (await self._read_running(member))[1]
+
+    async def end_operation(self, member: str, operation: str) -> None:
+        process, found = await self._find_operation(member, operation)
+        if found and found.protection:
+            raise api.Refused(found.protection)
+        if found:
+            await self._access.send(member, {"killOp": 1, "op": parse_number(operation)}, process=process)
+
+    def end_operation_command(self, member: str, operation: str) -> str:
+        return format_command({"killOp": 1, "op": parse_number(operation)}, member)
+
+    async def release_backup_lock(self, member: str, lock: str) -> None:
+        was_changed = False
+        try:
+            while True:
+                process, running = await self._read_running(member)
+                if running.backup_lock != lock:
+                    return
+                if not (await self._access.send(member, UNLOCK_COMMAND, process=process))["lockCount"]:
+                    return
+                was_changed = True
+        except api.Refused as refusal:
+            raise (api.Unclear(str(refusal)) if was_changed else refusal) from None
+
+    def release_backup_lock_command(self, member: str) -> str:
+        return f"{format_command(UNLOCK_COMMAND, member)}, until lockCount is 0"
+
+    async def _inspect_operation(self, request: api.InspectionRequest) -> api.Inspection:
+        _, found = await self._find_operation(request.member, request.operation)
+        if found:
+            await self._access.require_privilege(request.member, "killop")
+        return api.Inspection(request=request, operation=found and replace(found, query=""))
+
+    async def _inspect_backup_lock(self, request: api.InspectionRequest) -> api.Inspection:
+        if lock := (await self.list_operations(request.member)).backup_lock:
+            await self._access.require_privilege(request.member, "unlock")
+        return api.Inspection(request=request, backup_lock=lock)
+
+    async def _find_operation(self, member: str, operation: str) -> tuple[str, api.RunningOperation | None]:
+        process, running = await self._read_running(member, parse_number(operation))
+        return process, next((found for found in running.operations if found.id == operation), None)
+
+    async def _read_running(self, member: str, number: int | None = None) -> tuple[str, api.MemberOperations]:
+        return await self._access.poll(member, partial(read_running, member=member, number=number), "inprog")

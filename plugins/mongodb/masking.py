@@ -1,0 +1,71 @@
+"""Removes the values from queries, because they may be passwords. Whatever is not known to be a name is masked."""
+
+import json
+import re
+from collections.abc import Mapping
+from typing import Any
+
+MASK = "?"
+QUERY_PARTS = ("filter", "query", "q", "pipeline", "sort")
+NESTING_OPERATORS = frozenset({"$and", "$or", "$nor", "$not", "$elemMatch", "$match", "$sort"})
+"""They contain conditions. Below other operators, even the keys may be data."""
+NAME_PATTERN = re.compile(r"\$?[A-Za-z_][A-Za-z0-9_.]{0,63}")
+MAX_DEPTH = 12
+COLLECTION_COMMANDS = ("find", "aggregate", "count", "distinct", "insert", "update", "delete", "findAndModify")
+"""Their first value is the name of a collection."""
+LOGGED_COMMANDS = ("command", "originatingCommand", "cmd", "cmdObj", "commandArgs")
+LOGGED_DATA = ("query", "filter", "pipeline", "stats", "CRUD", "oplogEntry", "keyValue")
+LOGGED_ERRORS = ("errMsg", "errmsg", "error")
+"""Errors quote values, such as a duplicate key."""
+LOGGED_QUERY_PATTERN = re.compile(f'"({"|".join(LOGGED_COMMANDS + LOGGED_DATA)})": ?[\\[{{"]')
+
+
+def format_query(command: Mapping[str, Any]) -> str:
+    """For example `filter: {login: ?, age: {$gt: ?}}`."""
+    if "$truncated" in command:
+        return "too long to show"
+    return json.dumps(_mask_parts(command))[1:-1].replace('"', "")
+
+
+def mask_log_line(line: str) -> str:
+    """A record such as "Slow query" without its values; any other line is unchanged."""
+    if (found := LOGGED_QUERY_PATTERN.search(line)) is None:
+        return line
+    prefix, brace, rest = line.partition("{")
+    try:
+        record = json.loads(brace + rest)
+        attributes = {name: _mask_attribute(name, value) for name, value in record["attr"].items()}
+    except (ValueError, KeyError, AttributeError, RecursionError):  # a line that was cut
+        return line[: found.end()] + MASK
+    if attributes == record["attr"]:
+        return line
+    record.pop("truncated", None)  # it repeats keys of the command
+    return prefix + json.dumps(record | {"attr": attributes}, separators=(",", ":"))
+
+
+def _mask_attribute(name: str, value: Any) -> Any:
+    if name in LOGGED_COMMANDS and isinstance(value, dict) and value:
+        verb, target = next(iter(value.items()))
+        return {verb: target if verb in COLLECTION_COMMANDS else MASK, **_mask_parts(value)}
+    if name in LOGGED_COMMANDS:
+        return value if isinstance(value, str) and value.isalpha() else MASK
+    if name in LOGGED_ERRORS:
+        return value.get("codeName", MASK) if isinstance(value, dict) else MASK
+    return MASK if name in LOGGED_DATA else value
+
+
+def _mask_parts(command: Mapping[str, Any]) -> dict[str, Any]:
+    return {part: _mask_conditions(command[part], MAX_DEPTH) for part in QUERY_PARTS if part in command}
+
+
+def _mask_conditions(conditions: object, depth: int) -> Any:
+    if depth and isinstance(conditions, list):
+        return [_mask_conditions(condition, depth - 1) for condition in conditions]
+    if not depth or not isinstance(conditions, Mapping):
+        return MASK
+    masked = {}
+    for key, value in conditions.items():
+        has_operators = isinstance(value, Mapping) and value and all(name.startswith("$") for name in value)
+        is_nested = key in NESTING_OPERATORS if key.startswith("$") else has_operators
+        masked[key if NAME_PATTERN.fullmatch(key) else MASK] = _mask_conditions(value, depth - 1) if is_nested else MASK
+    return masked

@@ -1,0 +1,40 @@
+"""The checks of `release-backup-lock`."""
+
+from pathlib import Path
+
+import pytest
+
+from console.change.engine.run import Confirmation
+from console.change.model.events import Outcome
+from console.tui.screens.plan.override import find_override
+from tests.change.action_cases import ActionCase, Example, start_confirmed
+from tests.change.maintenance.planning import make_plan
+from tests.change.memory_session import memory_session
+
+pytestmark = pytest.mark.virtual_time(step_s=0.5)
+
+EXAMPLE = Example("db2", arrange=lambda world: world.locked.add("db2"))
+CASE = ActionCase((EXAMPLE,), (), "test_kills.py and test_running_live.py kill it at each step")
+
+
+async def test_it_needs_a_typed_name_and_the_lock_of_the_plan(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        assert not (await make_plan(session, "release-backup-lock", "db2")).steps
+        plan = await EXAMPLE.prepare(session, "release-backup-lock")
+        assert await session.start(plan, Confirmation("a test")).wait() is Outcome.REFUSED
+        world.lock_id = "next backup"
+        assert await start_confirmed(session, plan).wait() is Outcome.REFUSED
+        assert world.locked == {"db2"}
+
+
+@pytest.mark.parametrize(("locked", "blocks"), [(["db1"], True), (["db2"], False), (["db2", "db3"], True)])
+async def test_a_lock_that_blocks_the_lease_can_be_released(tmp_path: Path, locked: list[str], blocks: bool) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        world.locked.update(locked)
+        plan = await make_plan(session, "release-backup-lock", locked[0])
+        override = find_override(session, plan)
+        assert override.without_lease == blocks
+        world.lease_store.refusal_reason = "timed out" if blocks else ""
+        confirmation = Confirmation("a test", override.confirm_text, without_lease=blocks)
+        assert await session.start(plan, confirmation).wait() is Outcome.DONE
+        assert world.locked == set(locked[1:])
