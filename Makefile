@@ -45,7 +45,7 @@ changes: $(READY)  ## members and servers that join and leave, races and kills, 
 	$(BIN)/pytest -m slow
 
 test-hosts: $(READY)  ## on booted Debian systems with systemd and sshd; needs root, debootstrap and systemd-nspawn
-	$(BIN)/pytest -m hosts tests/live/hosts
+	$(BIN)/pytest -m hosts tests/live/hosts tests/plugins/disks
 
 contract: $(READY)  ## every plugin held to the behaviours of its port: the table, real and replayed told apart
 	$(BIN)/pytest tests/contract --quiet --contract-table

@@ -57,7 +57,14 @@ from console.cluster.snapshot.installation import (
     Installation as Installation,
     ItemKind as ItemKind,
 )
+from console.cluster.snapshot.disk import (
+    DiskFacts as DiskFacts,
+    Layer as Layer,
+    LayerKind as LayerKind,
+    LayerSize as LayerSize,
+)
 from console.cluster.snapshot.inspection import (
+    CacheFacts as CacheFacts,
     Certificate as Certificate,
     CertificateFacts as CertificateFacts,
     DataDirectory as DataDirectory,

@@ -431,6 +431,10 @@ class Session:
         plan = make_plan(self.plugins, snapshot, name, target, parameters)
         if plan.effect is Effect.ADD:
             plan = replace(plan, new_node=self.reloader.applied_nodes.get(plan.target))
+        if plan.parameters.get("disk") and self._state_dir:
+            from console.recording.growth import list_growth_notes
+
+            plan = replace(plan, notes=(*plan.notes, *list_growth_notes(self.file, self._state_dir, snapshot, target)))
         plan = add_team_checks(plan, self.team, self.file.layout)
         return add_interruption_note(plan, history) if (history := self._drill_history) else plan
 

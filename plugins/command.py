@@ -8,6 +8,7 @@ from collections.abc import Mapping
 import msgspec
 
 from console import api
+from plugins._shared.disk.port import EXAMPLE_BYTES, NodeDisk, allow_any_size, require_sudo
 from plugins._shared.host.node_commands import CommandRunner, ReadError
 from plugins._shared.host.output import MAX_EXCERPT_LENGTH, get_first_line
 from plugins._shared.host.sudo import SudoCommand, escape_regex
@@ -162,6 +163,56 @@ class CommandSize:
         return [PLACEHOLDER_PATTERN.sub(lambda match: format_field(match[1]), arg) for arg in self._settings.set]
 
 
+class _CommandVolume:
+    def __init__(self, commands: CommandRunner, template: list[str]) -> None:
+        self._commands = commands
+        self._template = template
+
+    async def read_size(self) -> None:
+        await require_sudo(self._commands, [self._make_argv(EXAMPLE_BYTES)])
+
+    async def grow(self, size_bytes: int) -> None:
+        await self._commands.run_change(self._make_argv(size_bytes))
+
+    def format_command(self, size_bytes: int) -> str:
+        return f"{self._commands.host_label}: {self._commands.format(self._make_argv(size_bytes))}"
+
+    async def list_permissions(self) -> tuple[api.Permission, ...]:
+        return await self._commands.list_permissions([allow_any_size(self._make_argv(EXAMPLE_BYTES))])
+
+    def _make_argv(self, size_bytes: int) -> list[str]:
+        values = {"disk_bytes": str(size_bytes), "node": self._commands.node}
+        return [PLACEHOLDER_PATTERN.sub(lambda match: values[match[1]], argument) for argument in self._template]
+
+
+class CommandDisk(NodeDisk):
+    """A disk that a command of the site enlarges, and the layers on it."""
+
+    class Settings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+        """The `disk` table of a node."""
+
+        grow: list[str] = []
+        """Command that enlarges the disk of `{node}` to `{disk_bytes}`; empty: the operator does that first."""
+        host: str = ""
+        """Where that command runs; empty: on the node."""
+        sudo: bool = False
+        """Run that command with `sudo -n`."""
+        deadline_s: float = 60.0
+        node_sudo: bool = True
+        """Run the commands for the other layers with `sudo -n`."""
+
+        def __post_init__(self) -> None:
+            if self.grow and set(PLACEHOLDER_PATTERN.findall(" ".join(self.grow))) - {"node"} != {"disk_bytes"}:
+                raise ValueError("grow: expected a command with {disk_bytes}, and no other field than {node}")
+            if any("+{disk_bytes}" in argument for argument in self.grow):
+                raise ValueError("grow: {disk_bytes} is the whole new size: remove the + before it")
+
+    def __init__(self, settings: Settings, context: api.Context) -> None:
+        commands = CommandRunner(context, settings.deadline_s, host=settings.host, sudo=settings.sudo)
+        volume = _CommandVolume(commands, settings.grow) if settings.grow else None
+        super().__init__(context, volume, sudo=settings.node_sudo)
+
+
 async def _read_output(commands: CommandRunner, argv: list[str]) -> str:
     result = await commands.run_unchecked(argv)
     # systemctl is-active reports the state in its exit status too.
@@ -209,4 +260,4 @@ def _to_int(value: float | None) -> int | None:
     return None if value is None else int(value)
 
 
-PROVIDES = {"service": CommandService, "size": CommandSize}
+PROVIDES = {"service": CommandService, "size": CommandSize, "disk": CommandDisk}

@@ -1,4 +1,4 @@
-"""libvirt: a virtual machine as the service and size of a node, through virsh on its hypervisor."""
+"""libvirt: a virtual machine as the service, size and disk of a node, through virsh on its hypervisor."""
 
 import asyncio
 import re
@@ -7,6 +7,7 @@ import time
 import msgspec
 
 from console import api
+from plugins._shared.disk.port import EXAMPLE_BYTES, NodeDisk, allow_any_size, require_sudo
 from plugins._shared.host.cgroups import CpuMeter
 from plugins._shared.host.node_commands import CommandRunner, ReadError
 from plugins._shared.host.sizes import make_example_size, reject_config_fields
@@ -194,6 +195,52 @@ class LibvirtSize:
         return (int(memory["available"]) - int(unused)) * KIB
 
 
+class _Drive:
+    def __init__(self, virsh: _Virsh, name: str) -> None:
+        self._virsh = virsh
+        self._name = name
+        self._examples = [virsh.make_argv("domblkinfo", name), self._make_argv(EXAMPLE_BYTES)]
+
+    async def read_size(self) -> int:
+        await require_sudo(self._virsh.commands, self._examples)
+        return int(_parse_pairs(await self._virsh.read("domblkinfo", self._name))["Capacity"])
+
+    async def grow(self, size_bytes: int) -> None:
+        await self._virsh.commands.run_change(self._make_argv(size_bytes))
+
+    def format_command(self, size_bytes: int) -> str:
+        return f"{self._virsh.commands.host_label}: {self._virsh.commands.format(self._make_argv(size_bytes))}"
+
+    async def list_permissions(self) -> tuple[api.Permission, ...]:
+        return await self._virsh.commands.list_permissions([allow_any_size(argv) for argv in self._examples])
+
+    def _make_argv(self, size_bytes: int) -> list[str]:
+        return self._virsh.make_argv("blockresize", self._name, f"{size_bytes}B")  # a number alone means KiB
+
+
+class LibvirtDisk(NodeDisk):
+    """Enlarges a drive of a running machine, and the layers on it."""
+
+    class Settings(_DomainSettings, kw_only=True, forbid_unknown_fields=True):
+        """The `disk` table of a node."""
+
+        drive: str
+        """Its target in `virsh domblklist`, such as `vdb`."""
+        device: str = ""
+        """Its path inside the node; needed if several disks have the same size."""
+        node_sudo: bool = True
+        """Run the commands inside the node with `sudo -n`."""
+
+        def __post_init__(self) -> None:
+            super().__post_init__()
+            if not re.fullmatch(r"[sv]d[a-z]+", self.drive):
+                raise ValueError(f"drive {self.drive!r}: expected a VirtIO or SCSI target, such as vdb or sda")
+
+    def __init__(self, settings: Settings, context: api.Context) -> None:
+        drive = _Drive(_Virsh(settings, context), settings.drive)
+        super().__init__(context, drive, sudo=settings.node_sudo, device=settings.device)
+
+
 def _parse_pairs(text: str) -> dict[str, str]:
     pairs = (line.partition(":") for line in text.splitlines() if ":" in line)
     return {name.strip(): value.strip() for name, _, value in pairs}
@@ -206,4 +253,4 @@ def _parse_bytes(text: str) -> int:
     return int(number) * KIB
 
 
-PROVIDES = {"service": LibvirtService, "size": LibvirtSize}
+PROVIDES = {"service": LibvirtService, "size": LibvirtSize, "disk": LibvirtDisk}

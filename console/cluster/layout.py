@@ -30,6 +30,10 @@ class NodeLine(Immutable, kw_only=True):
     """The directory of its data on the host; empty: unknown."""
     log_path: str = ""
     """The log file of its service on the host; empty: unknown."""
+    config_path: str = ""
+    """The mongod.conf of a container on the host."""
+    disk: bool = False
+    """The cluster file configures how its disk is enlarged."""
 
     @property
     def check_port(self) -> int | None:

@@ -39,6 +39,12 @@ class Sizing(Immutable, kw_only=True):
 
 
 MIN_CACHE_BYTES = 256 * MIB
+MONGOD_OVERHEAD_BYTES = GIB
+"""Memory that mongod needs in addition to its cache."""
+
+
+def compute_max_cache(memory_bytes: int) -> int:
+    return max(MIN_CACHE_BYTES, memory_bytes - MONGOD_OVERHEAD_BYTES)
 
 
 def compute_default_cache(memory_bytes: int) -> int:

@@ -164,6 +164,8 @@ class SizeView(Immutable, kw_only=True):
     size: Size | None
     reason: str = ""
     in_use_bytes: Uncompared[int | None] = None
+    includes_page_cache: bool = False
+    """`in_use_bytes` is that of a whole machine with its page cache, so the value read inside it is preferred."""
     cpus_used: Uncompared[float | None] = None
     """CPUs that the node's own service used since the previous read; None if unknown."""
     most: Size = field(default_factory=Size)

@@ -15,6 +15,7 @@ from console.ports.protocols import (
     BalancerPort,
     Closes,
     DescribesApplication,
+    DiskPort,
     FailoverPort,
     HealthCheck,
     HostFacts,
@@ -48,6 +49,7 @@ class PluginInstances(Immutable, kw_only=True):
     services: Mapping[str, ServicePort] = field(default_factory=dict)
     """By node; nodes whose service is not declared are missing."""
     sizes: Mapping[str, SizePort] = field(default_factory=dict)
+    disks: Mapping[str, DiskPort] = field(default_factory=dict)
     failovers: Mapping[str, FailoverPort] = field(default_factory=dict)
     installations: Mapping[str, InstallationReader] = field(default_factory=dict)
     """Of the application servers whose files are compared, by node."""
@@ -87,6 +89,7 @@ class PluginInstances(Immutable, kw_only=True):
             host_facts=make_optional("facts", facts, "facts"),
             services={n.name: make("service", n.service, i, n.name) for i, n in enumerate(table.nodes) if n.service},
             sizes={n.name: make("size", n.size, i, n.name) for i, n in enumerate(table.nodes) if n.size},
+            disks={n.name: make("disk", n.disk, i, n.name) for i, n in enumerate(table.nodes) if n.disk},
             failovers={
                 n.name: make("failover", n.failover, i, n.name) for i, n in enumerate(table.nodes) if n.failover
             },
@@ -129,6 +132,12 @@ class PluginInstances(Immutable, kw_only=True):
             raise Refused(f"{node} has no `size` in the cluster file: add it to its [[nodes]] table")
         return self.sizes[node]
 
+    def get_disk(self, node: str) -> DiskPort:
+        """The plugin that enlarges that node's disk. Raises Refused with the setting to add."""
+        if node not in self.disks:
+            raise Refused(f"{node} has no `disk` in the cluster file: add it to its [[nodes]] table")
+        return self.disks[node]
+
     def get_failover(self, node: str) -> FailoverPort:
         """The plugin for that node's virtual addresses. Raises Refused with the setting to add."""
         if node not in self.failovers:
@@ -137,7 +146,15 @@ class PluginInstances(Immutable, kw_only=True):
 
     async def close(self) -> None:
         """Close every connection; a plugin that hangs or fails does not stop the others, or the end of the program."""
-        groups = (self.balancers, self.health_overrides, self.services, self.sizes, self.failovers, self.journal_copies)
+        groups = (
+            self.balancers,
+            self.health_overrides,
+            self.services,
+            self.sizes,
+            self.disks,
+            self.failovers,
+            self.journal_copies,
+        )
         ports = [port for group in groups for port in group.values()]
         await _close(*ports, *(prober.port for prober in self.probers), self.replica_set, self.health)
         await _close(self.shells)  # last, because the others use them

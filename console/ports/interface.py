@@ -17,6 +17,7 @@ PROTOCOL_BY_PORT: Mapping[str, type] = {
     "facts": protocols.HostFacts,
     "service": protocols.ServicePort,
     "size": protocols.SizePort,
+    "disk": protocols.DiskPort,
     "journal": protocols.JournalCopy,
     "probe": protocols.ProbePort,
     "failover": protocols.FailoverPort,

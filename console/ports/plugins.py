@@ -30,7 +30,19 @@ if TYPE_CHECKING:  # not imported before the first frame, to start faster
 
     from console.ports.protocols import Shells, Tunnel
 
-PORT_NAMES = ("replica_set", "balancer", "health", "shell", "facts", "service", "size", "journal", "probe", "failover")
+PORT_NAMES = (
+    "replica_set",
+    "balancer",
+    "health",
+    "shell",
+    "facts",
+    "service",
+    "size",
+    "disk",
+    "journal",
+    "probe",
+    "failover",
+)
 """Every port that a plugin may provide."""
 INIT_PORT_NAMES = ("config", "address", "inventory", "application")
 """Readers of existing configurations and installations, which only bundled plugins provide."""

@@ -11,6 +11,7 @@ from console.cluster.history.peaks import PeakTracker
 from console.cluster.history.samples import RETENTION_S
 from console.cluster.snapshot import Load, Snapshot
 from console.recording.database import RecordingError
+from console.recording.growth import read_disk_growth
 from console.recording.reader import Recording
 
 PEAK_PERIOD_S = 7 * 86400.0
@@ -25,7 +26,8 @@ def read_peaks(recording: Recording, end: datetime, period_s: float = PEAK_PERIO
         servers = ((server.server, server.requests_per_s, server.sessions) for server in sample.servers)
         peaks.add(0.0, sample.requests_per_s, sample.sessions, servers)
     overlaps = (min(period.end, end) - max(period.start, start) for period in recording.list_periods())
-    return peaks.compute_load(0.0, sum(max(0.0, overlap.total_seconds()) for overlap in overlaps))
+    load = peaks.compute_load(0.0, sum(max(0.0, overlap.total_seconds()) for overlap in overlaps))
+    return replace(load, disks=read_disk_growth(recording, start, end))
 
 
 def add_peaks(snapshot: Snapshot, recorded: Load) -> Snapshot:
@@ -38,7 +40,7 @@ def add_peaks(snapshot: Snapshot, recorded: Load) -> Snapshot:
             (peak.server, peak.peak_requests_per_s, peak.peak_sessions) for peak in load.servers if peak.server in names
         )
         peaks.add(0.0, load.peak_requests_per_s, load.peak_sessions, servers)
-    merged = peaks.compute_load(0.0, max(recorded.window_s, current.window_s))
+    merged = replace(peaks.compute_load(0.0, max(recorded.window_s, current.window_s)), disks=recorded.disks)
     return replace(
         snapshot, load=replace(merged, requests_per_s=current.requests_per_s, errors_per_s=current.errors_per_s)
     )

@@ -1,6 +1,7 @@
 """A cluster in memory for tests; the contract tests check that it behaves like a real one."""
 
 from .balancer import MemoryBalancer, MemoryHealth
+from .disk import MemoryDisk
 from .failover import MemoryFailover
 from .members import MEMBERS, SPARES
 from .nodes import MemoryFacts, MemoryService, MemoryShells, MemorySize
@@ -21,6 +22,7 @@ def cluster_file(world: str = "default", *, failover: bool = False) -> str:
             node = f'name = "{name}"\naddress = "{name}"\ndomain = "rack-{rack}"\nroles = ["{role}"]'
             inline_table = f'{{ plugin = "memory", world = "{world}" }}'
             node += f"\nservice = {inline_table}\nsize = {inline_table}"
+            node += f"\ndisk = {inline_table}" if role == "member" else ""
             tables.append(f"[[nodes]]\n{node}")
     for name in SPARE_SERVERS:
         tables.append(f'[[nodes]]\nname = "{name}"\naddress = "{name}"\nroles = ["app"]\nspare = true')
@@ -37,5 +39,6 @@ PROVIDES = {
     "facts": MemoryFacts,
     "service": MemoryService,
     "size": MemorySize,
+    "disk": MemoryDisk,
     "failover": MemoryFailover,
 }

@@ -20,7 +20,9 @@ class MemoryMaintenance(MemoryPort):
         if request.topic is api.Topic.BACKUP_LOCK:
             return api.Inspection(request=request, backup_lock=self._get_lock(request.member))
         files = self.world.files[request.member]
-        return api.Inspection(request=request, data=files.data, oplog=files.oplog, certificate=files.certificate)
+        return api.Inspection(
+            request=request, data=files.data, oplog=files.oplog, cache=files.cache, certificate=files.certificate
+        )
 
     async def move_data(self, member: str, directory: api.DataDirectory, *, back: bool) -> None:
         self.world.commands.append(self.move_data_command(member, directory, back=back))
@@ -60,6 +62,25 @@ class MemoryMaintenance(MemoryPort):
 
     def store_retention_command(self, member: str, path: str, hours: float | None) -> str:
         return f"{member}: write {hours or 0:g} hours to {path}"
+
+    async def set_cache(self, member: str, size_bytes: int) -> None:
+        self._change_cache(member, self.set_cache_command(member, size_bytes), size_bytes=size_bytes)
+
+    def set_cache_command(self, member: str, size_bytes: int) -> str:
+        return f"{member}: setParameter cache_size={size_bytes}"
+
+    async def store_cache(self, member: str, size_bytes: int | None) -> None:
+        self._change_cache(member, self.store_cache_command(member, size_bytes), stored_bytes=size_bytes)
+
+    def store_cache_command(self, member: str, size_bytes: int | None) -> str:
+        return f"{member}: write a cache of {size_bytes or 0} bytes to its configuration file"
+
+    def _change_cache(self, member: str, command: str, **changes: int | None) -> None:
+        self.world.commands.append(command)
+        files = self.world.files[member]
+        if files.cache is None or not self.world.is_up(member):
+            raise api.Refused(f"the cache of {member} cannot be read")
+        files.cache = replace(files.cache, **changes)
 
     async def set_compatibility(self, series: str) -> None:
         self.world.commands.append(self.set_compatibility_command(series))

@@ -15,6 +15,17 @@ DATA = api.DataFacts(
     source_bytes=2 * GIB,
 )
 OPLOG = api.OplogFacts(size_bytes=2 * GIB, used_bytes=2 * GIB, config_path="/etc/mongod.conf")
+CACHE = api.CacheFacts(size_bytes=GIB, used_bytes=GIB, is_fixed=True, config_path="/etc/mongod.conf", stored_bytes=GIB)
+DISK = api.DiskFacts(
+    path=DATA.directory.path,
+    layers=(
+        api.LayerSize(api.Layer(api.LayerKind.DISK, "/dev/vdb"), 100 * GIB),
+        api.LayerSize(api.Layer(api.LayerKind.PARTITION, "/dev/vdb1", "/dev/vdb"), 100 * GIB),
+        api.LayerSize(api.Layer(api.LayerKind.XFS, DATA.directory.path, "/dev/vdb1"), 100 * GIB),
+    ),
+    usable_bytes=100 * GIB,
+    used_bytes=10 * GIB,
+)
 RENEWED_CERTIFICATE = api.CertificateFacts(
     path="/etc/mongod.pem",
     served=api.Certificate(fingerprint="1a" * 32, issuer="CN=memory", expires_at=datetime(2040, 1, 1, tzinfo=UTC)),
@@ -31,4 +42,7 @@ class MemberFiles:
     is_empty: bool = False
     """Its next start begins an initial sync."""
     oplog: api.OplogFacts = OPLOG
+    cache: api.CacheFacts | None = None
+    """None: its size plugin sets the cache."""
+    disk: api.DiskFacts = DISK
     certificate: api.CertificateFacts = RENEWED_CERTIFICATE

@@ -31,6 +31,9 @@ class MemoryService(MemoryPort):
             self.world.kill(self.name)
         elif verb == "start" and self.name in self.world.stopped:
             self.world.stopped.discard(self.name)
+            files = self.world.files[self.name]
+            if files.cache and files.cache.stored_bytes:
+                files.cache = replace(files.cache, size_bytes=files.cache.stored_bytes)
             self.world.revive(self.name)
             if self.name in self.world.balancers:
                 self.world.reload(self.name)
@@ -60,7 +63,9 @@ class MemorySize(MemoryPort):
     """The size of one node."""
 
     async def look(self) -> api.SizeView:
-        return api.SizeView(node=self.name, size=self._size, in_use_bytes=self.world.in_use_bytes)
+        return api.SizeView(
+            node=self.name, size=self._size, in_use_bytes=self.world.in_use_bytes, live=self.world.resizes_live
+        )
 
     async def resize(self, size: api.Size) -> None:
         self.world.commands.append(f"{self.name}: {self.resize_command(size)}")
@@ -73,7 +78,8 @@ class MemorySize(MemoryPort):
 
     @property
     def _size(self) -> api.Size:
-        base = api.Size(cache_bytes=GIB) if self.name.startswith("db") else api.Size(workers=8)
+        cache_bytes = None if self.world.files[self.name].cache else GIB
+        base = api.Size(cache_bytes=cache_bytes) if self.name.startswith("db") else api.Size(workers=8)
         return self.world.sizes.get(self.name, replace(base, cpus=2.0, memory_bytes=4 * GIB))
 
 

@@ -91,6 +91,7 @@ class World(ReplicaSetState):
     sizes: dict[str, Size] = field(default_factory=dict)
     nodes_ignoring_resize: set[str] = field(default_factory=set)
     """Nodes that report success for a new size but keep the old one."""
+    resizes_live: bool = False
     in_use_bytes: int = 2**30
     lease_store: LeaseStore = field(default_factory=LeaseStore)
     commands: list[str] = field(default_factory=list)

@@ -88,6 +88,9 @@ class MemberWatch(MemberReader, monitoring.ServerHeartbeatListener):
         self._last_probe: tuple[int | None, float, WriteProbe] | None = None
         """Term, time and result of the latest write probe."""
 
+    def expire_measurements(self) -> None:
+        self._scheduler.expire()
+
     @property
     def writable_term(self) -> int | None:
         """Its term while it is a Primary that answers, and is not known to be locked."""

@@ -59,6 +59,7 @@ ADMINISTRATOR_ACTIONS = (
     "replSetResizeOplog",
     "rotateCertificates",
     "setFeatureCompatibilityVersion",
+    "setParameter",
     "killop",
     "unlock",
 )

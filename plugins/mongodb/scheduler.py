@@ -78,6 +78,10 @@ class MeasurementScheduler:
                     break
             return self._values != before
 
+    def expire(self) -> None:
+        """Take every measurement again with the next read."""
+        self._taken_s.clear()
+
     @property
     def _values(self) -> object:
         return self.results.member, self.results.replica_set, self.results.write_concern

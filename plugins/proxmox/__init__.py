@@ -1,4 +1,4 @@
-"""Proxmox VE: a virtual machine as the service and size of a node, through the HTTP API.
+"""Proxmox VE: a virtual machine as the service, size and disk of a node, through the HTTP API.
 
 Memory and CPUs change at once if the machine has hotplug for both, otherwise while it is off.
 """
@@ -10,14 +10,14 @@ from console.api import MALFORMED, Context, Permission, Refused, ServiceState, S
 from plugins._shared.host.sizes import reject_config_fields
 from plugins._shared.http.settings import RequestError
 
+from .disk import ProxmoxDisk
 from .guest import Guest, GuestSettings
+from .modules import check_module_size
 
 MIB = 2**20
 SERVICE_STATES = {"running": ServiceState.RUNNING, "paused": ServiceState.RUNNING, "stopped": ServiceState.STOPPED}
 HOTPLUG_DEFAULT = "network,disk,usb"
 """The default of `hotplug`, and the meaning of `hotplug: 1`; `0` means none."""
-MEMORY_STEP_MIB = 512
-"""The smallest module in MiB by which the memory of a running machine can change."""
 API_ACTIONS: Mapping[Verb, str] = {"start": "start", "stop": "shutdown"}
 SIZE_KEYS = ("memory", "cores", "sockets", "vcpus")
 
@@ -105,6 +105,7 @@ class ProxmoxSize(_GuestPort):
                 node=self._node,
                 size=Size(cpus=cpus, memory_bytes=memory_bytes),
                 in_use_bytes=int(status.get("mem", 0)) if running else 0,
+                includes_page_cache=running,
                 cpus_used=cpus_used,
                 most=Size(cpus=float(self._max_cpus)) if self._live and running else Size(),
                 reason=_join_reasons(pending_note, _describe_warnings(self._guest)),
@@ -159,8 +160,9 @@ class ProxmoxSize(_GuestPort):
         form = {}
         if size.memory_bytes is not None:
             memory_mib = size.memory_bytes // MIB
-            if self._live and self._running and memory_mib % MEMORY_STEP_MIB:
-                raise Refused(f"{self._node}: memory changes in steps of {MEMORY_STEP_MIB} MiB while the machine runs")
+            # A machine with memory hotplug does not even start with another size.
+            if "memory" in _parse_hotplug(self._config) and (problem := check_module_size(self._config, memory_mib)):
+                raise Refused(f"{self._node}: {problem}")
             form["memory"] = str(memory_mib)
         if size.cpus is not None:
             form |= self._make_cpu_form(size.cpus)
@@ -208,4 +210,4 @@ def _join_reasons(*reasons: str) -> str:
     return "; ".join(filter(None, reasons))
 
 
-PROVIDES = {"service": ProxmoxService, "size": ProxmoxSize}
+PROVIDES = {"service": ProxmoxService, "size": ProxmoxSize, "disk": ProxmoxDisk}

@@ -59,25 +59,29 @@ class Guest:
         """The `data` of an answer. Raises RequestError."""
         return _get_data(await self._api.get(*self._path, *path, **query), kind)
 
-    async def run_task(self, *path: str, form: Mapping[str, str]) -> None:
+    async def run_task(self, *path: str, form: Mapping[str, str], method: str = "POST") -> None:
         """Start a change, and return when its task has succeeded. Raises Refused or Unclear."""
-        response = await self._api.send("POST", *self._path, *path, form=form)
+        response = await self._api.send(method, *self._path, *path, form=form)
         if not response.ok:
             raise Refused(f"{self._name}: {describe_error(response)}")
         upid = response.body.get("data") if isinstance(response.body, dict) else None
         if isinstance(upid, str) and upid.startswith("UPID:"):
             await self._wait_for_task(upid)
 
-    def format_request(self, *path: str, form: Mapping[str, str]) -> str:
+    def format_request(self, *path: str, form: Mapping[str, str], method: str = "POST") -> str:
         """The request, without its credentials."""
-        return " ".join([self._api.format_request("POST", *self._path, *path), *(f"{k}={v}" for k, v in form.items())])
+        return " ".join([self._api.format_request(method, *self._path, *path), *(f"{k}={v}" for k, v in form.items())])
 
     def list_permissions(self, use: Use) -> tuple[Permission, ...]:
         """The role of the API token on this machine."""
-        role, privileges = ROLES[use]
+        return self.list_grants(*ROLES[use])
+
+    def list_grants(self, role: str, privileges: str, *other_paths: str) -> tuple[Permission, ...]:
+        """The commands that give the token a role on this machine, and on other paths."""
+        paths = (f"/vms/{self._vmid}", *other_paths)
         commands = (
             f'pveum role add {role} --privs "{privileges}"',
-            f"pveum acl modify /vms/{self._vmid} --roles {role} --tokens {shlex.quote(self._token_id)}",
+            *(f"pveum acl modify {path} --roles {role} --tokens {shlex.quote(self._token_id)}" for path in paths),
         )
         note = "The user of the token needs the same role."
         return tuple(Permission(where="root shell on a Proxmox VE host", text=text, note=note) for text in commands)

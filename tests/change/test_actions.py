@@ -59,9 +59,9 @@ def test_every_action_has_a_case(action: Action) -> None:
 
 @parametrize_examples()
 async def test_effect_and_reverse_are_as_declared(tmp_path: Path, action: str, example: Example) -> None:
-    effect, target = find_action(action).effect, example.target
     async with memory_session(tmp_path, failover=example.failover) as (session, _):
         plan = await example.prepare(session, action)
+        effect, target = plan.effect, example.target
         reverse = find_reversal(plan, session.snapshot)
         assert (reverse and str(reverse)) == example.reverse
         assert effect.stops_service == any(step.op == ControlService(target, "stop") for step in plan.steps)

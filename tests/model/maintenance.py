@@ -41,6 +41,20 @@ def enlarge_oplog(state: State, target: int) -> str:
     return "it is locked for a backup" if state.members[target].locked else rotate_certificates(state, target)
 
 
+def enlarge_live(state: State, target: int) -> str:
+    """More memory or disk harms nothing, and may be what a member that is down needs."""
+    return "it is locked for a backup" if state.members[target].up and state.members[target].locked else YES
+
+
+def shrink_live(state: State, target: int) -> str:
+    """Below the size of its cache."""
+    return enlarge_live(state, target) if state.members[target].up and state.operable else "its cache would stay"
+
+
+def shrink_with_restart(state: State, target: int) -> str:
+    return shrink_live(state, target) or reference.turn_member(state, target)
+
+
 def raise_compatibility(state: State, _: int) -> str:
     if not _has_one_primary(state) or not state.operable:
         return "there is no single Primary, or we lack the privilege"

@@ -27,7 +27,9 @@ from console.change.pools.operations import (
     SetAdminState,
     SetWeights,
 )
+from console.change.sizes.operations import GrowLayer, SetCache, StoreCache
 from console.cluster.views import MemberConfig
+from plugins.memory.member_files import DISK
 from tests.model import reference
 from tests.model.pictures import USUAL_CPUS
 from tests.model.states import REMOVED, M, Place, S, State, is_accepted
@@ -107,13 +109,35 @@ def _turn_service(state: State, operation: ControlService, _: State) -> State:
     if state.members[number].data == "aside":
         return _change_member(state, number, up=True, recovering=True, data="old and new")
     faults = dict.fromkeys(("recovering", "stale", "locked", "silent"), False)
-    return _change_member(state, number, up=starts, newest=starts, **faults)
+    return _change_member(
+        state, number, up=starts, newest=starts, cache_bytes=state.members[number].stored_cache_bytes, **faults
+    )
 
 
 def _resize(state: State, operation: Resize, _: State) -> State:
-    require(not _is_running(state, operation.node), f"{operation.node} is resized while it runs")
+    is_live = operation.node.startswith("db") and state.members[parse_number(operation.node)].resizes_live
+    require(is_live or not _is_running(state, operation.node), f"{operation.node} is resized while it runs")
+    if operation.size.memory_bytes:
+        state = _change_memory(state, operation.node, memory_bytes=operation.size.memory_bytes)
     cpus = dict(state.cpus) | {operation.node: operation.size.cpus or USUAL_CPUS}
     return replace(state, cpus=tuple((name, count) for name, count in cpus.items() if count != USUAL_CPUS))
+
+
+def _change_memory(state: State, name: str, **changes: int) -> State:
+    """The host may reboot at any time, so the stored cache must fit too."""
+    state = _change_member(state, number := parse_number(name), **changes)
+    member = state.members[number]
+    require(member.up or "memory_bytes" in changes, "the cache of a stopped member is changed")
+    require(max(member.cache_bytes, member.stored_cache_bytes) < member.memory_bytes, "the cache exceeds the memory")
+    return state
+
+
+def _grow_layer(state: State, operation: GrowLayer, _: State) -> State:
+    number, position = parse_number(operation.node), [found.layer for found in DISK.layers].index(operation.layer)
+    sizes = list(state.members[number].layer_bytes)
+    require(operation.size_bytes > sizes[position], "data is cut off")
+    sizes[position] = sizes[position - 1] if position else operation.size_bytes
+    return _change_member(state, number, layer_bytes=tuple(sizes))
 
 
 def _move_data(state: State, operation: MoveData, _: State) -> State:
@@ -239,6 +263,9 @@ EFFECTS: dict[type, Callable[[State, Any, State], State]] = {
     DeleteServers: _delete_servers,
     ControlService: _turn_service,
     Resize: _resize,
+    SetCache: lambda state, op, _: _change_memory(state, op.member, cache_bytes=op.size_bytes),
+    StoreCache: lambda state, op, _: _change_memory(state, op.member, stored_cache_bytes=op.size_bytes),
+    GrowLayer: _grow_layer,
     MoveData: _move_data,
     DeleteOldData: _delete_old_data,
     ResizeOplog: _resize_oplog,

@@ -24,7 +24,7 @@ from console.cluster.snapshot import (
     WriteConcern,
 )
 from console.cluster.snapshot.inspection import Inspection, InspectionRequest, OldData, Topic
-from plugins.memory.member_files import DATA, OPLOG, RENEWED_CERTIFICATE
+from plugins.memory.member_files import CACHE, DATA, DISK, OPLOG, RENEWED_CERTIFICATE
 from tests.cluster.running import SLOW_QUERY
 from tests.model.states import B, M, Place, S, State
 
@@ -52,7 +52,10 @@ def picture(state: State) -> Snapshot:
     votes = sum(m.votes and not m.newly_added for m in state.members)
     answering = frozenset(f"lb{number + 1}" for number, balancer in enumerate(state.balancers) if balancer.up)
     nodes = (
-        *((member_name(number), "member", member.up) for number, member in enumerate(state.members)),
+        *(
+            (member_name(number), "member", member.up, member.memory_bytes, member.resizes_live)
+            for number, member in enumerate(state.members)
+        ),
         *((server_name(number), "app", server.running) for number, server in enumerate((*state.servers, S()))),
     )
     return Snapshot(
@@ -70,7 +73,9 @@ def picture(state: State) -> Snapshot:
             can_operate=state.operable,
             write_concern=_write_concern(state),
         ),
-        nodes=tuple(_node(name, role, runs, dict(state.cpus).get(name, USUAL_CPUS)) for name, role, runs in nodes),
+        nodes=tuple(
+            _node(name, role, runs, dict(state.cpus).get(name, USUAL_CPUS), *size) for name, role, runs, *size in nodes
+        ),
         spare_servers=(_server(len(state.servers), S(), answering),),
         inspections=(
             Inspection(request=InspectionRequest(Topic.COMPATIBILITY, ""), problem="" if state.operable else "denied"),
@@ -83,7 +88,10 @@ def picture(state: State) -> Snapshot:
 @lru_cache(maxsize=4096)
 def _inspect(name: str, m: M, operable: bool | None) -> tuple[Inspection, ...]:
     served, stored = (replace(RENEWED_CERTIFICATE.served, fingerprint=text) for text in (m.certificate, "new"))
+    layers = tuple(replace(found, size_bytes=size) for found, size in zip(DISK.layers, m.layer_bytes, strict=True))
     facts = {
+        "cache": replace(CACHE, size_bytes=m.cache_bytes, stored_bytes=m.stored_cache_bytes),
+        "disk": replace(DISK, layers=layers, usable_bytes=m.layer_bytes[-1]),
         "data": replace(DATA, old_data=OldData.NONE if m.data == "own" else OldData.MOVED),
         "oplog": replace(
             OPLOG, size_bytes=m.oplog_bytes, retention_hours=m.retention_hours, stored_hours=m.stored_hours
@@ -92,7 +100,8 @@ def _inspect(name: str, m: M, operable: bool | None) -> tuple[Inspection, ...]:
         "operation": {"query": SLOW_QUERY, "protected": replace(SLOW_QUERY, protection="an index")}.get(m.operation),
         "backup_lock": "a backup" if m.locked else "",
     }
-    topics = [] if not m.up else [Topic.DATA, Topic.OPLOG, Topic.CERTIFICATE] if operable else [Topic.DATA]
+    topics = [] if not m.up else [Topic.DATA, Topic.OPLOG, Topic.CACHE, Topic.CERTIFICATE] if operable else [Topic.DATA]
+    topics.append(Topic.DISK)
     requests = [InspectionRequest(Topic.DATA, name, DATA.directory.path), *(InspectionRequest(t, name) for t in topics)]
     if m.up and operable:
         requests.append(InspectionRequest(Topic.BACKUP_LOCK, name))
@@ -123,7 +132,7 @@ def _spare_member(members: int) -> SpareMember:
 
 
 @cache
-def _node(name: str, role: str, running: bool, cpus: float) -> Node:
+def _node(name: str, role: str, running: bool, cpus: float, memory_bytes: int = 2**33, live: bool = False) -> Node:
     return Node(
         name=name,
         address=name,
@@ -133,7 +142,10 @@ def _node(name: str, role: str, running: bool, cpus: float) -> Node:
         service=ServiceState.RUNNING if running else ServiceState.STOPPED,
         service_age_s=NOW_S,
         has_size=True,
-        size=Size(cpus=cpus, memory_bytes=8 * 2**30),
+        size=Size(cpus=cpus, memory_bytes=memory_bytes),
+        can_resize_live=live,
+        service_memory_bytes=2**30,
+        has_disk=role == "member",
         size_age_s=NOW_S,
         age_s=NOW_S,
     )
@@ -169,7 +181,8 @@ def _member(number: int, m: M, state: State) -> Member:
         tags=(("site", m.site),) if m.site else (),
         version="6.0.5" if m.upgraded else "5.0.9",
         compatibility=state.compatibility,
-        disk_bytes=2**37,
+        cache_bytes=m.cache_bytes,
+        disk_bytes=m.layer_bytes[-1],
         disk_used_bytes=2**33,
         process_id=name,
         data_bytes=2**30,

@@ -165,6 +165,7 @@ def _make_plugins() -> PluginInstances:
         balancers=dict.fromkeys(("lb1", "lb2", "lb3"), plugins.balancers["lb1"]),
         failovers=dict.fromkeys(nodes, plugins.failovers["lb1"]),
         services=dict.fromkeys(nodes, plugins.services["app1"]),
+        disks=dict.fromkeys(nodes, plugins.disks["db1"]),
         sizes=dict.fromkeys(nodes, plugins.sizes["app1"]),
     )
 
@@ -192,6 +193,16 @@ TABLE = (
     Question("start", "server", reference.start_server),
     Question("resize", "member", reference.turn_member, {"cpus": 2}),
     Question("resize", "server", reference.turn_server, {"cpus": 2}),
+    Maintenance("resize", "member", reference.turn_member, {"memory": "24GiB"}),
+    Maintenance("resize", "member", maintenance.shrink_with_restart, {"memory": "3GiB", "cache": "1GiB"}),
+    Maintenance("resize", "member", maintenance.shrink_live, {"memory": "2GiB"}, properties={"resizes_live": True}),
+    Maintenance(
+        "resize",
+        "member",
+        maintenance.enlarge_live,
+        {"memory": "32GiB", "disk": "200GiB"},
+        properties={"resizes_live": True},
+    ),
     Maintenance("resync", "member", maintenance.resync),
     Maintenance("delete-old-data", "member", maintenance.delete_old_data, properties={"data": "old and new"}),
     Maintenance("resize-oplog", "member", maintenance.enlarge_oplog, {"size": "4GiB", "hours": 72}),

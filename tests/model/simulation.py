@@ -165,5 +165,6 @@ def _list_settings(state: State) -> tuple[object, ...]:
         {number for number, server in servers if not server.running},
         [(member.up, member.votes, member.priority, member.frozen) for member in state.members if not member.removed],
         [(m.data == "aside", m.oplog_bytes, m.retention_hours, m.stored_hours) for m in state.members if not m.removed],
+        [(m.memory_bytes, m.cache_bytes, m.stored_cache_bytes) for m in state.members if not m.removed],
         state.cpus,
     )

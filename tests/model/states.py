@@ -47,6 +47,12 @@ class M(Struct, frozen=True, kw_only=True, cache_hash=True, repr_omit_defaults=T
     retention_hours: float = 0.0
     stored_hours: float | None = None
     certificate: str = "old"
+    memory_bytes: int = 2**33
+    cache_bytes: int = 7 * 2**29
+    stored_cache_bytes: int = 7 * 2**29
+    resizes_live: bool = False
+    layer_bytes: tuple[int, ...] = (2**37,) * 3
+    """The sizes of its disk, partition and file system."""
     upgraded: bool = True
     """It runs the series after the set's first compatibility version."""
     removed: bool = False

@@ -20,6 +20,7 @@ SOURCES = (
     "console/change/planning/planner.py",
     "console/change/pools/checks.py",
     "console/change/nodes/*checks.py",
+    "console/change/sizes/checks.py",
     "console/change/members/stop_checks.py",
     "console/change/members/candidate.py",
     "console/change/members/configuration.py",

@@ -2,8 +2,7 @@
 
 from msgspec.structs import replace
 
-from console.change.model.operation import Operation
-from console.change.model.proof import Proof
+from console.change.model.operation import Inspected, Operation
 from console.cluster.analysis.simulation import with_node_started, with_node_stopped
 from console.cluster.base.immutable import Immutable
 from console.cluster.snapshot import Snapshot
@@ -17,18 +16,6 @@ from console.ports.protocols import (
     RotatesCertificates,
     SetsCompatibility,
 )
-
-
-class _Inspected:
-    """For an operation whose effect only an inspection shows."""
-
-    __slots__ = ()
-
-    def predict(self, snapshot: Snapshot) -> Snapshot:
-        return snapshot
-
-    def make_lasting_proof(self, proof: Proof) -> Proof | None:
-        return None
 
 
 class MoveData(Immutable, Operation, tag="MoveData"):
@@ -54,7 +41,7 @@ class MoveData(Immutable, Operation, tag="MoveData"):
         return with_node_started(with_node_stopped(emptied, self.member), self.member)
 
 
-class DeleteOldData(Immutable, _Inspected, Operation, tag="DeleteOldData"):
+class DeleteOldData(Immutable, Inspected, Operation, tag="DeleteOldData"):
     """Delete the files that a resync has moved aside."""
 
     causes_election = False
@@ -69,7 +56,7 @@ class DeleteOldData(Immutable, _Inspected, Operation, tag="DeleteOldData"):
         return plugins.require(MovesData).delete_old_data_command(self.member, self.directory)
 
 
-class ResizeOplog(Immutable, _Inspected, Operation, tag="ResizeOplog"):
+class ResizeOplog(Immutable, Inspected, Operation, tag="ResizeOplog"):
     """Set the size and the minimum retention of a running member's oplog; None: unchanged."""
 
     causes_election = False
@@ -84,7 +71,7 @@ class ResizeOplog(Immutable, _Inspected, Operation, tag="ResizeOplog"):
         return plugins.require(ResizesOplog).resize_oplog_command(self.member, self.size_bytes, self.hours)
 
 
-class StoreRetention(Immutable, _Inspected, Operation, tag="StoreRetention"):
+class StoreRetention(Immutable, Inspected, Operation, tag="StoreRetention"):
     """Write the minimum retention to a member's configuration file; None removes it."""
 
     causes_election = False
@@ -116,7 +103,7 @@ class SetCompatibility(Immutable, Operation, tag="SetCompatibility"):
         return replace(snapshot, replica_set=replace(snapshot.replica_set, members=members))
 
 
-class RotateCertificates(Immutable, _Inspected, Operation, tag="RotateCertificates"):
+class RotateCertificates(Immutable, Inspected, Operation, tag="RotateCertificates"):
     """Let a member load its certificate file, if that still has the certificate that was checked."""
 
     causes_election = False
@@ -130,7 +117,7 @@ class RotateCertificates(Immutable, _Inspected, Operation, tag="RotateCertificat
         return plugins.require(RotatesCertificates).rotate_certificates_command(self.member)
 
 
-class EndOperation(Immutable, _Inspected, Operation, tag="EndOperation"):
+class EndOperation(Immutable, Inspected, Operation, tag="EndOperation"):
     """End the operation of a client that has this ID."""
 
     causes_election = False
@@ -144,7 +131,7 @@ class EndOperation(Immutable, _Inspected, Operation, tag="EndOperation"):
         return plugins.require(EndsOperations).end_operation_command(self.member, self.operation)
 
 
-class ReleaseBackupLock(Immutable, _Inspected, Operation, tag="ReleaseBackupLock"):
+class ReleaseBackupLock(Immutable, Inspected, Operation, tag="ReleaseBackupLock"):
     """Release the backup lock that has this ID."""
 
     causes_election = False

@@ -151,6 +151,8 @@ class Action(Immutable, kw_only=True):
     """What it changes on a target, with the given parameters; empty if that is unknown, or if it needs no value."""
     is_fix_for: Callable[[Snapshot, str], bool] = lambda snapshot, target: False
     """Whether it repairs a target, as `ready` does for a drained server: preselected in menus."""
+    is_live: Callable[[Plan], bool] = lambda plan: False
+    """Whether this plan keeps its target in service; its effect is then OTHER, so a loss does not count as planned."""
     is_destructive: bool = False
     """Removes or forces something: last in menus, and never preselected."""
     adds_role: str = ""
@@ -171,7 +173,8 @@ class Action(Immutable, kw_only=True):
         omitted = {(parameter.name, parameter.default) for parameter in self.parameters if parameter.omits_default}
         kept = {name: value for name, value in values.items() if (name, value) not in omitted}
         target, cluster = draft.target or target, snapshot.cluster
-        return replace(draft, action=self.name, effect=self.effect, target=target, parameters=kept, cluster=cluster)
+        effect = Effect.OTHER if self.is_live(draft) else self.effect
+        return replace(draft, action=self.name, effect=effect, target=target, parameters=kept, cluster=cluster)
 
     def make_request(self, target: str, given: Mapping[str, Value] | None = None) -> InspectionRequest | None:
         """The inspection that a plan for this target needs."""

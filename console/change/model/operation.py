@@ -46,6 +46,18 @@ class Operation:
         return proof
 
 
+class Inspected:
+    """For an operation whose effect only an inspection shows."""
+
+    __slots__ = ()
+
+    def predict(self, snapshot: Snapshot) -> Snapshot:
+        return snapshot
+
+    def make_lasting_proof(self, proof: Proof) -> Proof | None:
+        return None
+
+
 class Wait(Immutable, Operation, tag="Wait"):
     """Change nothing; the step is its proof."""
 

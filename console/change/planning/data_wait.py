@@ -9,10 +9,11 @@ from msgspec.structs import replace
 from console.change.model.action import Value
 from console.change.model.plan import Plan, PlanError
 from console.change.planning.registry import find_action
+from console.change.sizes.cache import has_own_cache
 from console.cluster.analysis.whatif import Grade
 from console.cluster.base.freshness import is_fresh, is_unread
 from console.cluster.snapshot import AppServer, Balancer, Member, ServiceState, Snapshot, SpareMember
-from console.cluster.snapshot.inspection import InspectionRequest
+from console.cluster.snapshot.inspection import InspectionRequest, Topic
 
 MAX_WAIT_S = 10.0
 """Longer than one complete read; after this time, old data counts as a failed check."""
@@ -58,6 +59,9 @@ class DataWait:
 def find_unread_inspection(plan: Plan, snapshot: Snapshot) -> InspectionRequest | None:
     """The inspection that the plan needs, if its first read has not ended."""
     request = find_action(plan.action).make_request(plan.target, plan.parameters)
+    node = snapshot.node(plan.target)
+    if request and request.topic is Topic.SIZE and not (node and (node.has_disk or has_own_cache(snapshot, node))):
+        return None
     return None if any(inspection.request == request for inspection in snapshot.inspections) else request
 
 

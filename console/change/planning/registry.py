@@ -13,8 +13,9 @@ from console.change.maintenance import (
 from console.change.members import add_secondary, force_reconfigure, freeze, remove_member, set_priority, step_down
 from console.change.model.action import Action
 from console.change.model.plan import PlanError
-from console.change.nodes import reload, resize, restart, start, stop
+from console.change.nodes import reload, restart, start, stop
 from console.change.pools import add_server, drain, maint, ready, remove_server, set_weight
+from console.change.sizes import resize
 from console.cluster.text import suggest_name
 
 ACTIONS: tuple[Action, ...] = (

@@ -67,10 +67,18 @@ class ParameterTable(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     default: str | int | float | None = None
     """None: a value is required; an empty text: the value can be left out, also a number."""
     choices: list[str] = msgspec.field(default_factory=list)
+    required_unless: list[str] = msgspec.field(default_factory=list)
 
     def resolve_value(self, given: Mapping[str, Value]) -> Value:
         """The given value or the default. Raises RunbookError."""
         raw = given.get(self.name, self.default)
+        if self.required_unless and not any(
+            str(given.get(name, "")).strip() for name in (self.name, *self.required_unless)
+        ):
+            others = " or ".join(self.required_unless)
+            raise ParameterError(
+                f"--param {self.name}=VALUE is required", f"{self.says or self.type}; or give {others}"
+            )
         if raw is None:
             raise ParameterError(f"--param {self.name}=VALUE is required", self.says or self.type)
         try:

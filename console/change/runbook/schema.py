@@ -39,6 +39,7 @@ FIELD_DESCRIPTIONS: Mapping[str, Mapping[str, str]] = {
         "says": "Description, with the unit.",
         "default": "Default; without one, a value is required.",
         "choices": "Allowed values.",
+        "required_unless": "Other parameters: a value is required unless one of them is given.",
     },
     "StageTable": {
         "name": "Short name of the stage.",

@@ -59,6 +59,7 @@ async def _list_permissions(file: ClusterFile, uses: Sequence[Use], unix_group: 
         plugins.balancers,
         plugins.services,
         plugins.sizes,
+        plugins.disks,
         plugins.failovers,
         plugins.installations,
         plugins.journal_copies,

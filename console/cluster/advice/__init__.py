@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable
 from functools import partial
 
 from console.cluster.advice.advice import Advice
+from console.cluster.advice.disks import advise_on_disks, list_disk_forecasts
 from console.cluster.advice.members import advise_on_lag, advise_on_members
 from console.cluster.advice.nodes import advise_on_cache, advise_on_memory, advise_on_vendor_sizing
 from console.cluster.advice.servers import advise_on_balancers, advise_on_servers, advise_on_unknown_cpu
@@ -22,6 +23,7 @@ def advise(snapshot: Snapshot, sizing: Sizing | None = None, users: int | None =
     """Every recommendation, the most urgent first; the last entry names the peak that they are based on."""
     rules: tuple[Callable[[Snapshot], Iterable[Advice]], ...] = (
         advise_on_members,
+        advise_on_disks,
         advise_on_servers,
         advise_on_balancers,
         advise_on_memory,
@@ -31,7 +33,7 @@ def advise(snapshot: Snapshot, sizing: Sizing | None = None, users: int | None =
         advise_on_unknown_cpu,
     )
     results = [advice for rule in rules for advice in rule(snapshot)]
-    return (*results, _describe_basis(snapshot, enough=not results))
+    return (*results, *list_disk_forecasts(snapshot), _describe_basis(snapshot, enough=not results))
 
 
 def _describe_basis(snapshot: Snapshot, *, enough: bool) -> Advice:

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from console.cluster.base.bytesize import format_bytes
 from console.cluster.base.freshness import get_reason, is_unread
 from console.cluster.diagnoses.finding import Rank, diagnosis, info, warning
-from console.cluster.diagnoses.steps import suggest_resize
+from console.cluster.diagnoses.steps import suggest_larger_disk, suggest_resize
 from console.cluster.sizing import GIB, MIB, compute_default_cache, get_effective_size
 from console.cluster.snapshot import Finding, Health, Member, Node, Snapshot
 
@@ -35,7 +35,13 @@ def detect_host_down(snapshot: Snapshot) -> Iterator[Finding]:
             yield warning(node.name, f"The host of {node.name} is down: {get_reason(node)}.")
 
 
-@diagnosis("disk-nearly-full", warning=Rank.DATA + 10, step="free disk space on {subject}", advice="free space")
+@diagnosis(
+    "disk-nearly-full",
+    warning=Rank.DATA + 10,
+    step="free disk space on {subject}",
+    preferred_steps=(suggest_larger_disk,),
+    advice="free space, or `resize NODE --disk SIZE`",
+)
 def detect_nearly_full_disk(snapshot: Snapshot) -> Iterator[Finding]:
     """More than 90 % of the root disk is used, or of the file system of a member's data directory."""
     # A node has the fuller one of its disks; a member need not be a node.

@@ -76,6 +76,12 @@ def suggest_resize(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     return suggest_action("resize", node.name) if node and node.has_size else None
 
 
+def suggest_larger_disk(finding: Finding, snapshot: Snapshot) -> NextStep | None:
+    """Resize the subject, if its full disk is one that can be enlarged."""
+    node = snapshot.node(finding.subject)
+    return suggest_action("resize", node.name) if node and node.has_disk and node.is_data_disk else None
+
+
 def suggest_resync(finding: Finding, snapshot: Snapshot) -> NextStep | None:
     """Resync the subject, if its service is configured."""
     node = snapshot.node(finding.subject)

@@ -108,6 +108,7 @@ def _merge_host(config: NodeLine, seen: Observed[HostView] | None, now_s: float,
         spare=config.spare,
         has_service=config.service,
         has_size=config.size,
+        has_disk=config.disk,
         cpus=view.cpus,
         memory_bytes=view.memory_bytes,
         memory_used_bytes=view.memory_used_bytes,
@@ -152,6 +153,9 @@ def _with_size(node: Node, seen: Observed[SizeView] | None, now_s: float, limit_
         # Others use the rest of the host, so its CPU use is not that of this node.
         reason = f"it may use {view.size.cpus:g} of the {node.cpus} CPUs of its host"
         node = replace(node, cpus_used=None, cpus_used_reason=reason)
+    in_use_bytes = view.in_use_bytes
+    if view.includes_page_cache and node.health is Health.UP:
+        in_use_bytes = node.memory_used_bytes or in_use_bytes
     return replace(
         node,
         size=view.size,
@@ -160,5 +164,5 @@ def _with_size(node: Node, seen: Observed[SizeView] | None, now_s: float, limit_
         can_resize_live=view.live,
         max_size=view.most,
         resize_denial_reason=view.forbidden,
-        service_memory_bytes=view.in_use_bytes,
+        service_memory_bytes=in_use_bytes,
     )

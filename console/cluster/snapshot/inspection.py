@@ -4,6 +4,7 @@ from datetime import datetime
 from enum import StrEnum
 
 from console.cluster.base.immutable import Immutable, Uncompared
+from console.cluster.snapshot.disk import DiskFacts
 from console.cluster.snapshot.running import RunningOperation
 
 
@@ -14,6 +15,10 @@ class Topic(StrEnum):
     """Only whether a load balancer can load its configuration."""
     DATA = "data directory"
     OPLOG = "oplog"
+    CACHE = "cache"
+    DISK = "disk"
+    SIZE = "size"
+    """Both CACHE and DISK, which come from different plugins."""
     CERTIFICATE = "certificate"
     OPERATION = "operation"
     BACKUP_LOCK = "backup lock"
@@ -78,6 +83,21 @@ class OplogFacts(Immutable, kw_only=True):
     """Why the retention cannot be stored."""
 
 
+class CacheFacts(Immutable, kw_only=True):
+    """The WiredTiger cache of a member."""
+
+    size_bytes: int
+    used_bytes: Uncompared[int] = 0
+    is_fixed: bool = False
+    """The member was started with a size, instead of choosing one."""
+    config_path: str = ""
+    """Empty if its configuration file was not read."""
+    stored_bytes: int | None = None
+    """The size in that file; None if it has none."""
+    problem: str = ""
+    """Why it cannot be changed, or not permanently."""
+
+
 class Certificate(Immutable, kw_only=True):
     """The public facts of a TLS certificate."""
 
@@ -104,6 +124,8 @@ class Inspection(Immutable, kw_only=True):
     problem: str = ""
     data: DataFacts | None = None
     oplog: OplogFacts | None = None
+    cache: CacheFacts | None = None
+    disk: DiskFacts | None = None
     certificate: CertificateFacts | None = None
     operation: RunningOperation | None = None
     """None if it does not run."""

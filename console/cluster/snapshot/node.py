@@ -70,6 +70,8 @@ class Node(Immutable, kw_only=True):
     service_age_s: Uncompared[float | None] = None
     has_size: bool = False
     """The cluster file configures its size."""
+    has_disk: bool = False
+    """The cluster file configures how its disk is enlarged."""
     size: Size | None = None
     """None if it could not be read."""
     size_reason: str = ""

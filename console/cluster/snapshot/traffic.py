@@ -122,6 +122,15 @@ class ServerLoad(Immutable, kw_only=True):
     """None if it was never known."""
 
 
+class DiskGrowth(Immutable, kw_only=True):
+    """How fast the data disk of a member fills."""
+
+    member: str
+    bytes_per_day: float
+    span_s: float
+    """The time between the first and the last reading."""
+
+
 class Load(Immutable, kw_only=True):
     """The load of all load balancers together while this console was running."""
 
@@ -134,6 +143,8 @@ class Load(Immutable, kw_only=True):
     peak_sessions: int | None = None
     """The highest number at once, read every few seconds; None if it was never known."""
     servers: tuple[ServerLoad, ...] = ()
+    disks: tuple[DiskGrowth, ...] = ()
+    """Only for advice, from a recording."""
 
     @property
     def max_server_requests_per_s(self) -> float | None:

@@ -183,6 +183,8 @@ class ClusterFile:
                     shell=self.has_shell(node),
                     service=bool(node.service),
                     size=bool(node.size),
+                    disk=bool(node.disk),
+                    config_path=node.config_path,
                     data_path=node.data_path,
                     log_path=node.log_path,
                     spare=node.spare,

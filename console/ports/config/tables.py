@@ -16,10 +16,13 @@ class NodeSettings(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """Of its service, where it is not the health table's, or where several nodes share one address."""
     service: dict[str, Any] | None = None
     size: dict[str, Any] | None = None
+    disk: dict[str, Any] | None = None
     failover: dict[str, Any] | None = None
     """The virtual addresses of a load balancer."""
     data_path: str = ""
     """The directory of its data on the host."""
+    config_path: str = ""
+    """The mongod.conf of a container on the host."""
     log_path: str = ""
     """The log file of its service on the host."""
 

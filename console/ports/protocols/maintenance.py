@@ -51,6 +51,24 @@ class ResizesOplog(Protocol):
         """Return what `store_retention` would do, for the plan and the journal."""
 
 
+@capability("resize cache", "replica_set", task="resize the cache")
+@runtime_checkable
+class ResizesCache(Protocol):
+    """A replica set whose members' caches can be resized."""
+
+    async def set_cache(self, member: str, size_bytes: int) -> None:
+        """Set the cache of a running member. Raises Refused or Unclear."""
+
+    def set_cache_command(self, member: str, size_bytes: int) -> str:
+        """Return what `set_cache` would send, for the plan and the journal."""
+
+    async def store_cache(self, member: str, size_bytes: int | None) -> None:
+        """Write the size to a running member's configuration file; None removes it. Raises Refused or Unclear."""
+
+    def store_cache_command(self, member: str, size_bytes: int | None) -> str:
+        """Return what `store_cache` would do, for the plan and the journal."""
+
+
 @capability("compatibility version", "replica_set", task="set the compatibility version")
 @runtime_checkable
 class SetsCompatibility(Protocol):

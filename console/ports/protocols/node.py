@@ -3,6 +3,7 @@
 from typing import Literal, Protocol, runtime_checkable
 
 from console.cluster.snapshot import Size
+from console.cluster.snapshot.disk import DiskFacts, Layer
 from console.cluster.snapshot.failover import Failover
 from console.cluster.views import ServiceView, SizeView
 from console.ports.protocols.declaration import capability
@@ -37,6 +38,20 @@ class SizePort(Protocol):
 
     def resize_command(self, size: Size) -> str:
         """Return what `resize` would send, for the plan and the journal. Raises Refused if it cannot be sent."""
+
+
+@runtime_checkable
+class DiskPort(Protocol):
+    """The storage below the data directory of a node."""
+
+    async def read_layers(self) -> DiskFacts:
+        """Return the sizes inside the node. Raises Refused if the layout is unknown, or may not be changed."""
+
+    async def grow(self, layer: Layer, size_bytes: int) -> None:
+        """Enlarge a layer to at least this size; do nothing if it has that already. Raises Refused or Unclear."""
+
+    def grow_command(self, layer: Layer, size_bytes: int) -> str:
+        """Return what `grow` would send, for the plan and the journal."""
 
 
 @runtime_checkable

@@ -5,8 +5,8 @@ import time
 from collections.abc import Awaitable, Callable
 
 from console.cluster.base.reason import describe_timeout
-from console.cluster.snapshot.inspection import Inspection, InspectionRequest
-from console.ports.protocols import InspectsMembers, Refused
+from console.cluster.snapshot.inspection import Inspection, InspectionRequest, Topic
+from console.ports.protocols import DiskPort, InspectsMembers, Refused
 from console.ports.protocols.declaration import UNSUPPORTED_REASON
 from console.ports.secrets import describe_error, hide_secrets
 from console.ports.watch.source import READ_TIMEOUT_S
@@ -47,12 +47,16 @@ class Inspector:
 
     async def read(self, request: InspectionRequest) -> None:
         """Read now; a failure is published as the problem of the inspection."""
+        if request.topic is Topic.SIZE:
+            parts = (InspectionRequest(topic, request.member) for topic in (Topic.CACHE, Topic.DISK))
+            await asyncio.gather(*(self.read(part) for part in parts if self._get_plugin(part)))
+            self._ended_s[request] = time.monotonic()
+            await self._publish(Inspection(request=request), self._ended_s[request])
+            return
         plugin, began_s = self._get_plugin(request), time.monotonic()
         try:
-            if not isinstance(plugin, InspectsMembers):
-                raise Refused(UNSUPPORTED_REASON)
             async with asyncio.timeout(READ_TIMEOUT_S):
-                inspection = await plugin.inspect(request)
+                inspection = await _inspect(plugin, request)
         except Refused as refusal:
             inspection = Inspection(request=request, problem=hide_secrets(str(refusal)))
         except TimeoutError:
@@ -67,3 +71,11 @@ class Inspector:
         is_recent = time.monotonic() - self._ended_s.get(request, float("-inf")) < interval_s
         if self._loop and not is_running and not is_recent:
             self._tasks[request] = self._loop.create_task(self.read(request))
+
+
+async def _inspect(plugin: object, request: InspectionRequest) -> Inspection:
+    if isinstance(plugin, DiskPort):
+        return Inspection(request=request, disk=await plugin.read_layers())
+    if not isinstance(plugin, InspectsMembers):
+        raise Refused(UNSUPPORTED_REASON)
+    return await plugin.inspect(request)

@@ -78,9 +78,7 @@ class Poller:
         """When the latest complete read of all members began."""
         self._activated = asyncio.Event()
         self._checks = BalancerChecks()
-        self.inspector = Inspector(
-            lambda request: self._reload if request.topic is Topic.RELOAD else self._replica_set, self._put
-        )
+        self.inspector = Inspector(self._find_inspected_plugin, self._put)
 
     async def __aenter__(self) -> "Poller":
         self._start_tasks()
@@ -108,9 +106,15 @@ class Poller:
         self._probes = [make_probe_source(prober, intervals.probes_s, self._has_counters) for prober in plugins.probers]
         self._failover = FailoverSources(plugins.failovers, intervals.balancers_s, self._activity)
         self._reload = BalancerReload(plugins)
+        self._disks = plugins.disks
         self._sources += [*self._probes, *self._failover.sources]
         spread_reads(self._sources, self._probes)
         self._set_history = HistoryReader(plugins.replica_set, self._store.put_set_history)
+
+    def _find_inspected_plugin(self, request: InspectionRequest) -> object:
+        if request.topic is Topic.DISK:
+            return self._disks.get(request.member)
+        return self._reload if request.topic is Topic.RELOAD else self._replica_set
 
     def _start_tasks(self) -> None:
         loops = [

@@ -16,7 +16,10 @@ LIMIT_FILES = (
     "cpu/{}/cpu.cfs_period_us",
 )
 """The files of cgroup v2, then those of v1."""
-USAGE_FILES = ("{}/memory.current", "{}/cpu.stat", "memory/{}/memory.usage_in_bytes", "cpuacct/{}/cpuacct.usage")
+USAGE_FILES = (
+    *("{}/memory.current", "{}/memory.stat", "{}/cpu.stat"),
+    *("memory/{}/memory.usage_in_bytes", "memory/{}/memory.stat", "cpuacct/{}/cpuacct.usage"),
+)
 UPTIME_FILE = "/proc/uptime"
 MIN_SAMPLE_INTERVAL_S = 1.0
 """The host's uptime has a resolution of only 0.01 s."""
@@ -49,7 +52,7 @@ class Usage(Immutable):
     size: Size
     """Its limits; None without a limit."""
     memory_bytes: int | None = None
-    """Memory in use; None if the kernel does not count it."""
+    """Memory in use, without the page cache; None if the kernel does not count it."""
     cpus: float | None = None
     """CPUs used since the previous reading; None for the first one, or if the kernel does not count them."""
 
@@ -100,7 +103,7 @@ class CgroupMeter:
         paths = [UPTIME_FILE, *_list_paths(group, LIMIT_FILES + USAGE_FILES)]
         paths += [path for parent in parents for path in _list_paths(parent, LIMIT_FILES)]
         # Each version has only some of these files: `head` prints those that exist.
-        contents = _parse_head_output((await self._commands.run_unchecked(["head", "-v", "-n", "1", *paths])).stdout)
+        contents = _parse_head_output((await self._commands.run_unchecked(["head", "-v", "-n", "100", *paths])).stdout)
         try:
             # The limits of parent groups apply too, such as those of a systemd slice.
             limits = [_parse_limits(_select_values(level, contents)) for level in (group, *parents)]
@@ -137,13 +140,13 @@ def _find_lowest(limits: Sequence[Size]) -> Size:
 
 
 def _parse_head_output(text: str) -> dict[str, str]:
-    """The first line of each file, by path, from the output of `head -v`."""
-    contents, path = {}, ""
+    """The text of each file, by path, from the output of `head -v`."""
+    contents, path = dict[str, str](), ""
     for line in text.splitlines():
         if line.startswith("==> ") and line.endswith(" <=="):
             path = line[4:-4]
         elif line and path:
-            contents[path] = line.strip()
+            contents[path] = "\n".join((contents.get(path, ""), line)).strip()
     return contents
 
 
@@ -168,8 +171,12 @@ def _parse_v1(values: Mapping[str, str]) -> Size:
 
 
 def _parse_memory_bytes(values: Mapping[str, str]) -> int | None:
+    """The kernel drops cached files to meet a lower limit. Its counter `file` would also include shared memory."""
     current = values.get("memory.current", values.get("memory.usage_in_bytes"))
-    return None if current is None else int(current)
+    counters = dict(line.split() for line in values.get("memory.stat", "").splitlines())
+    # In v1, only the totals include the groups below this one.
+    cached = (counters.get(f"total_{name}", counters.get(name, "0")) for name in ("active_file", "inactive_file"))
+    return None if current is None else max(0, int(current) - sum(map(int, cached)))
 
 
 def _parse_cpu_s(values: Mapping[str, str]) -> float | None:

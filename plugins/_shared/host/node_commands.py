@@ -34,7 +34,7 @@ class CommandRunner:
         self.host_label = host or context.name
         self.host = name.rpartition(",")[2]
         """The name of the host; several nodes may be on one."""
-        self._shell: Shell = context.shells.on(name)
+        self.shell: Shell = context.shells.on(name)
         self._deadline_s = deadline_s
         self._sudo = sudo
         self._sudo_cache: dict[tuple[tuple[str, ...], ...], tuple[float, str]] = {}
@@ -62,7 +62,7 @@ class CommandRunner:
             raise ShellError(f"{self.host_label}: {await self._describe_failure(argv, result)}")
         return result
 
-    async def run_change(self, argv: Sequence[str]) -> str:
+    async def run_change(self, argv: Sequence[str], *, statuses: Sequence[int] = (0,)) -> str:
         """Run a command that changes something, and return what it prints. Raises Refused or Unclear."""
         full_argv = self.full_argv(argv)
         try:
@@ -72,7 +72,7 @@ class CommandRunner:
             raise Unclear(f"'{shlex.join(full_argv)}' on {self.host_label} {message}") from None
         except ShellError as problem:
             raise Unclear(f"'{shlex.join(full_argv)}' on {self.host_label}: {problem}") from None
-        if result.status:
+        if result.status not in statuses:
             raise Refused(f"{self.host_label}: {await self._describe_failure(full_argv, result)}")
         return result.stdout
 
@@ -168,4 +168,4 @@ class CommandRunner:
 
     async def _run(self, argv: Sequence[str]) -> Completed:
         async with asyncio.timeout(self._deadline_s + TIMEOUT_MARGIN_S):
-            return await self._shell.run(argv, timeout_s=self._deadline_s)
+            return await self.shell.run(argv, timeout_s=self._deadline_s)

@@ -52,6 +52,12 @@ class MemberAccess:
     def get_host(self, member: str) -> MemberHost:
         return MemberHost(member, self.context)
 
+    def expire_measurements(self, member: str) -> None:
+        """After a change of a value that is measured only once a minute. Never raises."""
+        for watch in self._watches.values():
+            if self._is_named(watch.view, member):
+                watch.expire_measurements()
+
     def find_view(self, member: str) -> api.MemberView:
         """The latest view of a member that answers; without a name, that of the Primary."""
         views = [view for watch in self._watches.values() if (view := watch.view).itself.health is api.Health.UP]

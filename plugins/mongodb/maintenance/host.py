@@ -31,6 +31,7 @@ class MemberHost:
         self.name = context.hosts[node].rpartition(",")[2]
         self.shell = context.shells.on(context.hosts[node])
         self._data_path = next((line.data_path for line in context.lines if line.name == node), "")
+        self.config_path = next((line.config_path for line in context.lines if line.name == node), "")
 
     async def run(self, argv: Sequence[str], stdin: str = "") -> api.Completed:
         """The result of a command that changes nothing, with any exit status."""
@@ -56,10 +57,12 @@ class MemberHost:
         return require_absolute(self._data_path or reported)
 
     async def open_config(self, process: MongodProcess) -> TextFile:
-        """The configuration file with which the process was started."""
+        """The configuration file with which the process was started; for a container, `config_path` of its node."""
         if not (path := process.get_option("config")):
             raise api.Refused("its mongod was started without a configuration file")
-        await self.require_process(process)
+        if not self.config_path:
+            await self.require_process(process, ". For a container, set `config_path` to its mongod.conf on the host")
+        path = self.config_path or path
         file = await self.open_file(require_absolute(path))
         # Ask first: sudo reports each refused command as an incident.
         if file.sudo and await sudo.find_denied_command(self.run, [("cat", "--", path)]):

@@ -82,7 +82,8 @@ async def _list_permissions(host: MemberHost) -> list[api.Permission]:
     permissions = []
     for process in processes:
         config = CONFIG_PATTERN.search(process)
-        permissions += await list_process_permissions(host, process.partition(" ")[0], config[1] if config else "")
+        path = (host.config_path or config[1]) if config else ""
+        permissions += await list_process_permissions(host, process.partition(" ")[0], path)
     return permissions
 
 

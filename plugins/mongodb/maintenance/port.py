@@ -9,6 +9,7 @@ from plugins._shared.host.textfile import TextFile
 from plugins.mongodb.configuration import Document
 
 from .access import MemberAccess, format_command
+from .cache import CACHE_SETTING, GIB, inspect_cache, make_cache_command, open_cache_file
 from .data_directory import OLD_DATA_NAME, change_directory, read_directory
 from .process import MongodProcess, read_process
 from .running import RunningMixin
@@ -30,6 +31,8 @@ class MaintenanceMixin(RunningMixin):
                 return api.Inspection(request=request, data=await self._inspect_data(request.member, request.path))
             case api.Topic.OPLOG:
                 return api.Inspection(request=request, oplog=await self._inspect_oplog(request.member))
+            case api.Topic.CACHE:
+                return api.Inspection(request=request, cache=await inspect_cache(self._access, request.member))
             case api.Topic.CERTIFICATE:
                 return api.Inspection(request=request, certificate=await self._inspect_certificate(request.member))
             case api.Topic.OPERATION:
@@ -62,18 +65,29 @@ class MaintenanceMixin(RunningMixin):
         return format_command(_make_resize_command(size_bytes, hours), member)
 
     async def store_retention(self, member: str, path: str, hours: float | None) -> None:
-        from .config_text import write_setting
-
         file = await self._open_retention_file(member, await self._access.read_process(member))
         if file.path != path:
             raise api.Refused(f"{member} now uses {file.path} instead of {path}")
-        before = await file.read()
-        if (after := write_setting(before, RETENTION_SETTING, hours)) != before:
-            await file.replace(before, after)
+        await _store_setting(file, RETENTION_SETTING, hours)
 
     def store_retention_command(self, member: str, path: str, hours: float | None) -> str:
         change = f"remove {RETENTION_SETTING}" if hours is None else f"{RETENTION_SETTING}: {hours:g}"
         return f"{member}: in {path}: {change}"
+
+    async def set_cache(self, member: str, size_bytes: int) -> None:
+        await self._access.send(member, make_cache_command(size_bytes))
+        self._access.expire_measurements(member)
+
+    def set_cache_command(self, member: str, size_bytes: int) -> str:
+        return format_command(make_cache_command(size_bytes), member)
+
+    async def store_cache(self, member: str, size_bytes: int | None) -> None:
+        file = await open_cache_file(self._access, member, await self._access.read_process(member))
+        await _store_setting(file, CACHE_SETTING, size_bytes and size_bytes / GIB)
+
+    def store_cache_command(self, member: str, size_bytes: int | None) -> str:
+        change = f"remove {CACHE_SETTING}" if size_bytes is None else f"{CACHE_SETTING}: {size_bytes / GIB:.15g}"
+        return f"{member}: in its configuration file: {change}"
 
     async def set_compatibility(self, series: str) -> None:
         await self._access.send("", _make_compatibility_command(series))
@@ -141,6 +155,14 @@ class MaintenanceMixin(RunningMixin):
             addresses.add(view.address)
         names = {api.split(address)[0] for address in addresses}
         return await inspect_certificates(access.get_host(member), process, served, names, access.options)
+
+
+async def _store_setting(file: TextFile, name: str, value: float | None) -> None:
+    from .config_text import write_setting
+
+    before = await file.read()
+    if (after := write_setting(before, name, value)) != before:
+        await file.replace(before, after)
 
 
 def _make_resize_command(size_bytes: int | None, hours: float | None) -> Document:

@@ -7,9 +7,10 @@ import pytest
 from console.change.engine.run import Confirmation
 from console.change.model.events import Outcome
 from plugins.memory import WORLDS, World
-from tests.change.action_cases import complete, load_case
+from tests.change.action_cases import Example, complete, load_case
 from tests.change.engine.test_interrupted import written
 from tests.change.memory_session import memory_session
+from tests.change.sizes.test_resize import INSPECTED_EXAMPLES
 
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
@@ -27,8 +28,16 @@ pytestmark = pytest.mark.virtual_time(step_s=0.5)
     ],
 )
 async def test_a_kill_at_any_point_is_resumed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, action: str) -> None:
+    await kill_and_resume(tmp_path, monkeypatch, action, load_case(action).examples[-1])
+
+
+@pytest.mark.parametrize("example", INSPECTED_EXAMPLES)
+async def test_a_killed_resize_is_resumed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, example: Example) -> None:
+    await kill_and_resume(tmp_path, monkeypatch, "resize", example)
+
+
+async def kill_and_resume(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, action: str, example: Example) -> None:
     monkeypatch.setattr("console.change.journal.unfinished.is_alive", lambda body: False)
-    example = load_case(action).examples[-1]
     async with memory_session(tmp_path / "complete") as (session, finished):
         plan, cluster = await example.prepare(session, action), session.cluster
         await complete(session, plan)

@@ -11,8 +11,8 @@ from msgspec.structs import replace
 from console.change.members import step_down_to
 from console.change.members.candidate import check_candidate
 from console.change.model.plan import Plan, PlanError
-from console.change.nodes.size_checks import check_size
 from console.change.planning.registry import find_action
+from console.change.sizes.checks import check_size
 from console.cluster.snapshot import Admin, Health, MemberState, ServiceState, Size, Snapshot
 from tests.cluster.pictures import (
     GIB,
@@ -170,7 +170,7 @@ LIMITS = [
     ("resize db2 cpus=2", "permission to resize", NODE, "resize_denial_reason", NO_TEXT),
     ("resize db2 cpus=2", "--cpus", NODE, "max_size", {Size(cpus=2): "ok", Size(cpus=1.9): "failed"}),
     (
-        "resize db2 memory=8GiB",
+        "resize db2 memory=8GiB cache=7GiB",
         "memory in use",
         NODE,
         "service_memory_bytes",

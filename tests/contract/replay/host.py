@@ -47,5 +47,6 @@ class ReplayHost:
 
     def _head(self, arguments: list[str]) -> Completed:
         paths = [path for path in arguments if path in self.files]
-        text = "\n".join(f"==> {path} <==\n{self.files[path].splitlines()[0]}\n" for path in paths)
+        count = int(arguments[arguments.index("-n") + 1])
+        text = "\n".join("\n".join((f"==> {path} <==", *self.files[path].splitlines()[:count], "")) for path in paths)
         return said(text, int(len(paths) < len(arguments)))

@@ -54,7 +54,7 @@ class Proxmox:
                 return "200 OK", self._pending()
             case "POST", _ if self.lock:
                 return f"500 VM is locked ({self.lock})", None
-            case "POST", ("/status/start" | "/status/shutdown" | "/config") as verb:
+            case ("POST", ("/status/start" | "/status/shutdown" | "/config") as verb) | ("PUT", "/resize" as verb):
                 return "200 OK", self._begin(verb, form)
         return "501 Method not implemented", None
 
@@ -64,7 +64,9 @@ class Proxmox:
         )
         self._tasks[upid] = self.looks_until_ended
         if self.fails_with == "OK" or self.fails_with.startswith("WARNINGS"):
-            if verb == "/config":
+            if verb == "/resize":
+                self.config[form["disk"]] = f"{str(self.config[form['disk']]).partition(',')[0]},size={form['size']}"
+            elif verb == "/config":
                 self.config |= form
                 if self.running:
                     self._plug(form)

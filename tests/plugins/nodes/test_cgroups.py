@@ -107,3 +107,17 @@ async def test_the_real_kernel_counts_the_cpu_time_of_all_processes() -> None:
         while (usage := await meter.read("/")).cpus is None:
             sum(range(100_000))
     assert usage.cpus > 0
+
+
+@pytest.mark.parametrize(
+    ("files", "folder", "counters"),
+    [
+        (v2, "", "anon 5\nfile 900\nshmem 200\ninactive_file 300\nactive_file 400\n"),
+        (v1, "memory/", "cache 9\ninactive_file 1\nactive_file 1\ntotal_inactive_file 300\ntotal_active_file 400\n"),
+    ],
+)
+async def test_the_page_cache_is_not_in_use_but_shared_memory_is(files: type, folder: str, counters: str) -> None:
+    host = Host()
+    host.now(100.0, files(1.0) | {f"{folder}{GROUP.strip('/')}/memory.stat": counters})
+    usage = await CgroupMeter(CommandRunner(Context(name="app1", shells=host), 5.0)).read(GROUP)
+    assert usage.memory_bytes == GIB - 700

@@ -2,11 +2,15 @@
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
 
-from console.cluster.snapshot import ServiceState, Size
+from console.cluster.layout import Layout, NodeLine
+from console.cluster.merging.observation_store import ObservationStore
+from console.cluster.snapshot import Health, ServiceState, Size
+from console.cluster.views import HostView
 from console.ports.protocols import Refused, Unclear
 from tests.contract.nodes import made
 from tests.contract.replay.proxmox import MACHINE, TOKEN, Proxmox
@@ -118,14 +122,14 @@ async def test_cores_that_are_pending_are_not_there_yet() -> None:
         )
 
 
-async def test_a_machine_that_is_off_takes_any_size() -> None:
+async def test_a_machine_that_is_off_takes_more_cpus_than_it_has_cores() -> None:
     hypervisor = Proxmox()
     hypervisor.config |= HOTPLUG
     hypervisor.running = False
     async with plugin(hypervisor, "size") as size:
         assert (await size.look()).most == Size()
-        await size.resize(Size(cpus=6.0, memory_bytes=GIB + 2**20))
-        assert (await size.look()).size == Size(cpus=6.0, memory_bytes=GIB + 2**20)
+        await size.resize(Size(cpus=6.0, memory_bytes=GIB + 2**29))
+        assert (await size.look()).size == Size(cpus=6.0, memory_bytes=GIB + 2**29)
 
 
 async def test_a_machine_that_is_shut_down_for_it_gets_more_cores() -> None:
@@ -224,3 +228,34 @@ async def test_a_malformed_configuration_refuses_a_resize(monkeypatch: pytest.Mo
             await port.resize(Size(cpus=4.0))
         assert (await port.look()).size is None
     assert all(request.startswith("GET") for request in hypervisor.asked)
+
+
+@pytest.mark.parametrize("live", [True, False])
+@pytest.mark.parametrize(
+    ("config", "possible_gib", "impossible_gib", "advice"),
+    [
+        ({}, 16.5, 17.5, "17408MiB or 18432MiB"),
+        ({}, 49, 64, "64512MiB or 66560MiB"),
+        ({}, 1, 0.5, "between 1024 and"),
+        ({"hugepages": "1024", "sockets": 2}, 36, 35, "34816MiB or 36864MiB"),
+    ],
+)
+async def test_memory_modules_are_larger_on_large_machines(
+    config: dict[str, object], possible_gib: float, impossible_gib: float, advice: str, live: bool
+) -> None:
+    hypervisor = Proxmox()
+    hypervisor.config |= HOTPLUG | config
+    async with plugin(hypervisor, "size", live=live) as size:
+        await size.look()
+        assert size.resize_command(Size(memory_bytes=int(possible_gib * GIB))).endswith(f"={possible_gib * 1024:.0f}")
+        with pytest.raises(Refused, match=advice):
+            size.resize_command(Size(memory_bytes=int(impossible_gib * GIB)))
+
+
+@pytest.mark.parametrize(("health", "used_bytes"), [(Health.UP, GIB // 4), (Health.UNKNOWN, GIB)])
+async def test_the_memory_in_use_is_read_inside_the_machine_if_possible(health: Health, used_bytes: int) -> None:
+    store = ObservationStore(Layout(cluster="site", nodes=(NodeLine(name="db1", address="db1", size=True),)))
+    async with plugin(Proxmox(), "size") as size:
+        store.put(await size.look(), 0.0)
+    store.put(HostView(node="db1", health=health, memory_used_bytes=GIB // 4), 0.0)
+    assert store.make_snapshot(0.0, datetime.now(UTC)).node("db1").service_memory_bytes == used_bytes

@@ -1,8 +1,11 @@
 """The case of `resize` for the tests of all actions."""
 
+from functools import partial
 from random import Random
 
 from console.cluster.snapshot import Admin, Snapshot
+from plugins.memory import World
+from plugins.memory.member_files import CACHE
 from tests.change.action_cases import ActionCase, Example
 from tests.faults.killed_actions import Asked, Case, any_of, lasting, runs, servers
 from tests.faults.state import State
@@ -30,10 +33,25 @@ def is_sized(now: State, asked: Asked) -> bool:
     return cache == str(int(wanted["cache"].removesuffix("MiB")) * MIB) and runs(now, asked)
 
 
+def give_own_cache(world: World, *, live: bool = True) -> None:
+    """db2 has 4 GiB, and a cache of 1 GiB that its size plugin does not set."""
+    world.files["db2"].cache, world.resizes_live = CACHE, live
+
+
+CACHE_REVERSAL = f"resize db2 --memory {4096 * MIB} --cache {1024 * MIB}"
+INSPECTED_EXAMPLES = (
+    Example("db2", {"disk": "200GiB"}),
+    *(
+        Example("db2", {"memory": memory}, CACHE_REVERSAL, arrange=partial(give_own_cache, live=live))
+        for memory in ("2GiB", "8GiB")
+        for live in (True, False)
+    ),
+)
 CASE = ActionCase(
     examples=(
         Example("db2", {"memory": 8192 * MIB}, f"resize db2 --memory {4096 * MIB} --cache {1024 * MIB}"),
         Example("app1", {"memory": 8192 * MIB, "cpus": 4.0}, f"resize app1 --memory {4096 * MIB} --cpus 2.0"),
+        *INSPECTED_EXAMPLES,
     ),
     kills=(
         Case(

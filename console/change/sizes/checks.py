@@ -2,20 +2,24 @@
 
 from collections.abc import Iterator
 
+from msgspec.structs import replace
+
 from console.change.model.plan import Check
 from console.change.nodes.proofs import format_size
+from console.change.sizes.cache import CacheChange
 from console.cluster.base.bytesize import format_bytes
-from console.cluster.sizing import GIB, MIN_CACHE_BYTES
+from console.cluster.sizing import MIN_CACHE_BYTES, MONGOD_OVERHEAD_BYTES
 from console.cluster.snapshot import Node, Size
 
-MONGOD_OVERHEAD_BYTES = GIB
-"""Memory that mongod needs in addition to its cache."""
 MAX_SIZE_AGE_S = 90.0
 """This can be long, because a size does not change by itself."""
 
 
-def check_size(node: Node, wanted: Size) -> tuple[Check, ...]:
-    """Its size is known and may be changed, and the new one is possible and large enough."""
+def check_size(node: Node, wanted: Size, cache: CacheChange | None = None) -> tuple[Check, ...]:
+    """Its size is known and may be changed, and the new one is possible and large enough.
+
+    `cache` is given for a member whose size plugin does not set its cache.
+    """
     is_fresh = node.size_age_s is not None and node.size_age_s <= MAX_SIZE_AGE_S
     reason = f": {node.size_reason}" if node.size_reason else ""
     known = Check(
@@ -28,7 +32,23 @@ def check_size(node: Node, wanted: Size) -> tuple[Check, ...]:
         return (known,)
     permission = Check(name=f"permission to resize {node.name}", ok=False, value=node.resize_denial_reason, limit="yes")
     denials = (permission,) if node.resize_denial_reason else ()
-    return (known, *denials, *_check_limits(node, node.size, wanted), *_check_memory(node, node.size, wanted))
+    return (known, *denials, *_check_limits(node, node.size, wanted), *_check_memory(node, node.size, wanted, cache))
+
+
+def check_memory_in_use(node: Node, memory_bytes: int, freed_bytes: int = 0) -> Check:
+    """What is in use fits, apart from the part of the cache that a restart frees."""
+    used = node.service_memory_bytes
+    value = "unknown" if used is None else format_bytes(used)
+    if used and used > memory_bytes and freed_bytes:
+        used = max(0, used - freed_bytes)
+        value += f"; about {format_bytes(used)} with the smaller cache"
+    return Check(
+        name=f"memory in use on {node.name}",
+        ok=used is not None and memory_bytes >= used,
+        value=value,
+        limit=f"at most {format_bytes(memory_bytes)}, the new size",
+        fix="choose more, or restart it first" if used and "member" in node.roles else "",
+    )
 
 
 def _check_limits(node: Node, current: Size, wanted: Size) -> Iterator[Check]:
@@ -47,25 +67,31 @@ def _check_limits(node: Node, current: Size, wanted: Size) -> Iterator[Check]:
             )
 
 
-def _check_memory(node: Node, current: Size, wanted: Size) -> Iterator[Check]:
+def _check_memory(node: Node, current: Size, wanted: Size, own_cache: CacheChange | None) -> Iterator[Check]:
     """The new memory is enough for what is in use, and for the cache and the rest of mongod."""
-    if wanted.memory_bytes is not None:
-        used = node.service_memory_bytes
-        yield Check(
-            name=f"memory in use on {node.name}",
-            ok=used is not None and wanted.memory_bytes >= used,
-            value="unknown" if used is None else format_bytes(used),
-            limit=f"at most {format_bytes(wanted.memory_bytes)}, the new size",
+    if own_cache:
+        yield from own_cache.checks
+        current, wanted = (
+            replace(current, cache_bytes=own_cache.old_bytes),
+            replace(wanted, cache_bytes=own_cache.new_bytes),
         )
+        freed_bytes = own_cache.freed_bytes
+    else:
+        freed_bytes = max(0, (current.cache_bytes or 0) - wanted.cache_bytes) if wanted.cache_bytes else 0
+    if wanted.memory_bytes is not None:
+        yield check_memory_in_use(node, wanted.memory_bytes, freed_bytes)
     cache, memory = wanted.cache_bytes or current.cache_bytes, wanted.memory_bytes or current.memory_bytes
     if cache and memory and (wanted.cache_bytes or wanted.memory_bytes):
         needed = cache + MONGOD_OVERHEAD_BYTES
+        is_improvement = cache <= (current.cache_bytes or 0) and memory >= (current.memory_bytes or 0)
+        is_smallest = own_cache is not None and cache <= MIN_CACHE_BYTES <= memory // 2
         yield Check(
             name="memory for mongod",
             ok=memory >= needed,
             value=format_bytes(memory),
             limit=f"at least {format_bytes(needed)}: "
             f"{format_bytes(cache)} of cache and {format_bytes(MONGOD_OVERHEAD_BYTES)} for the rest",
+            only_warns=memory < needed and (is_improvement or is_smallest),
         )
     if wanted.cache_bytes is not None:
         yield Check(

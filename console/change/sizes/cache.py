@@ -1,0 +1,127 @@
+"""Lets the WiredTiger cache of a member follow its memory, where the size plugin does not set the cache itself."""
+
+from collections.abc import Iterator
+
+from console.change.model.plan import Check, Step
+from console.change.sizes.operations import SetCache, StoreCache
+from console.change.sizes.proofs import HasCache, HasStoredCache
+from console.cluster.base.bytesize import format_exact_bytes
+from console.cluster.base.immutable import Immutable
+from console.cluster.sizing import compute_default_cache, compute_max_cache
+from console.cluster.snapshot import Health, Member, Node, Size, Snapshot
+from console.cluster.snapshot.inspection import CacheFacts, InspectionRequest, Topic
+
+STEP_TIMEOUT_S = 60.0
+MIN_VISIBLE_MEMORY_SHARE = 0.9
+"""A virtual machine sees a little less memory than it was given."""
+CACHE_OVERHEAD_FACTOR = 1.25
+"""An estimate of the memory that each byte in the cache occupies."""
+
+
+class CacheChange(Immutable, kw_only=True):
+    """What a resize does with the cache."""
+
+    old_bytes: int | None = None
+    new_bytes: int | None = None
+    """None: it stays as it is."""
+    freed_bytes: int = 0
+    """The memory that the member needs less with the new cache."""
+    checks: tuple[Check, ...] = ()
+    steps: tuple[Step, ...] = ()
+
+
+def has_own_cache(snapshot: Snapshot, node: Node) -> bool:
+    """Whether the node is a member with data whose size plugin does not set its cache."""
+    member = snapshot.member(node.name)
+    return member is not None and not member.arbiter and node.size is not None and node.size.cache_bytes is None
+
+
+def find_cache_bytes(snapshot: Snapshot, name: str) -> int | None:
+    """The cache of a running member."""
+    facts, member = snapshot.get_inspection(InspectionRequest(Topic.CACHE, name)).cache, snapshot.member(name)
+    return facts.size_bytes if facts else member.cache_bytes if member else None
+
+
+def plan_cache(snapshot: Snapshot, node: Node, wanted: Size) -> CacheChange:
+    """The change for the requested cache, or else for the new memory."""
+    member = snapshot.member(node.name)
+    new_bytes = wanted.cache_bytes or (wanted.memory_bytes and compute_default_cache(wanted.memory_bytes))
+    if member is None or not new_bytes:
+        return CacheChange()
+    inspection = snapshot.get_inspection(InspectionRequest(Topic.CACHE, node.name))
+    facts, old_bytes = inspection.cache, find_cache_bytes(snapshot, node.name)
+    is_stored = facts is None or facts.stored_bytes == new_bytes or not (facts.stored_bytes or wanted.memory_bytes)
+    if new_bytes == old_bytes and is_stored:
+        return CacheChange(old_bytes=old_bytes)
+    if facts is None or facts.problem:
+        return _plan_without_access(
+            node, member, wanted, old_bytes, facts, facts.problem if facts else inspection.problem
+        )
+    found = f"{format_exact_bytes(facts.size_bytes)}; {facts.config_path} is writable"
+    return CacheChange(
+        old_bytes=old_bytes,
+        new_bytes=new_bytes,
+        freed_bytes=max(0, min(facts.size_bytes, int(facts.used_bytes * CACHE_OVERHEAD_FACTOR)) - new_bytes),
+        checks=(Check(name=f"cache of {node.name}", ok=True, value=found, limit="changeable"),),
+        steps=tuple(_make_steps(node.name, facts, new_bytes)),
+    )
+
+
+def _plan_without_access(
+    node: Node, member: Member, wanted: Size, old_bytes: int | None, facts: CacheFacts | None, problem: str
+) -> CacheChange:
+    """Refuse, unless the present cache fits or mongod adapts it: such a resize needs no further permissions."""
+    old_memory = (node.size and node.size.memory_bytes) or 0
+    memory = wanted.memory_bytes or old_memory
+    if (
+        old_bytes
+        and not wanted.cache_bytes
+        and not node.can_resize_live
+        and _is_automatic(old_bytes, old_memory, facts)
+    ):
+        new_bytes = compute_default_cache(memory)
+        value = f"left to mongod, which chooses it at its start, because it cannot be changed: {problem}"
+        check = Check(name=f"cache of {node.name}", ok=False, value=value, limit="changeable", only_warns=True)
+        freed_bytes = max(0, old_bytes - new_bytes)
+        return CacheChange(old_bytes=old_bytes, new_bytes=new_bytes, freed_bytes=freed_bytes, checks=(check,))
+    largest_bytes = max(old_bytes or 0, (facts and facts.stored_bytes) or 0)
+    fits = memory >= old_memory or (member.health is Health.UP and largest_bytes <= compute_max_cache(memory))
+    check = Check(
+        name=f"cache of {node.name}",
+        ok=False,
+        value=f"cannot be changed{f' from {format_exact_bytes(old_bytes)}' if old_bytes else ''}: {problem}",
+        limit="changeable",
+        only_warns=fits and wanted.cache_bytes in (None, old_bytes),
+    )
+    return CacheChange(old_bytes=old_bytes, checks=(check,))
+
+
+def _is_automatic(cache_bytes: int, memory_bytes: int, facts: CacheFacts | None) -> bool:
+    """Whether mongod seems to derive its cache from this memory; a step proves it after the start."""
+    lowest = compute_default_cache(int(memory_bytes * MIN_VISIBLE_MEMORY_SHARE))
+    return not (facts and facts.is_fixed) and lowest <= cache_bytes <= compute_default_cache(memory_bytes)
+
+
+def _make_steps(name: str, facts: CacheFacts, size_bytes: int) -> Iterator[Step]:
+    """The running member comes first, so that a rollback ends with it, also after a restart."""
+    size = format_exact_bytes(size_bytes)
+    if size_bytes != facts.size_bytes:
+        yield Step(
+            description=f"set the cache of {name} to {size}",
+            op=SetCache(name, size_bytes),
+            proof=HasCache(name, size_bytes),
+            undo=SetCache(name, facts.size_bytes),
+            undo_proof=HasCache(name, facts.size_bytes),
+            stops_rollback=True,
+            timeout_s=STEP_TIMEOUT_S,
+        )
+    if size_bytes != facts.stored_bytes:
+        yield Step(
+            description=f"write a cache of {size} to {facts.config_path} on {name}",
+            op=StoreCache(name, size_bytes),
+            proof=HasStoredCache(name, size_bytes),
+            undo=StoreCache(name, facts.stored_bytes),
+            undo_proof=HasStoredCache(name, facts.stored_bytes),
+            stops_rollback=True,
+            timeout_s=STEP_TIMEOUT_S,
+        )

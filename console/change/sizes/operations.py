@@ -1,0 +1,60 @@
+"""Changes of a member's cache, and of the storage below a data directory."""
+
+from msgspec.structs import replace
+
+from console.change.model.operation import Inspected, Operation
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.disk import Layer
+from console.ports.instances import PluginInstances
+from console.ports.protocols import ResizesCache
+
+
+class SetCache(Immutable, Inspected, Operation, tag="SetCache"):
+    """Set the cache of a running member, until its next start."""
+
+    causes_election = False
+    member: str
+    size_bytes: int
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        await plugins.require(ResizesCache).set_cache(self.member, self.size_bytes)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(ResizesCache).set_cache_command(self.member, self.size_bytes)
+
+    def predict(self, snapshot: Snapshot) -> Snapshot:
+        members = (
+            replace(member, cache_bytes=self.size_bytes) if member.name == self.member else member
+            for member in snapshot.replica_set.members
+        )
+        return replace(snapshot, replica_set=replace(snapshot.replica_set, members=tuple(members)))
+
+
+class StoreCache(Immutable, Inspected, Operation, tag="StoreCache"):
+    """Write the size of the cache to a member's configuration file; None removes it."""
+
+    causes_election = False
+    member: str
+    size_bytes: int | None
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        await plugins.require(ResizesCache).store_cache(self.member, self.size_bytes)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.require(ResizesCache).store_cache_command(self.member, self.size_bytes)
+
+
+class GrowLayer(Immutable, Inspected, Operation, tag="GrowLayer"):
+    """Enlarge a disk or a logical volume to this size; any other layer fills the one below, and gets at least this."""
+
+    causes_election = False
+    node: str
+    layer: Layer
+    size_bytes: int
+
+    async def apply(self, plugins: PluginInstances) -> None:
+        await plugins.get_disk(self.node).grow(self.layer, self.size_bytes)
+
+    def format_command(self, plugins: PluginInstances) -> str:
+        return plugins.get_disk(self.node).grow_command(self.layer, self.size_bytes)

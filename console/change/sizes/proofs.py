@@ -1,0 +1,102 @@
+"""Proofs that read the cache of a member, and the storage inside a node."""
+
+from console.change.maintenance.checks import report_unread
+from console.change.model.proof import Proof, ProofResult, is_outdated, report_no_data
+from console.cluster.base.bytesize import format_bytes, format_exact_bytes
+from console.cluster.base.immutable import Immutable
+from console.cluster.snapshot import Snapshot
+from console.cluster.snapshot.disk import Layer
+from console.cluster.snapshot.inspection import InspectionRequest, Topic
+
+
+class HasCache(Immutable, Proof, tag="HasCache"):
+    """A running member reports this cache."""
+
+    member: str
+    size_bytes: int
+
+    @property
+    def inspection(self) -> InspectionRequest:
+        return InspectionRequest(Topic.CACHE, self.member)
+
+    @property
+    def description(self) -> str:
+        return f"{self.member} reports a cache of {format_exact_bytes(self.size_bytes)}"
+
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        inspection = snapshot.get_inspection(self.inspection)
+        if inspection.cache is None or is_outdated(inspection.age_s, since_s):
+            return report_unread(inspection)
+        found = HasCache(self.member, inspection.cache.size_bytes)
+        return ProofResult(found == self, found.description)
+
+
+class HasStoredCache(Immutable, Proof, tag="HasStoredCache"):
+    """The configuration file of a member has this cache; None: it has none."""
+
+    member: str
+    size_bytes: int | None
+
+    @property
+    def inspection(self) -> InspectionRequest:
+        return InspectionRequest(Topic.CACHE, self.member)
+
+    @property
+    def description(self) -> str:
+        cache = "no cache size" if self.size_bytes is None else f"a cache of {format_exact_bytes(self.size_bytes)}"
+        return f"the configuration file of {self.member} has {cache}"
+
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        inspection = snapshot.get_inspection(self.inspection)
+        if inspection.cache is None or is_outdated(inspection.age_s, since_s):
+            return report_unread(inspection)
+        if not inspection.cache.config_path:
+            return ProofResult(False, inspection.cache.problem, no_data=True)
+        found = HasStoredCache(self.member, inspection.cache.stored_bytes)
+        return ProofResult(found == self, found.description)
+
+
+class CacheFits(Immutable, Proof, tag="CacheFits"):
+    """A restarted member has at most this cache. This needs only the privileges for monitoring."""
+
+    member: str
+    max_bytes: int
+
+    @property
+    def description(self) -> str:
+        return f"{self.member} has started with a cache of at most {format_exact_bytes(self.max_bytes)}"
+
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        member = snapshot.member(self.member)
+        if member is None or member.cache_bytes is None or is_outdated(member.age_s, since_s):
+            return report_no_data(f"on the cache of {self.member}")
+        found = f"{self.member} has started with a cache of {format_exact_bytes(member.cache_bytes)}"
+        if member.cache_bytes <= self.max_bytes:
+            return ProofResult(True, found)
+        fix = f"limit it to {format_exact_bytes(self.max_bytes)} in the configuration file that it uses"
+        return ProofResult(False, f"{found}: {fix}", final=True)
+
+
+class HasLayerSize(Immutable, Proof, tag="HasLayerSize"):
+    """A layer below the data directory has at least this size, read inside the node."""
+
+    node: str
+    layer: Layer
+    min_bytes: int
+
+    @property
+    def inspection(self) -> InspectionRequest:
+        return InspectionRequest(Topic.DISK, self.node)
+
+    @property
+    def description(self) -> str:
+        return f"inside {self.node}, {self.layer} has at least {format_bytes(self.min_bytes)}"
+
+    def evaluate(self, snapshot: Snapshot, since_s: float) -> ProofResult:
+        inspection = snapshot.get_inspection(self.inspection)
+        if inspection.disk is None or is_outdated(inspection.age_s, since_s):
+            return report_unread(inspection)
+        if (found := inspection.disk.find_layer(self.layer)) is None:
+            return ProofResult(False, f"{inspection.disk.path} is no longer on {self.layer}", no_data=True, final=True)
+        message = f"inside {self.node}, {self.layer} has {format_bytes(found.size_bytes)}"
+        return ProofResult(found.size_bytes >= self.min_bytes, message)

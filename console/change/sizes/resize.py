@@ -1,0 +1,284 @@
+"""resize: change the memory, CPUs, cache, workers or disk of a node, and read the new size inside it."""
+
+from collections.abc import Callable, Mapping
+
+from msgspec.structs import replace
+
+from console.change.members.configuration import check_backup_lock
+from console.change.model.action import Action, CurrentSetting, CurrentSettings, Parameter, Reversal, Value
+from console.change.model.plan import Check, Plan, PlanError, Step, make_wait_step
+from console.change.nodes import service
+from console.change.nodes.checks import check_resume, check_stop
+from console.change.nodes.operations import ControlService, Resize
+from console.change.nodes.proofs import HasServiceState, HasSize, format_size
+from console.change.pools.down_balancers import skip_down_balancers
+from console.change.sizes.cache import CacheChange, find_cache_bytes, has_own_cache, plan_cache
+from console.change.sizes.checks import check_memory_in_use, check_size
+from console.change.sizes.disk import plan_disk, read_disk_setting
+from console.change.sizes.proofs import CacheFits
+from console.cluster.analysis.whatif import Grade, Impact, assess_impact
+from console.cluster.base.bytesize import ByteSize, format_bytes, format_exact_bytes
+from console.cluster.sizing import MIB, compute_default_cache, compute_max_cache
+from console.cluster.snapshot import Node, ServiceState, Size, Snapshot
+from console.cluster.snapshot.activity import Effect
+from console.cluster.snapshot.inspection import InspectionRequest, Topic
+
+
+def _has_cache(snapshot: Snapshot, target: str) -> bool:
+    """Also true while its size is unknown."""
+    node = snapshot.node(target)
+    return node is None or node.size is None or node.size.cache_bytes is not None or has_own_cache(snapshot, node)
+
+
+def _has_workers(snapshot: Snapshot, target: str) -> bool:
+    node = snapshot.node(target)
+    return node is None or node.size is None or node.size.workers is not None
+
+
+PARAMETERS = (
+    Parameter(
+        name="memory", value_type=ByteSize, default=0, description="Memory, such as 8GiB", default_meaning="unchanged"
+    ),
+    Parameter(
+        name="cpus",
+        value_type=float,
+        default=0.0,
+        description="Number of CPUs",
+        default_meaning="unchanged",
+        minimum=0,
+        maximum=1024,
+    ),
+    Parameter(
+        name="cache",
+        value_type=ByteSize,
+        default=0,
+        description="WiredTiger cache",
+        default_meaning="calculated from the memory",
+        tier="replica_set",
+        applies_to=_has_cache,
+    ),
+    Parameter(
+        name="workers",
+        value_type=int,
+        default=0,
+        description="Number of workers (concurrent requests)",
+        default_meaning="unchanged",
+        minimum=0,
+        maximum=100_000,
+        tier="app",
+        applies_to=_has_workers,
+    ),
+    Parameter(
+        name="disk",
+        value_type=ByteSize,
+        default=0,
+        description="Disk or logical volume of the data directory, such as 200GiB; it can only grow",
+        default_meaning="unchanged",
+        applies_to=lambda snapshot, target: (node := snapshot.node(target)) is None or node.has_disk,
+        omits_default=True,
+    ),
+    *service.PARAMETERS,
+)
+
+
+def make_plan(snapshot: Snapshot, target: str, parameters: Mapping[str, Value]) -> Plan:
+    """The disk comes first: a restart may rename its devices, and needs free space."""
+    roles, disk_bytes = service.find_roles(snapshot, target), int(parameters["disk"])
+    node, wanted = roles.node, _compute_size_change(roles, parameters)
+    disk, cache = plan_disk(snapshot, node, disk_bytes), None
+    is_only_disk = wanted == Size() and (disk_bytes or (node.has_disk and not node.has_size))
+    title_size = wanted
+    if has_own_cache(snapshot, node):
+        cache = plan_cache(snapshot, node, wanted)
+        wanted = replace(wanted, cache_bytes=None)
+        title_size = title_size if cache.checks else wanted
+    needs_release = _needs_release(node, wanted, cache)
+    is_live = node.can_resize_live and wanted.cache_bytes is None and not needs_release
+    # Before a value is entered, the checks of a restart are shown only if every change would need one.
+    restart = not is_live and (wanted != Size() or not (disk_bytes or node.has_disk or cache))
+    sizes = (_format_title_size(title_size, parameters), disk_bytes and f"{format_exact_bytes(disk_bytes)} of disk")
+    return Plan(
+        title=f"Resize {target}" + (f" to {', '.join(str(size) for size in sizes if size)}" if any(sizes) else ""),
+        checks=(
+            *(() if is_only_disk else check_size(node, wanted, cache)),
+            *disk.checks,
+            *(check_stop(snapshot, roles, parameters) if restart else check_backup_lock(snapshot.member(target))),
+        ),
+        steps=(*disk.steps, *_make_steps(snapshot, roles, parameters, wanted, cache or CacheChange(), restart=restart)),
+        impact=_assess_impact(snapshot, roles, parameters, restart=restart, grows_disk=bool(disk.steps)),
+        fingerprint=service.make_fingerprint(snapshot, roles),
+        notes=(*(service.list_notes(snapshot, roles) if restart else ()), *_list_notes(wanted, needs_release)),
+    )
+
+
+def _needs_release(node: Node, wanted: Size, cache: CacheChange | None) -> bool:
+    """Whether only a restart frees enough memory: a running mongod keeps most of it when its cache shrinks."""
+    if not (node.can_resize_live and cache and cache.freed_bytes and wanted.memory_bytes):
+        return False
+    return (node.service_memory_bytes or 0) > wanted.memory_bytes
+
+
+def _assess_impact(
+    snapshot: Snapshot, roles: service.NodeRoles, parameters: Mapping[str, Value], *, restart: bool, grows_disk: bool
+) -> Impact:
+    if restart:
+        impact = service.assess_downtime(snapshot, roles, parameters)
+    else:
+        unchanged = assess_impact(snapshot, snapshot, tier="replica_set" if roles.in_replica_set else "app")
+        impact = replace(unchanged, grade=Grade.SAFE, summary="nothing is stopped", considerations=())
+    if not grows_disk:
+        return impact
+    impact = replace(impact, summary=f"the disk cannot be made smaller again; {impact.summary}")
+    return replace(impact, grade=Grade.DEGRADED, is_final=True) if impact.grade is Grade.SAFE else impact
+
+
+def _is_live(plan: Plan) -> bool:
+    return bool(plan.steps) and not any(isinstance(step.op, ControlService) for step in plan.steps)
+
+
+def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
+    """A service that keeps running may use more memory than before the interruption."""
+    if not _is_live(plan):
+        return check_resume(snapshot, plan)
+    node, sizes = service.find_node(snapshot, plan.target), (s.op.size for s in plan.steps if isinstance(s.op, Resize))
+    in_use = (check_memory_in_use(node, size.memory_bytes) for size in sizes if size.memory_bytes)
+    return (*in_use, *check_backup_lock(snapshot.member(plan.target)))
+
+
+def read_settings(snapshot: Snapshot, target: str, given: Mapping[str, Value]) -> CurrentSettings:
+    """The current size, and how far each value can be changed."""
+    host = service.find_roles(snapshot, target).node
+    size, limit, settings = host.size, host.max_size, {}
+    disk = {"disk": read_disk_setting(snapshot, target)} if host.has_disk else {}
+    if size is None:
+        return disk
+    if has_own_cache(snapshot, host):
+        size = replace(size, cache_bytes=find_cache_bytes(snapshot, target))
+    if size.memory_bytes is not None:
+        used = "" if host.service_memory_bytes is None else f"{format_bytes(host.service_memory_bytes)} in use; "
+        hint = used + _describe_limit(limit.memory_bytes, host.memory_bytes, size.memory_bytes, format_bytes)
+        text = format_bytes(size.memory_bytes)
+        settings["memory"] = CurrentSetting(value=size.memory_bytes, range_hint=hint, display_text=text)
+    if size.cpus is not None:
+        settings["cpus"] = CurrentSetting(value=size.cpus, range_hint=_describe_limit(limit.cpus, host.cpus, size.cpus))
+    if size.cache_bytes is not None:
+        memory = int(given.get("memory", 0))
+        derived = compute_default_cache(memory) if memory not in (0, size.memory_bytes) else None
+        text = format_bytes(size.cache_bytes)
+        settings["cache"] = CurrentSetting(
+            value=size.cache_bytes, range_hint="follows the memory", display_text=text, derived_value=derived
+        )
+    if size.workers is not None:
+        settings["workers"] = CurrentSetting(value=size.workers, range_hint="requests at the same time")
+    return settings | disk
+
+
+def _describe_limit(
+    limit: float | None, total: int | None, size: float, unit: Callable[[int], str] | None = None
+) -> str:
+    if limit is not None:
+        return f"at most {unit(int(limit)) if unit else f'{limit:g}'}"
+    if total is not None and total > size:  # a virtual machine is its own host, which says nothing about the maximum
+        return f"the host has {unit(total) if unit else total}"
+    return "maximum unknown"
+
+
+def _format_title_size(wanted: Size, parameters: Mapping[str, Value]) -> str:
+    """The new size for a title, without a cache that follows the memory."""
+    cache = wanted.cache_bytes if parameters["cache"] or wanted.memory_bytes is None else None
+    return format_size(replace(wanted, cache_bytes=cache), memory_suffix="")
+
+
+def _compute_size_change(roles: service.NodeRoles, parameters: Mapping[str, Value]) -> Size:
+    """The values that differ from the current ones."""
+    size = roles.node.size
+    memory, cache = int(parameters["memory"]), int(parameters["cache"])
+    if not cache and memory and size and size.cache_bytes is not None:
+        cache = compute_default_cache(memory)
+    if size is None or cache != size.cache_bytes:
+        cache = cache // MIB * MIB or cache  # as mongod rounds it
+    requested = Size(
+        cpus=float(parameters["cpus"]) or None,
+        memory_bytes=memory or None,
+        cache_bytes=cache or None,
+        workers=int(parameters["workers"]) or None,
+    )
+    if size is None:
+        return requested
+    if requested == Size() and not parameters["disk"]:
+        fix = "enter a value for memory, cpus, cache, workers or disk (--memory 8GiB)"
+        raise PlanError(f"No new size for {roles.node.name}: {fix}")
+    changed = (name for name in Size.__struct_fields__ if getattr(requested, name) != getattr(size, name))
+    return Size(**{name: getattr(requested, name) for name in changed})
+
+
+def _make_steps(
+    snapshot: Snapshot,
+    roles: service.NodeRoles,
+    parameters: Mapping[str, Value],
+    wanted: Size,
+    cache: CacheChange,
+    *,
+    restart: bool,
+) -> tuple[Step, ...]:
+    """The cache changes while the node has the larger memory, so that it fits at every step, and in a rollback."""
+    if wanted == Size():
+        return cache.steps
+    name = roles.node.name
+    before = (roles.node.size or Size()).only(wanted)
+    resize = Step(
+        description=f"resize {name} to {format_size(wanted)}",
+        op=Resize(name, wanted),
+        precondition=HasServiceState(name, ServiceState.STOPPED) if restart else None,
+        proof=HasSize(name, wanted),
+        undo=Resize(name, before),
+        undo_proof=HasSize(name, before),
+        timeout_s=60.0,
+    )
+    verify = [make_wait_step(f"read the new size inside {name}", HasSize(name, wanted), 60.0)]
+    shrinks = (wanted.memory_bytes or 0) < (before.memory_bytes or 0)
+    if shrinks and cache.old_bytes:
+        fits = CacheFits(name, compute_max_cache(wanted.memory_bytes or 0))
+        verify.append(make_wait_step(f"read the cache of {name}", fits, 60.0))
+    steps = service.make_restart_steps(snapshot, roles, parameters, (resize,), tuple(verify)) if restart else (resize,)
+    return (*cache.steps, *steps) if shrinks else (*steps, *cache.steps)
+
+
+def _list_notes(wanted: Size, needs_release: bool) -> tuple[str, ...]:
+    if needs_release:
+        return ("The member is restarted: it uses more than the new memory, and does not return it while it runs.",)
+    if wanted.cache_bytes is None:
+        return ()
+    return (f"The WiredTiger cache is set to {format_bytes(wanted.cache_bytes)} when the member starts.",)
+
+
+def _find_reversal(plan: Plan, before: Snapshot) -> Reversal | None:
+    node = before.node(plan.target)
+    size = (node.size if node else None) or Size()
+    previous = {"memory": size.memory_bytes, "cpus": size.cpus, "cache": size.cache_bytes, "workers": size.workers}
+    cache = before.get_inspection(InspectionRequest(Topic.CACHE, plan.target)).cache
+    if size.cache_bytes is None and cache and not cache.problem:
+        previous["cache"] = cache.size_bytes
+    given = {name for name in previous if plan.parameters.get(name)}
+    if "memory" in given:  # the cache was resized with it
+        given.add("cache")
+    values = tuple((name, value) for name, value in previous.items() if value is not None and name in given)
+    return Reversal(action=plan.action, target=plan.target, parameters=values) if values else None
+
+
+ACTION = Action(
+    name="resize",
+    description="Change the memory, CPUs, cache, workers or disk of a node, taking it out of service if needed",
+    tier="node",
+    effect=Effect.RESIZE,
+    is_live=_is_live,
+    draft_plan=skip_down_balancers(make_plan),
+    find_reversal=_find_reversal,
+    check_resume=_check_resume,
+    inspection=Topic.SIZE,
+    parameters=PARAMETERS,
+    read_settings=read_settings,
+    list_targets=lambda snapshot: tuple(
+        n.name for n in snapshot.nodes if (n.has_size or n.has_disk) and service.can_move_clients(snapshot, n)
+    ),
+)

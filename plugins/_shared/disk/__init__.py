@@ -1,0 +1,1 @@
+"""The storage below a data directory, inside a Linux node."""

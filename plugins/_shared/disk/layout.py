@@ -1,0 +1,76 @@
+"""Finds the layers below a directory in the answers of findmnt and lsblk. Raises Refused or one of MALFORMED."""
+
+import json
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from console.api import DiskFacts, Layer, LayerKind, LayerSize, Refused, clean
+
+MOUNT_COMMAND = ("findmnt", "--json", "--bytes", "--output", "TARGET,FSTYPE,MAJ:MIN,SIZE,USED,OPTIONS", "--target")
+DEVICES_COMMAND = ("lsblk", "--json", "--bytes", "--paths", "--output", "NAME,TYPE,SIZE,MAJ:MIN")
+FILE_SYSTEMS = {"xfs": LayerKind.XFS, "ext4": LayerKind.EXT4}
+SUPPORTED_TYPES = re.compile(r"(disk|loop)( part)?( lvm)?")
+SIMPLE_PATH = re.compile(r"/[\w./@+-]*", re.ASCII)
+"""These paths become arguments of sudo, and parts of its rules."""
+
+Device = Mapping[str, Any]
+
+
+def parse_layout(path: str, mounts: str, devices: str, *, only_lvm: bool) -> DiskFacts:
+    """Each layer has the size of its device. With `only_lvm`, anything may be below the logical volume."""
+    mount = json.loads(mounts)["filesystems"][-1]  # a later mount hides an earlier one
+    if mount["fstype"] not in FILE_SYSTEMS:
+        raise Refused(f"{path} is on {clean(mount['fstype'])}, and only XFS and ext4 can be enlarged: do it by hand")
+    if "ro" in mount["options"].split(","):
+        raise Refused(f"{path} is mounted read-only: check the kernel log for errors of the disk")
+    stacks = list(_find_stacks(json.loads(devices)["blockdevices"], mount["maj:min"].strip()))
+    if not stacks:
+        raise Refused(f"lsblk does not show the device of {path}: enlarge it where that device is visible")
+    top = stacks[0][-1]
+    layers = [] if only_lvm else _list_lower_layers(path, stacks)
+    if top["type"] == "lvm":
+        layers.append(_make_layer(LayerKind.LOGICAL_VOLUME, top))
+    elif only_lvm:
+        raise Refused(f"{path} is not on a logical volume: choose another plugin in the `disk` table")
+    layers.append(LayerSize(Layer(FILE_SYSTEMS[mount["fstype"]], mount["target"], top["name"]), int(top["size"])))
+    for found in layers:
+        if not SIMPLE_PATH.fullmatch(found.layer.name):
+            raise Refused(f"the path {clean(found.layer.name)} has unusual characters: enlarge it by hand")
+    return DiskFacts(path=path, layers=tuple(layers), usable_bytes=int(mount["size"]), used_bytes=int(mount["used"]))
+
+
+def list_disks_of_size(devices: str, size_bytes: int) -> list[str]:
+    disks = json.loads(devices)["blockdevices"]
+    return [disk["name"] for disk in disks if disk["type"] == "disk" and int(disk["size"]) == size_bytes]
+
+
+def _find_stacks(devices: Sequence[Device], number: str) -> Iterator[tuple[Device, ...]]:
+    """Each way from a disk up to the device with this number."""
+    for device in devices:
+        if device["maj:min"].strip() == number:
+            yield (device,)
+        yield from ((device, *upper) for upper in _find_stacks(device.get("children", ()), number))
+
+
+def _list_lower_layers(path: str, stacks: Sequence[Sequence[Device]]) -> list[LayerSize]:
+    stack = stacks[0]
+    types = [device["type"] for device in stack]
+    if len(stacks) > 1 or not SUPPORTED_TYPES.fullmatch(" ".join(types)):
+        layout = clean(" on ".join(reversed(types))) + (f", across {len(stacks)} devices" if stacks[1:] else "")
+        fix = (
+            'set `disk = { plugin = "lvm" }` to use free space of its group'
+            if types[-1] == "lvm"
+            else "enlarge it by hand"
+        )
+        raise Refused(f"the layout below {path} is not supported ({layout}): {fix}")
+    layers = [_make_layer(LayerKind.DISK, stack[0])]
+    if "part" in types:
+        layers.append(_make_layer(LayerKind.PARTITION, stack[1], stack[0]["name"]))
+    if "lvm" in types:
+        layers.append(_make_layer(LayerKind.PHYSICAL_VOLUME, stack[-2]))
+    return layers
+
+
+def _make_layer(kind: LayerKind, device: Device, parent: str = "") -> LayerSize:
+    return LayerSize(Layer(kind, device["name"], parent), int(device["size"]))

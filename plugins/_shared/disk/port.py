@@ -1,0 +1,184 @@
+"""What all disk plugins do inside the node; each adds how the volume itself is enlarged."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Protocol
+
+from msgspec.structs import replace
+
+from console import api
+from plugins._shared.host.node_commands import CommandRunner, ReadError
+from plugins._shared.host.sudo import SudoCommand, escape_regex
+from plugins._shared.inventory.mongod import find_service
+from plugins._shared.inventory.services import list_containers, list_units
+
+from .commands import make_grow_argvs, make_read_argv
+from .layout import DEVICES_COMMAND, MOUNT_COMMAND, list_disks_of_size, parse_layout
+from .measurements import PARSERS
+
+COMMAND_TIMEOUT_S = 100.0
+MISSING_PROGRAMS_SCRIPT = 'PATH=$PATH:/usr/sbin:/sbin; for name; do command -v "$name" >/dev/null || echo "$name"; done'
+EXAMPLE_BYTES = 2**40
+"""The size in commands that only ask sudo for permission."""
+
+
+class Volume(Protocol):
+    """A disk, as seen from outside the node."""
+
+    async def read_size(self) -> int | None:
+        """Its bytes; None if only the node knows them. Raises ReadError, also if it may not be enlarged."""
+
+    async def grow(self, size_bytes: int) -> None:
+        """Raises Refused or Unclear."""
+
+    def format_command(self, size_bytes: int) -> str:
+        """What `grow` would send."""
+
+    async def list_permissions(self) -> tuple[api.Permission, ...]:
+        """Never raises."""
+
+
+class NodeDisk:
+    """The storage below the data directory of one node; without a volume, only free space is used."""
+
+    only_lvm = False
+
+    def __init__(self, context: api.Context, volume: Volume | None, *, sudo: bool, device: str = "") -> None:
+        self._commands = CommandRunner(context, COMMAND_TIMEOUT_S, sudo=sudo)
+        self._node = next(line for line in context.lines if line.name == context.name)
+        self._volume = volume
+        self._device = device
+        if not self._node.data_path.startswith("/") and (self._node.data_path or "member" not in self._node.roles):
+            raise ValueError(f"set `data_path` of {context.name} to the absolute path of a directory on this disk")
+
+    async def read_layers(self) -> api.DiskFacts:
+        with self._refuse_on_error():
+            facts = await self._read_layout(await self._find_path())
+            await self._require_commands(facts)
+            lowest, *upper = [await self._measure(found) for found in facts.layers]
+            if self._volume is None:
+                task = (
+                    "add space to its volume group"
+                    if self.only_lvm
+                    else "enlarge it, or set `grow` in its `disk` table,"
+                )
+                lowest = replace(lowest, max_bytes=lowest.size_bytes + lowest.free_bytes, limit_reason=f"{task} first")
+                return replace(facts, layers=(lowest, *upper))
+            volume_bytes = await self._volume.read_size()
+            return replace(
+                facts, layers=(await self._limit_unclear_disk(lowest, volume_bytes), *upper), volume_bytes=volume_bytes
+            )
+
+    async def grow(self, layer: api.Layer, size_bytes: int) -> None:
+        facts = await self.read_layers()
+        if (found := facts.find_layer(layer)) is None:
+            raise api.Refused(f"{facts.path} on {self._node.name} is no longer on {layer}: make a new plan")
+        if found.size_bytes >= size_bytes:
+            return
+        if found.max_bytes is not None and size_bytes > found.max_bytes:
+            raise api.Refused(f"cannot enlarge {layer} of {self._node.name}: {found.limit_reason}")
+        # A hypervisor, or the command of a site, might also cut off a larger volume.
+        has_grown = layer.kind is api.LayerKind.DISK and await self._grow_volume(layer, size_bytes)
+        for position, argv in enumerate(make_grow_argvs(layer, size_bytes)):
+            try:
+                await self._commands.run_change(
+                    argv, statuses=(0, 1) if argv[0] == "growpart" else (0,)
+                )  # 1: no change
+            except api.Refused as refusal:
+                raise (api.Unclear if has_grown or position else api.Refused)(str(refusal)) from None
+
+    def grow_command(self, layer: api.Layer, size_bytes: int) -> str:
+        lines = [f"{self._node.name}: {self._commands.format(argv)}" for argv in make_grow_argvs(layer, size_bytes)]
+        if layer.kind is api.LayerKind.DISK and self._volume:
+            lines = [*lines, self._volume.format_command(size_bytes), *lines]
+        return "\n".join(lines)
+
+    async def permissions(self, use: api.Use) -> tuple[api.Permission, ...]:
+        if use is not api.Use.ADMINISTRATOR:
+            return ()
+        outside = await self._volume.list_permissions() if self._volume else ()
+        try:
+            with self._refuse_on_error():
+                argvs = _list_argvs(await self._read_layout(await self._find_path()))
+        except api.Refused as problem:
+            where = f"sudoers on {self._commands.host} (edit it with visudo)"
+            return (*outside, api.Permission(where=where, problem=f"the rules for its disk are unknown: {problem}"))
+        return (*outside, *await self._commands.list_permissions([allow_any_size(argv) for argv in argvs]))
+
+    async def _grow_volume(self, disk: api.Layer, size_bytes: int) -> bool:
+        """Enlarge it if it is still smaller, after the kernel has read its size again; returns whether it was."""
+        for argv in make_grow_argvs(disk, size_bytes):
+            await self._commands.run_change(argv)
+        facts = await self.read_layers()
+        if self._volume is None or max(facts.layers[0].size_bytes, facts.volume_bytes or 0) >= size_bytes:
+            return False
+        await self._volume.grow(size_bytes)
+        return True
+
+    async def _find_path(self) -> str:
+        """This needs no login, and also works while a full disk keeps mongod from starting."""
+        if self._node.data_path:
+            return self._node.data_path
+        shell = self._commands.shell
+        services = [*await list_units(shell), *(await list_containers(shell))[0]]
+        if path := (await find_service(shell, services, self._node.port))[1].get("data_path"):
+            return path
+        raise api.Refused("its data directory was not found: set `data_path` of the node")
+
+    async def _read_layout(self, path: str) -> api.DiskFacts:
+        mounts = await self._commands.read([*MOUNT_COMMAND, path], statuses=(0, 1))
+        if not mounts.strip():
+            fix = "set `data_path` to a directory on the same file system that this user can reach"
+            raise api.Refused(f"findmnt does not find {path}: {fix}")
+        return parse_layout(path, mounts, await self._commands.read(DEVICES_COMMAND), only_lvm=self.only_lvm)
+
+    async def _require_commands(self, facts: api.DiskFacts) -> None:
+        """Every layer can be enlarged, before the first one is."""
+        argvs = _list_argvs(facts)
+        programs = sorted({argv[0] for argv in argvs})
+        if missing := await self._commands.read(["sh", "-c", MISSING_PROGRAMS_SCRIPT, "sh", *programs]):
+            raise api.Refused(f"install {api.clean(api.join_names(missing.split()))} on {self._commands.host}")
+        await require_sudo(self._commands, argvs)
+
+    async def _measure(self, found: api.LayerSize) -> api.LayerSize:
+        if not (argv := make_read_argv(found.layer)):
+            return found
+        return PARSERS[found.layer.kind](found, await self._commands.read(self._commands.full_argv(argv)))
+
+    async def _limit_unclear_disk(self, disk: api.LayerSize, volume_bytes: int | None) -> api.LayerSize:
+        """Only its size shows which device a hypervisor's drive is, unless `device` says it."""
+        name, reason = disk.layer.name, ""
+        if self._device:
+            if (await self._commands.read(["readlink", "-m", "--", self._device])).strip() != name:
+                reason = f"its `disk` table names another device, {self._device}: correct it"
+        elif volume_bytes and set(list_disks_of_size(await self._commands.read(DEVICES_COMMAND), volume_bytes)) - {
+            name
+        }:
+            reason = f'another disk has the size of the drive: if the drive is {name}, add device = "{name}" to `disk`'
+        return replace(disk, max_bytes=disk.size_bytes, limit_reason=reason) if reason else disk
+
+    @contextmanager
+    def _refuse_on_error(self) -> Iterator[None]:
+        try:
+            yield
+        except (ReadError, api.ShellError) as problem:
+            raise api.Refused(str(problem)) from None
+        except api.MALFORMED as problem:
+            raise api.Refused(f"unexpected answer about its storage: {api.clean(str(problem))}") from None
+
+
+async def require_sudo(commands: CommandRunner, argvs: list[list[str]]) -> None:
+    """Raises ReadError unless sudo allows all these commands."""
+    if denial := await commands.check_sudo(argvs):
+        raise ReadError(f"{denial} on {commands.host}; `watchkeeper config roles --use administrator` prints all rules")
+
+
+def allow_any_size(argv: list[str]) -> SudoCommand:
+    """The rule for a command, with any number in the place of EXAMPLE_BYTES."""
+    pattern = escape_regex(" ".join(argv[1:]))
+    return SudoCommand(argv, pattern.replace(str(EXAMPLE_BYTES), "[0-9]+") if str(EXAMPLE_BYTES) in pattern else "")
+
+
+def _list_argvs(facts: api.DiskFacts) -> list[list[str]]:
+    groups = ((make_read_argv(found.layer), *make_grow_argvs(found.layer, EXAMPLE_BYTES)) for found in facts.layers)
+    return [argv for group in groups for argv in group if argv]

@@ -1,0 +1,25 @@
+"""The memory sizes that a machine with memory hotplug can have (`foreach_dimm` in Proxmox's qemu-server)."""
+
+from collections.abc import Mapping
+from itertools import accumulate
+from typing import Any
+
+STATIC_MIB, FIRST_MODULE_MIB = 1024, 512
+MODULES_PER_SIZE, MAX_MODULES = 32, 255
+"""After each 32 modules, their size doubles."""
+
+
+def check_module_size(config: Mapping[str, Any], memory_mib: int) -> str:
+    """Why this memory is impossible, with the nearest possible sizes; empty if it is possible."""
+    static_mib, first_mib = STATIC_MIB, FIRST_MODULE_MIB
+    if str(config.get("hugepages")) == "1024":
+        static_mib, first_mib = STATIC_MIB * int(config.get("sockets", 1)), 1024
+    modules_mib = (first_mib * 2 ** (number // MODULES_PER_SIZE) for number in range(MAX_MODULES))
+    sizes_mib = list(accumulate(modules_mib, initial=static_mib))
+    if memory_mib in sizes_mib:
+        return ""
+    if not sizes_mib[0] < memory_mib < sizes_mib[-1]:
+        return f"with hotplug, memory must be between {sizes_mib[0]} and {sizes_mib[-1]} MiB"
+    lower = max(size for size in sizes_mib if size < memory_mib)
+    higher = sizes_mib[sizes_mib.index(lower) + 1]
+    return f"with hotplug, memory of this size changes in steps of {higher - lower} MiB: use {lower}MiB or {higher}MiB"
