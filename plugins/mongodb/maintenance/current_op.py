@@ -19,6 +19,8 @@ BUSY_CLIENTS = {
     **{f"command.{name}": {"$exists": False} for name in ("hello", "isMaster", "ismaster", "currentOp")},
 }
 """Without the threads of the server, and without clients that only wait for changes."""
+RUNNING_MICROSECONDS = {"$max": [0, "$microsecs_running", {"$multiply": ["$waitForWriteConcernDurationMillis", 1000]}]}
+"""The timer of an insert stops while it waits for the secondaries."""
 INTERNAL_DRIVERS = ("NetworkInterfaceTL", "MongoDB Internal Client")
 SYSTEM_USER = {"user": "__system", "db": "local"}
 READ_COMMANDS = ("find", "count", "distinct", "explain", "listCollections", "listIndexes", "collStats", "dbStats")
@@ -32,6 +34,7 @@ async def read_running(client: Client, member: str, number: int | None = None) -
     pipeline: list[Document] = [
         {"$currentOp": {"allUsers": True, "truncateOps": True}},
         {"$match": BUSY_CLIENTS if number is None else {**BUSY_CLIENTS, "opid": number}},
+        {"$set": {"microsecs_running": RUNNING_MICROSECONDS}},
         {"$sort": {"microsecs_running": -1}},
         {"$limit": MAX_OPERATIONS + 1},
     ]
@@ -92,7 +95,7 @@ def _get_command_name(command: Document) -> str:
 
 
 def _find_collection(namespace: str, name: str, command: Document) -> str:
-    """While a command waits, for example for the secondaries, its namespace may name only the database."""
+    """While a command waits for a lock, its namespace may name only the database."""
     collection = command.get(name) if name in (*COLLECTION_COMMANDS, "createIndexes") else None
     return namespace.replace(".$cmd", f".{collection}" if isinstance(collection, str) else "")
 

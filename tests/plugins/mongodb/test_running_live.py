@@ -29,7 +29,7 @@ from plugins.mongodb.client import Login
 from plugins.mongodb.roles import make_set_permission
 from tests.change.maintenance.planning import make_plan, read_refusals
 from tests.cli.effects import Screens
-from tests.plugins.support.mongod_set import HOST, KEY, MongodSet, mongod_set
+from tests.plugins.support.mongod_set import HOST, KEY, MongodSet, free_ports, mongod_set
 from tests.plugins.support.mongosh import typed
 
 pytestmark = pytest.mark.live
@@ -89,7 +89,8 @@ class Database:
 
     def start(self, call: Callable[..., Any], *arguments: Any) -> Future[Any]:
         """Start an operation of the application, and wait until it runs or waits for a lock."""
-        query = {"currentOp": 1, "effectiveUsers.user": "app", "microsecs_running": {"$gt": 300_000}}
+        slow = [{"microsecs_running": {"$gt": 300_000}}, {"waitForWriteConcernDurationMillis": {"$gt": 300}}]
+        query = {"currentOp": 1, "effectiveUsers.user": "app", "$or": slow}
         count = len(self.root.admin.command(query)["inprog"])
         result = self.threads.submit(call, *arguments)
         wait_until(lambda: len(self.root.admin.command(query)["inprog"]) > count)
@@ -183,6 +184,17 @@ async def test_a_lock_that_blocks_all_writes_is_released(tmp_path: Path, count: 
             assert not write.done()
             await confirm(screens, "x", "enter", *"shop")
         assert write.result(30).acknowledged
+
+
+async def test_the_duration_includes_the_wait_for_secondaries(database: Database) -> None:
+    config = database.root.admin.command("replSetGetConfig")["config"]
+    config["members"].append({"_id": 1, "host": f"{HOST}:{free_ports(1)[0]}", "votes": 0, "priority": 0})
+    database.root.admin.command("replSetReconfig", config | {"version": config["version"] + 1})
+    database.start(database.items.with_options(write_concern=pymongo.WriteConcern(2)).insert_one, {})
+    async with Session.open(database.file, database.state_dir) as session:
+        await session.refresh()
+        [write] = (await session.plugins.replica_set.list_operations("db1")).operations
+    assert write.duration_s > 0.3
 
 
 @pytest.mark.slow
