@@ -26,6 +26,7 @@ class QuestionWatch:
         self._state = context.cluster_state
         self._known_runs = {line.run for work in context.session.team.list_work() for line in work.lines}
         self._reported: set[str] = set()
+        self._regressions: set[str] = set()
         progress, snapshot = context.progress, context.session.snapshot
         records = [] if task.stage.action else read_changes(context.journal, progress)
         self._holding_plans = [
@@ -60,8 +61,7 @@ class QuestionWatch:
 
     async def _report(self) -> None:
         context = self._context
-        expected = {*self._own_nodes, *(plan.target for plan in self._holding_plans)}
-        regressions = list_regressions(self._state, context.cluster_state, expected)
+        regressions = await self._read_lasting_regressions()
         changes = [*(text for _, text in self._list_other_runs()), *self._list_lost_effects(), *regressions]
         if work := context.session.team.find_foreign_work(context.progress.id):
             changes = [str(TakenOver(work))]
@@ -71,6 +71,15 @@ class QuestionWatch:
                 if isinstance(context.operator, ShowsNotices):
                     context.operator.show_notice(RunbookEvent(kind="changed", task=self._task, message=text))
                 await context.record(CHANGE_NOTICED, stage=self._task.key, says=text)
+
+    async def _read_lasting_regressions(self) -> list[str]:
+        """What is worse in two checks in a row, on fresh data: an idle console has old data, which looks worse."""
+        context, previous = self._context, self._regressions
+        expected = {*self._own_nodes, *(plan.target for plan in self._holding_plans)}
+        if set(list_regressions(self._state, context.cluster_state, expected)) - self._reported:
+            await context.session.refresh()
+        self._regressions = set(list_regressions(self._state, context.cluster_state, expected))
+        return sorted(self._regressions & previous)
 
     def _list_other_runs(self) -> Iterator[tuple[str, str]]:
         """Target and description of each new run."""

@@ -124,3 +124,19 @@ async def test_a_plan_does_not_start_if_a_node_failed_while_it_was_shown(tmp_pat
         _, events = await followed(await start_patch(ann, SlowOperator()))
     assert "db3 was SECONDARY and is now" in events[-1].message
     assert world(CLUSTER).commands == []
+
+
+async def test_a_long_question_reports_a_failure_and_no_old_data(tmp_path: Path) -> None:
+    class SlowOperator(Says):
+        async def answer(self, question: StageQuestion) -> Answer:
+            if question.kind != "manual":
+                return await super().answer(question)
+            await asyncio.sleep(120)
+            world(CLUSTER).kill("db3")
+            await asyncio.sleep(10)
+            return Answer(choice="stop")
+
+    async with open_console(tmp_path, "ann") as ann:
+        await followed(await start_patch(ann, SlowOperator()))
+        notices = [record.detail["says"] for record in ann.journal.read_records() if record.kind == "runbook.noticed"]
+    assert notices == ["db3 was SECONDARY and is now DOWN"]
