@@ -4,6 +4,7 @@ import asyncio
 import json
 import os
 import pty
+import re
 import subprocess
 import time
 import zlib
@@ -15,6 +16,7 @@ from typing import NamedTuple
 
 import pytest
 
+from tests.live.hosts.layout import Layout
 from tests.live.hosts.site.clusterfile import make_cluster_file
 from tests.live.hosts.site.files import CHECKOUT, UNITS
 from tests.live.hosts.site.operators import CLUSTER, CLUSTER_FILE, Operator
@@ -151,6 +153,11 @@ async def test_an_altered_document_executes_nothing_and_one_of_two_takeovers_run
     assert list_unit_jobs(site, "app2", "app", since_s) == ["stop", "start"]
 
 
+def make_released_file(layout: Layout) -> str:
+    """The cluster file without the settings that the released version rejects."""
+    return re.sub(r"\[\[probes]]\nurl = .*", "", make_cluster_file(layout, tunnel=False))
+
+
 @pytest.fixture
 def release(tmp_path: Path) -> Path:
     archive = subprocess.run(
@@ -167,7 +174,7 @@ async def test_the_released_console_and_its_roles_keep_working(site: Site, relea
     site.set_firewall(enabled=False)  # that version has no tunnel
     old_alice, old_bob = (Operator(site.lab, name, release) for name in ("alice", "bob"))
     for operator in (old_alice, old_bob):
-        operator.write(CLUSTER_FILE, make_cluster_file(site.layout, tunnel=False) + SAFETY)
+        operator.write(CLUSTER_FILE, make_released_file(site.layout) + SAFETY)
         await site.grant(operator, "--use", "administrator")
     killed = await run_runbook(site.alice, *PATCH, "only=app2", kill_at=("4/app2/2", ""))
     assert killed.code == -9, killed.text
@@ -175,7 +182,7 @@ async def test_the_released_console_and_its_roles_keep_working(site: Site, relea
     await site.bob.succeed("runbook", "resume", killed.run, "--take-over", "--roll-back", "--confirm", CLUSTER)
     await old_bob.succeed("journal", "verify")
     await old_bob.run_action("drain", "app2")
-    site.alice.write(CLUSTER_FILE, make_cluster_file(site.layout, tunnel=False))  # her lease now outlasts her console
+    site.alice.write(CLUSTER_FILE, make_released_file(site.layout))  # her lease now outlasts her console
     restart = await site.alice.start("run", "restart", "app2", "--reason", "a test", "--confirm", "app2")
     first_event = await restart.stdout.readline()
     await site.alice.kill(restart)
