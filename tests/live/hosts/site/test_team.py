@@ -178,7 +178,7 @@ async def test_the_released_console_and_its_roles_keep_working(site: Site, relea
         await site.grant(operator, "--use", "administrator")
     killed = await run_runbook(site.alice, *PATCH, "only=app2", kill_at=("4/app2/2", ""))
     assert killed.code == -9, killed.text
-    assert "maint set by alice@bastion" in (await old_bob.succeed("plan", "start", "app2")).stdout
+    assert "app2 is out of service (maint), set by alice@bastion" in (await old_bob.succeed("status")).stdout
     await site.bob.succeed("runbook", "resume", killed.run, "--take-over", "--roll-back", "--confirm", CLUSTER)
     await old_bob.succeed("journal", "verify")
     await old_bob.run_action("drain", "app2")
