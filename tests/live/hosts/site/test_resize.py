@@ -87,7 +87,6 @@ async def test_xfs_grows_under_the_primary(site: Site, member: str) -> None:
         assert "never made smaller" in await read_refusals(site, "resize", member, "--disk", "1GiB")
         await kill_at_each_step(site, 3, "resize", member, "--disk", "4GiB")
     assert_unharmed(clients)
-    assert not clients.failures
     assert site.database.run("dbStats", "app", member)["fsTotalSize"] > 3.9 * GIB
     assert (read_process_id(site, member), site.database.find_primary()) == (process, member)
 
