@@ -113,6 +113,9 @@ class Review:
         )
         if sorted(starts) != sorted({self.work.id, *self.runs}) or subject.strip() != self.work.line.subject:
             raise ValueError(ALTERED)
+        # The journal copies each id once. Without its end, a change could be resumed with a plan that was not checked.
+        if len({record.hash for record in self._records}) != len(self._records):
+            raise ValueError(ALTERED)
         for record in self._records:
             if record.kind.startswith("runbook."):
                 belongs = self.work.is_runbook and record.run is None and read_run_id(record) == self.work.id

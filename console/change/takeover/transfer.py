@@ -119,14 +119,16 @@ class Takeover(Immutable):
         self.sharing.journal.append_all(records)
 
     def _list_missing_records(self, journal: Journal) -> list[dict[str, Any]]:
-        """Raises ValueError if the document uses the id of another run of this journal."""
+        """Raises ValueError if the document uses the id of another run or record of this journal."""
         review = self.review
         shared = {record.id: record for record in review.list_records()}
         ids = {review.work.id, *review.runs, *(review.progress.run_ids.values() if review.progress else ())}
         own = [record for record in journal.read_records() if read_run_id(record) in ids]
         if any(record.kind in RUN_START_KINDS and record.original_hash not in shared for record in own):
             raise ValueError(ALTERED)
-        known = {record.original_hash for record in own}
+        known = {record.original_hash: (record.kind, record.run, record.outcome) for record in own}
+        if any(id in known and known[id] != (record.kind, record.run, record.outcome) for id, record in shared.items()):
+            raise ValueError(ALTERED)
         return [record.journal_fields for id, record in shared.items() if id not in known]
 
     def _list_own_records(self, reason: str, number: int) -> Iterator[dict[str, Any]]:

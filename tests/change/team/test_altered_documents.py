@@ -114,3 +114,16 @@ async def test_an_unreadable_summary_is_reported_and_does_not_block_its_owner(
         await followed(await RunbookRun.resume(ann, Says(), id))
         assert [work.line.outcome for work in ann.team.list_work()] == ["done"]
         assert bool(ann.team.list_problems()) == ("newer" in message), "only a damaged document is replaced"
+
+
+async def test_a_repeated_id_cannot_hide_the_end_of_a_change(tmp_path: Path) -> None:
+    def edit(packed: bytes) -> bytes:
+        content = unpack(packed, WorkContent)
+        records = (replace(r, id=content.records[-1].id) if r.kind == "plan.finished" else r for r in content.records)
+        return pack(replace(content, records=tuple(records)))
+
+    await stop_patch(tmp_path)
+    alter_content(edit)
+    async with open_console(tmp_path, "bob") as bob:
+        with pytest.raises(TakeoverRefused, match="altered or damaged"):
+            await take_over(bob)
