@@ -55,8 +55,11 @@ def check_confirmation(run: Run, lock: ClusterLock) -> None:
     if given.plan_hash is not None and not plan.has_hash(given.plan_hash):
         raise RunRefused(f"the confirmed plan {given.plan_hash} is out of date: the current plan is {plan.hash}")
     check_typed_cluster_name(run, lock)
-    # The lease may have become available since the operator typed the name of the cluster to go without it.
-    is_cluster_confirmed = given.without_lease and given.typed_name == plan.cluster
+    # A repair may have made the lease available before it was interrupted: the same options must resume it.
+    is_repair = find_action(plan.action).repairs_replica_set and not plan.held_by
+    is_cluster_confirmed = lock.without_lease or (
+        is_repair and given.without_lease and given.typed_name == plan.cluster
+    )
     if plan.confirm_text not in (None, given.typed_name) and not is_cluster_confirmed:
         hint = f"Type {plan.confirm_text} to confirm (`{plan.confirm_option}`)"
         raise RunRefused(f"this plan {plan.confirmation_reason}. {hint}")

@@ -38,3 +38,13 @@ async def test_a_lock_that_blocks_the_lease_can_be_released(tmp_path: Path, lock
         confirmation = Confirmation("a test", override.confirm_text, without_lease=blocks)
         assert await session.start(plan, confirmation).wait() is Outcome.DONE
         assert world.locked == set(locked[1:])
+
+
+async def test_with_the_lease_the_name_of_the_cluster_confirms_only_a_repair(tmp_path: Path) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        confirmation = Confirmation("a test", session.cluster, without_lease=True)
+        run = session.start(await make_plan(session, "resync", "db2"), confirmation)
+        assert (await run.wait(), world.commands) == (Outcome.REFUSED, [])
+        assert "Type db2 to confirm" in run.events[-1].message
+        plan = await EXAMPLE.prepare(session, "release-backup-lock")
+        assert await session.start(plan, confirmation).wait() is Outcome.DONE
