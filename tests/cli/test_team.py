@@ -4,13 +4,17 @@ import asyncio
 import json
 import os
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from click.testing import CliRunner
 
+from console.change.journal.record import identify_writer
 from console.cli.common.exit_codes import run_for_exit_code
 from console.cli.root import root
 from console.cluster.snapshot import Admin
+from console.ports.config.clusterfile import ClusterFileError
+from console.ports.instances import PluginInstances
 from plugins.memory import cluster_file, world
 from tests.change.team.colleagues import CLUSTER, kill_run, stop_patch
 from tests.cli.conftest import environment
@@ -18,9 +22,9 @@ from tests.cli.conftest import environment
 pytestmark = pytest.mark.virtual_time(step_s=0.5)
 
 
-def call(folder: Path, *arguments: str) -> tuple[int, str, str]:
+def call(folder: Path, *arguments: str, text: str = "") -> tuple[int, str, str]:
     """Exit code, stdout and stderr; the cluster in memory is kept."""
-    (path := folder / "shop.toml").write_text(cluster_file(CLUSTER))
+    (path := folder / "shop.toml").write_text(text or cluster_file(CLUSTER))
     with CliRunner().isolation(env={**dict.fromkeys(os.environ), **environment(folder)}) as streams:
         code = run_for_exit_code(lambda: root.main([*arguments, "--cluster", str(path)], standalone_mode=False))
         return code, streams[0].getvalue().decode(), streams[1].getvalue().decode()
@@ -62,3 +66,22 @@ def test_an_unreadable_list_is_not_shown_as_empty(tmp_path: Path) -> None:
         "",
         "Error: Cannot read the changes of the team: no Primary found\n",
     )
+
+
+@pytest.mark.parametrize("command", ["journal unfinished", "runbook resume", "runbook report {}"])
+def test_the_local_journal_is_read_without_the_cluster(tmp_path: Path, command: str) -> None:
+    arguments = (*command.format(asyncio.run(stop_patch(tmp_path))).split(), "--state-dir", str(tmp_path / "ann"))
+    expected = 0, call(tmp_path, *arguments)[1]
+    assert call(tmp_path, "--read-only", *arguments)[:2] == expected
+    with patch.object(PluginInstances, "from_file", side_effect=ClusterFileError("invalid setting")):
+        assert call(tmp_path, *arguments)[:2] == expected
+    needs_file = command == "runbook resume"
+    assert call(tmp_path, *arguments, text="[broken")[:2] == ((2, "") if needs_file else expected)
+    world(CLUSTER).lease_store.refusal_reason = "no Primary found"
+    assert call(tmp_path, *arguments)[:2] == expected
+
+
+def test_a_report_has_the_name_stated_on_a_shared_account(tmp_path: Path) -> None:
+    with patch.dict(identify_writer(), {"user.stated": "Carol"}):
+        run = asyncio.run(stop_patch(tmp_path))
+    assert "stated: Carol" in call(tmp_path, "runbook", "report", run)[1]

@@ -251,7 +251,8 @@ def _format_operator(record: Record) -> str:
     """User and host, and where they logged in from."""
     body = record.writer
     host, origin, sudo = (str(body.get(name) or "") for name in ("host.name", "source.ip", "user.sudo"))
-    details = ", ".join(filter(None, (sudo and f"by sudo from {sudo}", origin and f"over SSH from {origin}")))
+    stated = f"stated: {name}" if (name := body.get("user.stated")) else ""
+    details = ", ".join(filter(None, (stated, sudo and f"by sudo from {sudo}", origin and f"over SSH from {origin}")))
     return _clean(f"{record.user}{f'@{host}' if host else ''}{f' ({details})' if details else ''}")
 
 

@@ -39,7 +39,7 @@ from console.cli.commands.team import (
     confirm_takeover,
     prepare_takeover,
     print_unfinished_work,
-    read_team_records,
+    read_foreign_records,
 )
 from console.cli.common.echo import echo, echo_json
 from console.cli.common.settings import JSON_LINES_OPTION, UsageError, get_settings, with_common_options
@@ -257,7 +257,7 @@ def report_run(run_id: str, as_html: bool, folder: Path | None) -> None:
     records = _read_records()
     ends = (r.detail for r in records if r.kind == RUN_FINISHED and r.detail.get("runbook_run") == run_id)
     has_ended_here = any(end.get("outcome") in ("done", "unwound") for end in ends)
-    shared = [] if has_ended_here else run_blocking(read_team_records(run_id, only_foreign=True))
+    shared = [] if has_ended_here else read_foreign_records(run_id, records)
     report = replace(read_report(shared or records, run_id), is_from_replica_set=bool(shared))
     echo(render_html_report(report) if as_html else render_markdown(report), nl=False)
     if folder:

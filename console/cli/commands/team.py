@@ -1,7 +1,7 @@
 """The runs of other operators on the command line: the command `journal team`, and the question before a takeover."""
 
 import sys
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager, redirect_stdout, suppress
 from functools import partial
 
@@ -54,21 +54,19 @@ def print_unfinished_work() -> None:
             for line in (*session.team.list_problems(), *map(_describe_work, session.team.list_unfinished_work())):
                 echo(clean(line, limit=1000), err=True)
 
-    with suppress(UsageError, OperatorError):  # the local journal can be read without a cluster file
+    with suppress(UsageError, OperatorError, OSError):  # the local journal can be read without a cluster file
         run_blocking(print_work())
 
 
-async def read_team_records(run: str, *, only_foreign: bool = False) -> list[Record]:
-    """The shared records of a run; empty if it is not shared, or no cluster is selected. Raises PlanError."""
-    try:
-        get_settings().read_cluster_file()
-    except (UsageError, OperatorError):
-        return []
-    async with _open_team() as session:
-        work = session.team.find_foreign_work(run) if only_foreign else session.team.find_work(run)
-        if work is None:
-            _print_problems(session)
-        return await read_shared_records(session.team, work.id, session.cluster) if work else []
+def read_foreign_records(run: str, own_records: Sequence[Record]) -> list[Record]:
+    """The shared records of a run; empty if it belongs to this journal, or if they cannot be read."""
+    journal_ids = {str(record.body.get("journal_id")) for record in own_records}
+    with suppress(UsageError):  # no cluster is selected
+        try:
+            return run_blocking(_read_team_records(run, journal_ids))
+        except (OperatorError, OSError) as error:
+            echo(clean(f"Only the local journal is used. {error}", limit=1000), err=True)
+    return []
 
 
 async def prepare_takeover(session: Session, run: str, *, is_runbook: bool, needs_plan: bool = True) -> Takeover | None:
@@ -122,6 +120,16 @@ async def _open_team() -> AsyncIterator[Session]:
         yield session
 
 
+async def _read_team_records(run: str, ignored_journal_ids: Collection[str] = ()) -> list[Record]:
+    """Empty if the run is not shared. Raises UsageError or OperatorError."""
+    async with _open_team() as session:
+        work = session.team.find_work(run)
+        if work and work.journal_id not in ignored_journal_ids:
+            return await read_shared_records(session.team, work.id, session.cluster)
+        _print_problems(session)
+        return []
+
+
 async def _print_changes(as_json: bool) -> None:
     async with _open_team() as session:
         board = session.team
@@ -146,8 +154,7 @@ async def _print_changes(as_json: bool) -> None:
 
 
 async def _print_steps(run: str, as_json: bool) -> None:
-    get_settings().read_cluster_file()  # raises if no cluster is selected
-    records = await read_team_records(run)
+    records = await _read_team_records(run)
     if not records:
         raise UsageError(f"No shared run '{clean(run)}'; `watchkeeper journal team` lists them")
     for record in [record for record in records if record.run == run] or records:
