@@ -131,6 +131,11 @@ class FileReloader:
                 raise
             return node.name
 
+    def get_saved_file(self) -> ClusterFile:
+        """The version in use, without proposed hosts until a run has written them to the file."""
+        is_unsaved = self.applied_nodes and not self._stored.has_changed()
+        return self._stored if is_unsaved else self._session.file
+
     def withdraw_node(self, name: str) -> None:
         """Stop watching a proposed host, from the next check of the file on."""
         self.new_nodes.pop(name, None)

@@ -361,7 +361,7 @@ class Session:
             if self.journal:
                 from console.change.team.sharing import WorkSharing
 
-                self.sharing = await WorkSharing.start(self.team, self.journal, lambda: self.file)
+                self.sharing = await WorkSharing.start(self.team, self.journal, self.reloader.get_saved_file)
             if self.sharing:
                 stack.push_async_callback(self.sharing.close)
             yield
@@ -435,7 +435,7 @@ class Session:
             from console.recording.growth import list_growth_notes
 
             plan = replace(plan, notes=(*plan.notes, *list_growth_notes(self.file, self._state_dir, snapshot, target)))
-        plan = add_team_checks(plan, self.team, self.file.layout)
+        plan = add_team_checks(plan, self.team, self.reloader.get_saved_file().layout)
         return add_interruption_note(plan, history) if (history := self._drill_history) else plan
 
     @property

@@ -114,3 +114,13 @@ async def test_a_host_stays_a_spare_until_its_run_is_done(tmp_path: Path) -> Non
         assert session.file.path.read_text().endswith("spare = true\n")
         assert await session.resume(run.id, Confirmation("growth")).wait() is Outcome.DONE
         assert "spare" not in session.file.path.read_text()
+
+
+@pytest.mark.parametrize("is_confirmed", [False, True])
+async def test_the_team_learns_of_a_member_only_when_it_is_in_the_file(tmp_path: Path, is_confirmed: bool) -> None:
+    async with open_without_spares(tmp_path) as session:
+        plan = await plan_host(session)
+        await session.sharing.sync()
+        if is_confirmed:
+            await run_plan(session, plan)
+    assert ("db4" in session.team.find_entry(session.team.console_id).summary.members) == is_confirmed
