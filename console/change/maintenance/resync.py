@@ -78,13 +78,16 @@ def _check_directory(name: str, data: DataFacts) -> Iterator[Check]:
     if data.old_data is not OldData.NONE:
         fix = f"run `delete-old-data {name}` first"
         yield Check(name="data of an earlier resync", ok=False, value=data.old_data.value, limit="none", fix=fix)
+    yield _check_free_space(name, data)
+
+
+def _check_free_space(name: str, data: DataFacts) -> Check:
     label, free = f"free disk space of {name}", format_bytes(data.free_bytes)
     if data.source_bytes is None:
-        yield Check(name=label, ok=False, value=free, limit="the size of the Primary's data, which is unknown")
-        return
+        return Check(name=label, ok=False, value=free, limit="the size of the Primary's data, which is unknown")
     needed_bytes = int(data.source_bytes * DISK_SAFETY_FACTOR) + JOURNAL_BYTES
     limit = f"at least {format_bytes(needed_bytes)}, as the old data stays"
-    yield Check(name=label, ok=data.free_bytes >= needed_bytes, value=free, limit=limit, fix="enlarge the disk first")
+    return Check(name=label, ok=data.free_bytes >= needed_bytes, value=free, limit=limit, fix="enlarge the disk first")
 
 
 def _make_steps(node: Node, data: DataFacts, deadline_s: float) -> Iterator[Step]:
@@ -134,10 +137,16 @@ def _list_notes(snapshot: Snapshot, member: Member) -> Iterator[str]:
 
 def _check_resume(snapshot: Snapshot, plan: Plan) -> tuple[Check, ...]:
     """The directory must be that of the plan; the steps that stop and move check the other members themselves."""
-    result = next(step.proof for step in plan.steps if isinstance(step.op, MoveData)).evaluate(snapshot, inf)
+    proof = next(step.proof for step in plan.steps if isinstance(step.proof, HasOldData))
+    result, data = proof.evaluate(snapshot, inf), snapshot.get_inspection(proof.inspection).data
     name = f"data directory of {plan.target}"
     directory = Check(name=name, ok=not result.no_data, value=result.message, limit="that of the plan")
-    return check_service(find_node(snapshot, plan.target)), directory
+    node = find_node(snapshot, plan.target)
+    has_started = result.holds and node.service is ServiceState.RUNNING
+    # Without a Primary the size is unknown, and the member must be able to start: its vote may be needed.
+    if has_started or data is None or data.source_bytes is None:
+        return check_service(node), directory
+    return check_service(node), directory, _check_free_space(plan.target, data)
 
 
 ACTION = Action(

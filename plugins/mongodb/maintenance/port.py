@@ -1,5 +1,6 @@
 """The capabilities of the replica set plugin for maintenance."""
 
+import asyncio
 from contextlib import suppress
 
 from msgspec.structs import replace
@@ -16,6 +17,7 @@ from .running import RunningMixin
 
 MIB = 2**20
 RETENTION_SETTING, RETENTION_FLAG = "storage.oplogMinRetentionHours", "--oplogMinRetentionHours"
+SOURCE_TIMEOUT_S = 3.0
 FIRST_MAJOR_WITH_CONFIRM = 7
 ROTATE_COMMAND = {"rotateCertificates": 1}
 
@@ -107,11 +109,13 @@ class MaintenanceMixin(RunningMixin):
     async def _inspect_data(self, member: str, known_path: str) -> api.DataFacts:
         host = self._access.get_host(member)
         if known_path:
-            return await read_directory(host, known_path)
-        process = await self._access.read_process(member)
-        facts = await read_directory(host, await host.find_data_path(process), process)
-        with suppress(api.Refused):  # the size stays unknown, which the plan reports
-            async with self._access.open_monitor("") as primary:
+            facts = await read_directory(host, known_path)
+        else:
+            process = await self._access.read_process(member)
+            facts = await read_directory(host, await host.find_data_path(process), process)
+        timeout_s = SOURCE_TIMEOUT_S if known_path else None  # a rollback must not depend on the Primary
+        with suppress(api.Refused, TimeoutError):  # the size stays unknown, which the plan reports
+            async with asyncio.timeout(timeout_s), self._access.open_monitor("") as primary:
                 facts = replace(facts, source_bytes=int((await primary.admin.command("listDatabases"))["totalSize"]))
         return facts
 

@@ -102,3 +102,16 @@ async def test_a_member_without_users_is_reported_as_syncing(tmp_path: Path) -> 
 async def test_other_actions_inspect_nothing(tmp_path: Path) -> None:
     async with memory_session(tmp_path) as (session, _):
         assert (await complete(session, await make_plan(session, "restart", "db2"))).inspections == ()
+
+
+@pytest.mark.parametrize(("step", "outcome"), [(1, Outcome.REFUSED), (2, Outcome.REFUSED), (3, Outcome.DONE)])
+async def test_a_resume_needs_free_space_until_the_sync_has_begun(tmp_path: Path, step: int, outcome: Outcome) -> None:
+    async with memory_session(tmp_path) as (session, world):
+        run = start_confirmed(session, await make_plan(session, "resync", "db2"))
+        async for event in run.follow():
+            if event.step == step:
+                run.stop("a test")
+        change_data(free_bytes=2**30)(world)
+        resumed = session.resume(run.id, Confirmation("a test", typed_name="db2"))
+        assert await resumed.wait() is outcome
+        assert ("free disk space" in resumed.events[-1].message) == (outcome is Outcome.REFUSED)
