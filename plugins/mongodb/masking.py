@@ -17,7 +17,10 @@ LOGGED_COMMANDS = ("command", "originatingCommand", "cmd", "cmdObj", "commandArg
 LOGGED_DATA = ("query", "filter", "pipeline", "stats", "CRUD", "oplogEntry", "keyValue")
 LOGGED_ERRORS = ("errMsg", "errmsg", "error")
 """Errors quote values, such as a duplicate key."""
-LOGGED_QUERY_PATTERN = re.compile(f'"({"|".join(LOGGED_COMMANDS + LOGGED_DATA)})": ?[\\[{{"]')
+DUPLICATE_KEY_PATTERN = re.compile("keyValue: |dup key: ")
+LOGGED_QUERY_PATTERN = re.compile(
+    f'"({"|".join(LOGGED_COMMANDS + LOGGED_DATA)})": ?[\\[{{"]|{DUPLICATE_KEY_PATTERN.pattern}'
+)
 
 
 def format_query(command: Mapping[str, Any]) -> str:
@@ -51,7 +54,7 @@ def _mask_attribute(name: str, value: Any) -> Any:
         return value if isinstance(value, str) and value.isalpha() else MASK
     if name in LOGGED_ERRORS:
         return value.get("codeName", MASK) if isinstance(value, dict) else MASK
-    return MASK if name in LOGGED_DATA else value
+    return MASK if name in LOGGED_DATA or DUPLICATE_KEY_PATTERN.search(str(value)) else value
 
 
 def _mask_parts(command: Mapping[str, Any]) -> dict[str, Any]:

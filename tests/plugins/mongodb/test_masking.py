@@ -81,3 +81,11 @@ def test_commands_are_classified(command: dict[str, Any], may_write: bool, is_pr
 def test_a_number_that_is_used_again_gets_another_id() -> None:
     origins = ((ENTRY, "first"), (ENTRY, "restarted"), (ENTRY | {"connectionId": 4}, "first"))
     assert len({parse_operation(*origin).id for origin in origins}) == 3
+
+
+@pytest.mark.parametrize("attribute", ["error", "reason"])
+def test_a_duplicate_key_is_masked_in_a_record_without_a_query(attribute: str) -> None:
+    error = 'DuplicateKey{ keyValue: { login: "hunter2" } }: E11000 index: login_1 dup key: { login: "hunter2" }'
+    line = json.dumps({"msg": "Index build: failed", "attr": {attribute: error}})
+    assert json.loads(mask_log_line(line))["attr"] == {attribute: "?"}
+    assert "hunter2" not in mask_log_line(line[:-3])
