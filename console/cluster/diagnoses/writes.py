@@ -22,6 +22,7 @@ ROLLBACK_WARNING_PERIOD, ROLLBACK_INFO_PERIOD = timedelta(hours=1), timedelta(da
     warning=Rank.REDUNDANCY + 15,
     info=Rank.WAITING + 45,
     step="after the backup, run `release-backup-lock {subject}`",
+    advice="after the backup, run `release-backup-lock MEMBER`",
     preferred_steps=(lambda finding, _: suggest_unlock(finding.subject),),
 )
 def detect_backup_lock(snapshot: Snapshot) -> Iterator[Finding]:
