@@ -6,12 +6,14 @@ import json
 import os
 import pty
 import re
+import signal
 import time
 from asyncio.subprocess import PIPE, STDOUT
 from collections.abc import Awaitable, Callable
 
 import pytest
 
+from tests.live.hosts import machine
 from tests.live.hosts.layout import HAPROXY_CONFIG
 from tests.live.hosts.site.arrivals import Arrivals
 from tests.live.hosts.site.clusterfile import make_cluster_file
@@ -51,10 +53,13 @@ def configure(site: Site, lines: str, before: str = "") -> None:
 
 
 def reboot(site: Site, name: str) -> None:
-    script = "systemctl is-active --quiet multi-user.target && cat /proc/sys/kernel/random/boot_id"
-    before = site.lab.run(name, "sh", "-c", script).strip()
-    site.lab.says(name, "systemctl", "reboot")
-    wait_until(f"{name} has booted", lambda: site.lab.says(name, "sh", "-c", script) not in ("", before))
+    """Without entering the host: its shutdown would wait 90 s for a process that is not its child."""
+    init = machine.leader(site.lab.processes[name])
+    os.kill(init, signal.SIGRTMIN + 5)  # systemd starts reboot.target
+    wait_until(f"{name} has shut down", lambda: machine.leader(site.lab.processes[name]) not in (None, init))
+    wait_until(
+        f"{name} has booted", lambda: site.lab.says(name, "systemctl", "is-active", "multi-user.target") == "active"
+    )
 
 
 async def patch_all(site: Site, patch: Callable[[str], Awaitable[None]]) -> str:
